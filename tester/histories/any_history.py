@@ -28,7 +28,7 @@ FORMATS: Final = ("auto", "jsonl", "edn")
 
 _JSON: Final = re.compile(r'\[?\s*\{\s*["}]')
 _EDN: Final = re.compile(r"[\[(]?[\s,]*([{;\])]|#[\w:])")
-_TELLING_LINES: Final = 3
+_SNIFFED_LINES: Final = 3
 
 
 def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = "auto") -> History | list[JepsenEvent]:
@@ -58,7 +58,7 @@ def _text_lines(file: Any) -> Iterator[str]:
 
 def _read(lines: Iterator[str], model_name: str | None, file_format: str) -> History | list[JepsenEvent]:
     lines, ahead = itertools.tee(lines)
-    beginning = "\n".join(itertools.islice(filter(None, map(str.strip, ahead)), _TELLING_LINES))
+    beginning = "\n".join(itertools.islice(filter(None, map(str.strip, ahead)), _SNIFFED_LINES))
     del ahead  # otherwise `tee` would buffer every line
     if not beginning:
         raise UsageError("it is empty")

@@ -88,7 +88,7 @@ def check_history(
     html: Path | None,
     as_json: bool,
     initial: str | None,
-    reading: JepsenOptions,
+    options: JepsenOptions,
 ) -> int:
     """Checks the history, and returns the exit code: 0 linearizable, 1 not linearizable, 2 undecided.
 
@@ -97,7 +97,7 @@ def check_history(
         progress_console: shows a progress bar while the file is read, if it is a terminal.
         timeout: seconds after which the check gives up, or 0 for no limit.
         html: where to write the history as an HTML page.
-        initial, reading: see `judge`.
+        initial, options: see `judge`.
 
     Raises:
         UsageError: the file cannot be read, or does not contain a history of the model.
@@ -115,7 +115,7 @@ def check_history(
         recorded = _read(file, model_name, file_format, progress_console)
         with progress_console.status("checking"):  # seen on a terminal only
             limit = TimeLimit(timeout or None)
-            verdict = judge(recorded, model_name, reading, initial, limit)
+            verdict = judge(recorded, model_name, options, initial, limit)
             evidence = _evidence(verdict, limit, has_page=html is not None)
     except OSError as error:
         raise UsageError(f"cannot read {name}: {error.strerror or error}") from error
@@ -215,7 +215,7 @@ def _described(model: Model, operation: Operation) -> dict[str, Any]:
 def _counts(history: History) -> tuple[int, int, int]:
     """Returns the numbers of operations, clients and keys. A history of a single object has 0 keys."""
     operations = history.operations
-    keys = {key for each in operations for key in getattr(each.input, "keys", [each.input.key])} - {None}
+    keys = {key for operation in operations for key in getattr(operation.input, "keys", [operation.input.key])} - {None}
     return len(operations), len({operation.client_id for operation in operations}), len(keys)
 
 
@@ -290,6 +290,6 @@ def check_history_command(
         html=html,
         as_json=as_json,
         initial=initial,
-        reading=JepsenOptions(keys, by_time, failed_cas_compared, skip_nil_reads),
+        options=JepsenOptions(keys, by_time, failed_cas_compared, skip_nil_reads),
     )
     raise typer.Exit(code)

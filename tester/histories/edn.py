@@ -196,7 +196,7 @@ def _closed(outer: list[Any], items: list[Any] | None, bracket: str, line: int) 
 def _tagged(tag: str, value: Any) -> Any:
     if type(value) is not Map:
         return Tagged(tag, value)
-    return Map({_within(tag[2:], key): each for key, each in value.items()}) if tag[1] == ":" else value
+    return Map({_within(tag[2:], key): item for key, item in value.items()}) if tag[1] == ":" else value
 
 
 def _within(namespace: str, key: Any) -> Any:

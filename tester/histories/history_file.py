@@ -80,7 +80,7 @@ class History:
 
 def header(model_name: str, time_unit: str) -> str:
     """Returns the first line of a history file, including its newline."""
-    return _dumped({"format": _FORMAT, "version": _VERSION, "model": model_name, "time_unit": time_unit})
+    return _json_line({"format": _FORMAT, "version": _VERSION, "model": model_name, "time_unit": time_unit})
 
 
 def save_history(
@@ -97,7 +97,7 @@ def save_history(
         file.write(header(model_name, time_unit))
         for number, operation in enumerate(operations):
             try:
-                file.write(_dumped(_written(known, operation)))
+                file.write(_json_line(_written(known, operation)))
             except ValueError as error:
                 raise UsageError(f"operation {number} of client {operation.client_id!r}: {error}") from error
 
@@ -136,7 +136,7 @@ def history_of(values: Iterator[tuple[int, Any]], model_name: str | None) -> His
     """Like `read_history`, but takes the file's parsed JSON values as (line number, value) pairs."""
     number, value = next(values, (1, {}))
     try:
-        named, time_unit = _head(_object(value))
+        named, time_unit = _parse_header(_object(value))
         if named and model_name and named != model_name:
             raise ValueError(f"the history is of model {named}, not {model_name}; leave the model out, or rewrite this")
         name = named or model_name
@@ -179,7 +179,7 @@ def _known(name: Any) -> KnownModel:
     return KNOWN_MODELS[name]
 
 
-def _head(head: dict[str, Any]) -> tuple[str | None, str]:
+def _parse_header(head: dict[str, Any]) -> tuple[str | None, str]:
     """Validates the header, and returns the model's name and the time unit."""
     if head.get("format") != _FORMAT:
         raise ValueError(
@@ -243,5 +243,5 @@ def _written(known: KnownModel, operation: Operation) -> dict[str, Any]:
     return dict(zip(_FIELDS, (client, operation.call_time, returned, asked, answer), strict=True))
 
 
-def _dumped(fields: dict[str, Any]) -> str:
+def _json_line(fields: dict[str, Any]) -> str:
     return json.dumps(fields, ensure_ascii=False, allow_nan=False) + "\n"

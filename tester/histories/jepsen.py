@@ -76,18 +76,18 @@ class _Call(NamedTuple):
     returned: int
 
 
-def understand(events: Sequence[JepsenEvent], model_name: str, reading: JepsenOptions) -> Understood:
+def understand(events: Sequence[JepsenEvent], model_name: str, options: JepsenOptions) -> Understood:
     """Converts `events` to operations of the named model, in the order of their calls.
 
     Raises:
         UsageError: an event does not fit the others, or the model. The message begins with its line's number.
     """
     found = Understood()
-    events, times = _in_order(events, reading, found)
+    events, times = _in_order(events, options, found)
     calls = _calls(events)
     notation = NOTATIONS[model_name]
-    has_keys = _has_keys(calls, model_name, reading, found)
-    input_of, output_of = (functools.lru_cache(4096)(each) for each in (notation.input_of, notation.output_of))
+    has_keys = _has_keys(calls, model_name, options, found)
+    input_of, output_of = (functools.lru_cache(4096)(parse) for parse in (notation.input_of, notation.output_of))
     failed_cas = nil_reads = 0
     for asked, called, client, answer, returned in calls:
         op = notation.ops.get(asked.function)
@@ -97,7 +97,7 @@ def understand(events: Sequence[JepsenEvent], model_name: str, reading: JepsenOp
         if answer is not None and ending == "fail":
             may_have_compared = op == "cas" and answer.error is None and result == asked.value
             failed_cas += may_have_compared
-            if not (may_have_compared and reading.failed_cas_compared):
+            if not (may_have_compared and options.failed_cas_compared):
                 continue
         try:
             if ending == "info":
@@ -112,24 +112,24 @@ def understand(events: Sequence[JepsenEvent], model_name: str, reading: JepsenOp
             key = answer.key if key is None else key
             if op == "read" and result is None:
                 nil_reads += 1
-                if reading.skip_nil_reads:
+                if options.skip_nil_reads:
                     continue
             elif result != value and op in ("write", "cas", "enqueue") and not notation.has_pairs:
                 value = _written(value, result)
             input = input_of(op, value, key)
             if asked.function == "drain":
-                for name, each in _drained(client, result):
-                    found.operations.append(Operation(name, input, times[called], output_of(op, each), times[returned]))
+                for name, item in _drained(client, result):
+                    found.operations.append(Operation(name, input, times[called], output_of(op, item), times[returned]))
             else:
                 output = output_of(op, result) if ending == "ok" else notation.refused
                 found.operations.append(Operation(client, input, times[called], output, times[returned]))
         except ValueError as error:
             raise UsageError(f"line {asked.line}: :{asked.function} {error}") from error
-    if failed_cas and not reading.failed_cas_compared:
+    if failed_cas and not options.failed_cas_compared:
         found.unused = f"Left out: {failed_cas:,} failed cas. If each found another value, add --failed-cas-compared."
-    if nil_reads and not reading.skip_nil_reads:
+    if nil_reads and not options.skip_nil_reads:
         found.others["a read of nil says nothing, as in Knossos: --skip-nil-reads"] = replace(
-            reading, skip_nil_reads=True
+            options, skip_nil_reads=True
         )
     return found
 
@@ -154,17 +154,17 @@ def _drained(client: Any, values: Any) -> Iterator[tuple[str, Any]]:
 
 
 def _in_order(
-    events: Sequence[JepsenEvent], reading: JepsenOptions, found: Understood
+    events: Sequence[JepsenEvent], options: JepsenOptions, found: Understood
 ) -> tuple[Sequence[JepsenEvent], Sequence[Any]]:
     """Returns the events in the order in which they happened, and the time of each."""
-    has_indices = all(type(each.index) is int for each in events) and len({it.index for it in events}) == len(events)
+    has_indices = all(type(row.index) is int for row in events) and len({row.index for row in events}) == len(events)
     if has_indices:
         events = sorted(events, key=attrgetter("index"))
-    if not all(type(each.time) is int or (type(each.time) is float and math.isfinite(each.time)) for each in events):
-        if reading.by_time:
+    if not all(type(row.time) is int or (type(row.time) is float and math.isfinite(row.time)) for row in events):
+        if options.by_time:
             raise UsageError("--by-time needs a number as :time of every event")
         return events, range(len(events))
-    by_time, times = reading.by_time, list(map(attrgetter("time"), events))
+    by_time, times = options.by_time, list(map(attrgetter("time"), events))
     if all(first < second for first, second in pairwise(times)):
         by_time = True
     elif by_time is None:
@@ -172,7 +172,7 @@ def _in_order(
         if by_time:
             found.notes.append("The lines are not in the order of their times. The times count; else add --by-line.")
         else:
-            found.others["only :time orders the events: --by-time"] = replace(reading, by_time=True)
+            found.others["only :time orders the events: --by-time"] = replace(options, by_time=True)
     if not by_time:
         return events, range(len(events))
     found.time_unit = "ns" if all(type(time) is int for time in times) else ""
@@ -228,10 +228,10 @@ def _calls(events: Sequence[JepsenEvent]) -> list[_Call]:
     return list(calls.values())
 
 
-def _has_keys(calls: Sequence[_Call], model_name: str, reading: JepsenOptions, found: Understood) -> bool:
+def _has_keys(calls: Sequence[_Call], model_name: str, options: JepsenOptions, found: Understood) -> bool:
     """Whether the values are [key value] pairs. That is certain if a read is called with [key nil]."""
-    if reading.keys is not None:
-        return reading.keys
+    if options.keys is not None:
+        return options.keys
     notation = NOTATIONS[model_name]
 
     def may_have_key(event: JepsenEvent) -> bool:
@@ -243,7 +243,7 @@ def _has_keys(calls: Sequence[_Call], model_name: str, reading: JepsenOptions, f
     if not all(call.asked.value is None or may_have_key(call.asked) for call in calls):
         return False
     if not calls or any(call.asked.value is None for call in calls):
-        found.others["its values are [key value]: --keys"] = replace(reading, keys=True)
+        found.others["its values are [key value]: --keys"] = replace(options, keys=True)
         return False
     if not any(call.asked.value[1] in (None, (None, None)) for call in calls):
         found.notes.append("Values are read as [key value]. If they are plain pairs, add --no-keys.")

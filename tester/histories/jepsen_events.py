@@ -78,7 +78,7 @@ def _events_of_maps(forms: Iterable[tuple[int, Any]]) -> Iterator[JepsenEvent]:
             if type(form.get(_HISTORY)) is not tuple:
                 missing = [str(field) for field in _FIELDS[:3] if form.get(field) is None]
                 raise UsageError(f"line {line}: an operation without {' and '.join(missing)}")
-            yield from _events_of_maps((line, each) for each in form[_HISTORY])
+            yield from _events_of_maps((line, event) for event in form[_HISTORY])
             continue
         named = kind.name if type(kind) is Keyword else _name(kind)
         if named not in _TYPES:
@@ -95,12 +95,12 @@ def _fields_of(value: Any, line: int) -> Any:
     try:
         if type(value) is not dict:
             return _as_edn(value)
-        fields = {_JSON_FIELDS.get(_name(name)): each for name, each in value.items()}
+        fields = {_JSON_FIELDS.get(_name(name)): item for name, item in value.items()}
         if type(fields.get(_HISTORY)) is list:
-            return Map({_HISTORY: tuple(_fields_of(each, line) for each in fields[_HISTORY])})
+            return Map({_HISTORY: tuple(_fields_of(event, line) for event in fields[_HISTORY])})
         if "process" in value:  # if there is a "client" too, it does not name the process
             fields[_FIELDS[0]] = value["process"]
-        return Map({field: _as_edn(each) for field, each in fields.items() if field is not None})
+        return Map({field: _as_edn(item) for field, item in fields.items() if field is not None})
     except RecursionError:
         raise UsageError(f"line {line}: JSON nested too deeply for an operation") from None
 

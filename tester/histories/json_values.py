@@ -36,7 +36,7 @@ def read_values(lines: Iterable[str]) -> Iterator[tuple[int, Any]]:
         if not text:
             continue
         if is_first and (text[0] == "[" or text[-1] in "{,"):
-            yield from _values_in("\n".join(each.rstrip("\n") for each in (line, *rest)), number, text[0] == "[")
+            yield from _values_in("\n".join(row.rstrip("\n") for row in (line, *rest)), number, text[0] == "[")
             return
         is_first = False
         yield from _values_in(line.rstrip(), number, False)

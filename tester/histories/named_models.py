@@ -146,7 +146,7 @@ def _checked(what: str, values: dict[str, Any], allowed: _Fields) -> dict[str, A
 
 
 def _as_tuples(value: Any, levels: int = 2) -> Any:
-    return tuple(_as_tuples(each, levels - 1) for each in value) if levels and type(value) is list else value
+    return tuple(_as_tuples(item, levels - 1) for item in value) if levels and type(value) is list else value
 
 
 def _written(what: str, value: Any, allowed: _Fields) -> dict[str, Any]:
@@ -154,9 +154,9 @@ def _written(what: str, value: Any, allowed: _Fields) -> dict[str, Any]:
     defaults = {field.name: field.default for field in fields(value) if field.default is not MISSING}
     values = {name.removesuffix("?"): getattr(value, name.removesuffix("?")) for name in allowed}
     optional = {name.removesuffix("?") for name in allowed if name.endswith("?")}
-    kept = {name: each for name, each in values.items() if name not in optional or each != defaults.get(name)}
+    kept = {name: item for name, item in values.items() if name not in optional or item != defaults.get(name)}
     return _checked(
-        what, {name: sorted(it, key=repr) if type(it) is frozenset else it for name, it in kept.items()}, allowed
+        what, {name: sorted(raw, key=repr) if type(raw) is frozenset else raw for name, raw in kept.items()}, allowed
     )
 
 

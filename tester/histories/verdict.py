@@ -56,7 +56,7 @@ class CheckedHistory:
 def judge(
     recorded: History | Sequence[JepsenEvent],
     model_name: str | None,
-    reading: JepsenOptions,
+    options: JepsenOptions,
     initial: str | None,
     limit: TimeLimit,
 ) -> CheckedHistory:
@@ -69,9 +69,9 @@ def judge(
         UsageError: there is no model, or the events or `initial` do not fit it.
         HistoryError: the operations are impossible.
     """
-    known, understood = _understood(recorded, model_name, reading)
+    known, understood = _understood(recorded, model_name, options)
     history = History(known.name, understood.time_unit, understood.operations)
-    beginning = () if initial is None else (_beginning(known, initial, is_json=isinstance(recorded, History)),)
+    beginning = () if initial is None else (_parse_initial(known, initial, is_json=isinstance(recorded, History)),)
     began = time.perf_counter()
     verdict = _checked(history, known.make(*beginning), limit)
     is_open = known.begins == "nil" and initial is None
@@ -100,12 +100,12 @@ def judge(
 
 
 def _understood(
-    recorded: History | Sequence[JepsenEvent], name: str | None, reading: JepsenOptions
+    recorded: History | Sequence[JepsenEvent], name: str | None, options: JepsenOptions
 ) -> tuple[KnownModel, Understood]:
     if isinstance(recorded, History):
         if recorded.model_name is None:
             raise UsageError(f"its first line names no model; name one with --model {'|'.join(KNOWN_MODELS)}")
-        if reading != JepsenOptions():
+        if options != JepsenOptions():
             raise UsageError("it is in raftlab's own format; leave out the options for Jepsen's histories")
         return KNOWN_MODELS[recorded.model_name], Understood(recorded.operations, recorded.time_unit)
     if name is None:
@@ -113,10 +113,10 @@ def _understood(
         raise UsageError(f"Jepsen's histories name no model; name one with --model {fitting}, or see --model list")
     if name not in NOTATIONS:
         raise UsageError(f"model {name} is for the lab's own format; for Jepsen's transactions use multi-register")
-    return KNOWN_MODELS[name], understand(recorded, name, reading)
+    return KNOWN_MODELS[name], understand(recorded, name, options)
 
 
-def _beginning(known: KnownModel, text: str, *, is_json: bool) -> Any:
+def _parse_initial(known: KnownModel, text: str, *, is_json: bool) -> Any:
     if not known.begins:
         raise UsageError(f"--initial is for registers and counters; {known.name} always begins empty")
     try:
@@ -137,7 +137,7 @@ def _checked(history: History, model: Model, limit: TimeLimit) -> CheckedHistory
 
 def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) -> CheckedHistory:
     """Retries a history that is illegal from nil with registers that start at 0. Returns the better of the verdicts."""
-    if not any(0 in _compared(each) for each in from_nil.history.operations):
+    if not any(0 in _compared(operation) for operation in from_nil.history.operations):
         return from_nil
     from_zero = _checked(from_nil.history, known.make(0), limit)
     if from_zero.result is CheckResult.ILLEGAL and _placed(from_zero) <= _placed(from_nil):
@@ -164,5 +164,5 @@ def _compared(operation: Operation) -> Iterator[Any]:
 
 def _first_found(operations: Sequence[Operation]) -> list[Any]:
     """Returns the first three distinct values that were read or expected, as candidates for the initial value."""
-    by_call = sorted(operations, key=lambda each: each.call_time)
-    return list(dict.fromkeys(value for each in by_call for value in _compared(each) if value is not None))[:3]
+    by_call = sorted(operations, key=lambda operation: operation.call_time)
+    return list(dict.fromkeys(value for call in by_call for value in _compared(call) if value is not None))[:3]

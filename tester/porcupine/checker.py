@@ -174,7 +174,7 @@ class HistoryCheck:
         orders: list[list[list[int]]] = [[] for _ in self._parts]
         explanation: str | None = None
         culprit: tuple[int, int] | None = None
-        for number, part in sorted(enumerate(self._parts), key=lambda each: each[1] is not self._illegal):
+        for number, part in sorted(enumerate(self._parts), key=lambda pair: pair[1] is not self._illegal):
             try:
                 orders[number], stuck, why = self._evidence(part, budget)
             except OutOfTime:

@@ -167,18 +167,18 @@ class ChoiceSearch:
         no guess, all are replaced. The learned clause forbids the causes that remain.
         """
         level, blamed = len(self._guesses), set(conflict.blamed)
-        causes = {KNOWN, *(-each for each in conflict.literals)}
+        causes = {KNOWN, *(-literal for literal in conflict.literals)}
         involved = set(causes)
         for literal, reason in reversed(self._trail):
             if literal in causes:
-                if level and sum(self._levels[each] == level for each in causes) == 1:
+                if level and sum(self._levels[cause] == level for cause in causes) == 1:
                     break
                 causes.remove(literal)
-                causes.update(-each for each in reason.literals if each != literal)
+                causes.update(-other for other in reason.literals if other != literal)
                 involved |= causes
                 blamed.update(reason.blamed)
-        ordered = sorted(causes, key=lambda each: (-self._levels[each], each))
-        return _Clause([-each for each in ordered], tuple(blamed)), involved
+        ordered = sorted(causes, key=lambda cause: (-self._levels[cause], cause))
+        return _Clause([-cause for cause in ordered], tuple(blamed)), involved
 
     def _jump_back(self, level: int, involved: set[int]) -> None:
         """Undoes all but the first `level` guesses, and queues the choices that are open again.

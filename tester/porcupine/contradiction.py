@@ -51,7 +51,7 @@ def find_contradiction(
     answers = _Answers(model, info.partitions[partition], limit)
     places: list[int] = []
     with contextlib.suppress(OutOfTime, ModelError):
-        count = answers.illegal_beginning(culprit)
+        count = answers.illegal_prefix(culprit)
         while count and len(places) < _MOST:
             places.append(count - 1)
             count = answers.fewest(places, count - 1)
@@ -66,15 +66,17 @@ class _Answers:
 
     def __init__(self, model: Model | NondeterministicModel, operations: Sequence[Operation], limit: TimeLimit) -> None:
         self._model, self._operations, self._limit = limit.watched(model), operations, limit
-        self._ends = {index: end for index, each in enumerate(operations) if (end := each.return_time) is not None}
+        self._ends = {index: end for index, call in enumerate(operations) if (end := call.return_time) is not None}
         self._order = sorted(self._ends, key=self._ends.__getitem__)
         traits = self._model.traits
         self._forgotten = [
-            None if traits and traits(it.input, it.output).observer else Operation(it.client_id, it.input, it.call_time)
-            for it in operations
+            None
+            if traits and traits(operation.input, operation.output).observer
+            else Operation(operation.client_id, operation.input, operation.call_time)
+            for operation in operations
         ]
 
-    def illegal_beginning(self, culprit: int) -> int:
+    def illegal_prefix(self, culprit: int) -> int:
         """Returns the length of the shortest illegal prefix of the answers, or 0 if none can be proved illegal.
 
         The search starts at the answer of `culprit`, which should be close to the end of that prefix.
@@ -108,13 +110,13 @@ class _Answers:
         if not kept:
             return False
         end = max(map(self._ends.__getitem__, kept))
-        left = (each if index in kept else self._forgotten[index] for index, each in enumerate(self._operations))
-        check = PartitionCheck(self._model, [each for each in left if each is not None and each.call_time <= end])
+        left = (other if index in kept else self._forgotten[index] for index, other in enumerate(self._operations))
+        check = PartitionCheck(self._model, [other for other in left if other is not None and other.call_time <= end])
         check.look_on(_BUDGET + _BUDGET_FACTOR * len(check.operations))
         return check.verdict is CheckResult.ILLEGAL
 
     def contradiction(self, partition: int, places: Sequence[int], earlier: int) -> Contradiction | None:
         indices = tuple(self._order[place] for place in sorted(places))
         named = map(self._operations.__getitem__, indices)
-        proofs = tuple(self._model.describe_proof(each.input, each.output) for each in named)
+        proofs = tuple(self._model.describe_proof(answer.input, answer.output) for answer in named)
         return Contradiction(partition, indices, proofs, earlier) if indices else None

@@ -52,21 +52,21 @@ def _traits(input: Request, output: Reply | None) -> Traits:
 
 
 def _foresight(timeline: Timeline) -> RisingForesight:
-    rises = all(each.input.value >= 0 for each in timeline.operations if each.input.op == "add")
-    return RisingForesight(timeline, int, lambda each: each.output.value if rises and each.input.op == "read" else None)
+    rises = all(add.input.value >= 0 for add in timeline.operations if add.input.op == "add")
+    return RisingForesight(timeline, int, lambda read: read.output.value if rises and read.input.op == "read" else None)
 
 
 def _refute(operations: Sequence[Operation], initial: int) -> Decision | None:
-    adds = [(each.call_time, each.return_time, each.input.value) for each in operations if each.input.op == "add"]
+    adds = [(add.call_time, add.return_time, add.input.value) for add in operations if add.input.op == "add"]
     may_gain = _sums(((call, max(n, 0)) for call, _, n in adds), bisect_right)
     may_lose = _sums(((call, min(n, 0)) for call, _, n in adds), bisect_right)
     gained = _sums(((end, max(n, 0)) for _, end, n in adds if end is not None), bisect_left)
     lost = _sums(((end, min(n, 0)) for _, end, n in adds if end is not None), bisect_left)
-    for index, each in enumerate(operations):
-        if each.input.op == "read" and each.return_time is not None:
-            least = initial + gained(each.call_time) + may_lose(each.return_time)
-            most = initial + lost(each.call_time) + may_gain(each.return_time)
-            if not least <= each.output.value <= most:
+    for index, operation in enumerate(operations):
+        if operation.input.op == "read" and operation.return_time is not None:
+            least = initial + gained(operation.call_time) + may_lose(operation.return_time)
+            most = initial + lost(operation.call_time) + may_gain(operation.return_time)
+            if not least <= operation.output.value <= most:
                 why = f"the counter was at least {least} and at most {most}"
                 return refutation(operations, index, why, describe_request)
     return None

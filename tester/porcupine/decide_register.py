@@ -87,16 +87,16 @@ class _Register:
                 input.op == "cas" and (output is None or output.ok) and input.value != input.expected
             ):
                 self._sources.setdefault(input.value, []).append(index)
-        self._done = self._promote()
+        self._done = self._find_done_cas()
         """Every cas that certainly took effect."""
         self._outside: list[tuple[float, float, int]] = []
         """(call, return, operation) of operations that certainly took effect outside all blocks."""
-        self.conflict = self._unfounded() or self._build() or self._disorder() or self._overlap()
+        self.conflict = self._unwritten_value() or self._build() or self._disorder() or self._overlap()
 
     def _unique(self, value: Any) -> bool:
         return value != self.initial and len(self._sources.get(value, ())) == 1
 
-    def _promote(self) -> set[int]:
+    def _find_done_cas(self) -> set[int]:
         """Finds every cas that certainly took effect.
 
         A cas with an unknown outcome took effect if only it can have written a value that was seen. Then it also saw
@@ -133,7 +133,7 @@ class _Register:
             return operation.output.value
         return operation.input.expected if index in self._done else self
 
-    def _unfounded(self) -> _Conflict | None:
+    def _unwritten_value(self) -> _Conflict | None:
         """Finds an operation that saw a value before any operation that may have written it was called."""
         operations = self.operations
         earliest = {
@@ -200,7 +200,7 @@ class _Register:
             if value in places:
                 self._join(places, value, 1, index)
             else:
-                self._outlie(index)
+                self._add_outside(index)
         elif not certain and input.value not in self._seen:
             pass  # nobody saw its value, so it need not have taken effect
         elif input.op == "write":
@@ -209,7 +209,7 @@ class _Register:
             else:
                 self.exact = False
                 if certain:
-                    self._outlie(index)
+                    self._add_outside(index)
         elif index not in self._done:
             self.exact = False
         else:
@@ -220,7 +220,7 @@ class _Register:
             if input.value not in places or input.expected not in places:
                 self.exact = False
                 if input.value not in places and input.expected not in places and certain:
-                    self._outlie(index)
+                    self._add_outside(index)
 
     def _join(self, places: dict[Any, tuple[_Chain, int]], value: Any, offset: int, index: int) -> None:
         chain, position = places[value]
@@ -232,7 +232,7 @@ class _Register:
         if start > chain.last:
             chain.last, chain.last_by = start, index
 
-    def _outlie(self, index: int) -> None:
+    def _add_outside(self, index: int) -> None:
         operation = self.operations[index]
         self.exact = False
         self._outside.append((operation.call_time, end_of(operation), index))
@@ -262,7 +262,7 @@ class _Register:
         """
         spans = sorted(
             ((chain.first, chain.last, chain) for chain in self.chains if chain.first < chain.last),
-            key=lambda each: each[:2],
+            key=lambda span: span[:2],
         )
         furthest, by = -inf, None
         for first, last, chain in spans:
@@ -302,7 +302,7 @@ class _Register:
         """
         spans = sorted(
             ((chain.first, chain.last, chain) for chain in self.chains if chain.first < chain.last),
-            key=lambda each: each[:2],
+            key=lambda span: span[:2],
         )
         firsts = [first for first, _, _ in spans]
         keyed = []
@@ -339,7 +339,7 @@ def decide_register(operations: Sequence[Operation], initial: Hashable, describe
 def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _Describe) -> str:
     text = where(operations[conflict.stuck], describe) + " cannot be placed: "
     before, after = (
-        "" if each is None else where(operations[each], describe) for each in (conflict.before, conflict.after)
+        "" if index is None else where(operations[index], describe) for index in (conflict.before, conflict.after)
     )
     if before and after:
         return (

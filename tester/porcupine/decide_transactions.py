@@ -63,14 +63,14 @@ def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float) -
     returns = {operations[index].return_time for index in anomaly.operations}
     found = _bisect(operations, late, (math.nextafter(end, math.inf) for end in returns if end is not None))
     # A read may seem to have no writer only because the writer is not in the prefix.
-    others = [each for each in found if isinstance(each, Anomaly) and each.name not in ("garbage read", "dirty read")]
-    return min([anomaly, *others], key=lambda each: len(each.operations))
+    others = [item for item in found if isinstance(item, Anomaly) and item.name not in ("garbage read", "dirty read")]
+    return min([anomaly, *others], key=lambda other: len(other.operations))
 
 
 def legal_beginning(operations: Sequence[Operation], late: float = 0) -> list[int]:
     """Returns a serial order of the longest legal prefix of an illegal history, or a shorter one if time runs out."""
-    found = _bisect(operations, late, (each.return_time for each in operations if each.return_time is not None))
-    return next((each for each in reversed(found) if not isinstance(each, Anomaly)), [])
+    found = _bisect(operations, late, (txn.return_time for txn in operations if txn.return_time is not None))
+    return next((result for result in reversed(found) if not isinstance(result, Anomaly)), [])
 
 
 def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Time]) -> list[list[int] | Anomaly]:
@@ -79,7 +79,7 @@ def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Tim
 
     def is_illegal_before(instant: Time) -> bool:
         check_time()
-        called = [index for index, each in enumerate(operations) if each.call_time <= instant]
+        called = [index for index, operation in enumerate(operations) if operation.call_time <= instant]
         found = _decide([_before(instant, operations[index]) for index in called], late)
         if isinstance(found, Anomaly):
             results.append(replace(found, operations=tuple(called[place] for place in found.operations)))
@@ -120,7 +120,7 @@ class _Choices:
 
     def __init__(self, operations: Sequence[Operation], known: DependencyGraph) -> None:
         self._operations, self._known = operations, known
-        self._graph = TimedGraph([each.call_time for each in operations], list(known.returns))
+        self._graph = TimedGraph([operation.call_time for operation in operations], list(known.returns))
         self._search = ChoiceSearch(self._graph)
         self._entries, self._exits = dict(known.writers), dict(known.writers)
         """For each version that may be written, the nodes before and after its write. A known writer is both."""
@@ -132,9 +132,9 @@ class _Choices:
     def add_writers(self) -> Anomaly | None:
         """Adds the known edges, and the choice of a writer for each open version."""
         known, search = self._known, self._search
-        candidates = {version: its for version, its in known.candidates.items() if version not in known.writers}
+        candidates = {version: writers for version, writers in known.candidates.items() if version not in known.writers}
         for version, writers in candidates.items():
-            first_call = min(self._operations[each].call_time for each in writers)
+            first_call = min(self._operations[writer].call_time for writer in writers)
             self._entries[version] = self._graph.add_node(first_call, math.inf)
             self._exits[version] = self._graph.add_node(first_call, math.inf)
             self._written[version] = search.add_option()
@@ -142,7 +142,7 @@ class _Choices:
             if path := self._graph.add_edge(first, second):
                 return self._anomaly(node for node, _ in path)
         for version, writers in candidates.items():
-            options = [self._effect_of(each) for each in writers]
+            options = [self._effect_of(writer) for writer in writers]
             search.add_choice(options, writers, condition=self._written[version])
             search.add_rivals(options)
             if readers := known.readers.get(version):
@@ -262,16 +262,16 @@ def _listed(versions: Iterable[Version]) -> str:
 def _lone_conflict(operations: Sequence[Operation], late: float) -> Anomaly | None:
     """Returns an anomaly for the first commit that ended in CONFLICT while no other operation ran on its keys."""
     spans: dict[str, list[tuple[Time, Time]]] = defaultdict(list)
-    for each in operations:
-        for key in each.input.keys:
-            spans[key].append((each.call_time, math.inf if each.return_time is None else each.return_time + late))
-    calls = {key: sorted(call for call, _ in its) for key, its in spans.items()}
-    ends = {key: sorted(end for _, end in its) for key, its in spans.items()}
-    for index, each in enumerate(operations):
-        if each.return_time is not None and each.output is not None and each.output.err == "CONFLICT":
+    for txn in operations:
+        for key in txn.input.keys:
+            spans[key].append((txn.call_time, math.inf if txn.return_time is None else txn.return_time + late))
+    calls = {key: sorted(call for call, _ in key_spans) for key, key_spans in spans.items()}
+    ends = {key: sorted(end for _, end in key_spans) for key, key_spans in spans.items()}
+    for index, txn in enumerate(operations):
+        if txn.return_time is not None and txn.output is not None and txn.output.err == "CONFLICT":
             running = (
-                bisect_right(calls[key], each.return_time) - bisect_left(ends[key], each.call_time)
-                for key in each.input.keys
+                bisect_right(calls[key], txn.return_time) - bisect_left(ends[key], txn.call_time)
+                for key in txn.input.keys
             )
             if max(running, default=0) < 2:
                 return Anomaly("false conflict", (index,), ("no other operation on its keys was running",))

@@ -172,7 +172,7 @@ class _Key:
             if possible is None:
                 return self._unmade(version)
             if wanted is not None:
-                possible = [each for each in possible if self.operations[each[2]].input.value == wanted]
+                possible = [put for put in possible if self.operations[put[2]].input.value == wanted]
                 if not possible:
                     return _Conflict(self._seen_by[version + 1], None, version + 1, "nobody")
             possible.sort()
@@ -237,7 +237,7 @@ class _Key:
         return None
 
     def _last_choice(self, version: int) -> int:
-        return max(self._choices[version], key=lambda each: each[1])[2]
+        return max(self._choices[version], key=lambda put: put[1])[2]
 
     # -------------------------------------------------------------- a linearization
 
@@ -255,7 +255,7 @@ class _Key:
                 break
             index = self._done_by[version]
             if index < 0:
-                index = next(each[2] for each in self._choices[version] if each[0] <= time <= each[1])
+                index = next(put[2] for put in self._choices[version] if put[0] <= time <= put[1])
             makers[index] = version
             placed.append((time, version, 1, time, index))
         for index, operation in enumerate(self.operations):
@@ -332,7 +332,7 @@ def _refutation(operations: Sequence[Operation], explained: _Conflict, describe:
         explained = key.conflict
         cut = min(cut, _ends(operations, explained)[0 if repeated else -1])
     else:
-        cuts = sorted({end for each in operations if (end := end_of(each)) <= cut})
+        cuts = sorted({end for operation in operations if (end := end_of(operation)) <= cut})
         legal, illegal = -1, len(cuts)
         while illegal - legal > 1:
             middle = (legal + illegal) // 2

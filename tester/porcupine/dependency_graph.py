@@ -55,8 +55,8 @@ class DependencyGraph:
 
     def __init__(self, operations: Sequence[Operation]) -> None:
         self._operations = operations
-        self.claims = [claim_of(each.input, each.output) for each in operations]
-        self.returns = [math.inf if each.return_time is None else each.return_time for each in operations]
+        self.claims = [claim_of(operation.input, operation.output) for operation in operations]
+        self.returns = [math.inf if txn.return_time is None else txn.return_time for txn in operations]
         self.witnesses: dict[int, int] = {}
         """Maps an operation with an unknown outcome to an operation that saw its write, which proves its effect."""
         self.writers: dict[Version, int] = {}
@@ -79,13 +79,13 @@ class DependencyGraph:
         """Returns the operations that rule out `index`'s write: they wrote the same version, or read another value."""
         made = list(self.made_by(index))
         rivals = [self.writers[version] for version in made if version in self.writers]
-        return rivals or [reader for version in made for reader in self._misreader(index, version)]
+        return rivals or [reader for version in made for reader in self._misreaders(index, version)]
 
     # -------------------------------------------------------------- who wrote what
 
     def find_writers(self) -> Anomaly | None:
         """Finds the writer of each version that was read, and adds the edges. Returns the first anomaly, if any."""
-        certain = [index for index, it in enumerate(self.claims) if not (it.is_refused or it.may_be_refused)]
+        certain = [index for index, claim in enumerate(self.claims) if not (claim.is_refused or claim.may_be_refused)]
         for index in certain:
             if anomaly := self._add(index):
                 return anomaly
@@ -95,7 +95,7 @@ class DependencyGraph:
             version = unexplained.popleft()
             if version in self.writers or not version[1]:
                 continue
-            able = [index for index in self.candidates[version] if not self._misreader(index, version)]
+            able = [index for index in self.candidates[version] if not self._misreaders(index, version)]
             able = [index for index in able if self.writers.keys().isdisjoint(self.made_by(index))] or able[:1]
             if len(able) > 1:
                 continue
@@ -105,7 +105,7 @@ class DependencyGraph:
             unexplained += self.claims[able[0]].versions.items()
         for version, readers in self.readers.items():
             writer, overwriter = self.writers.get(version), self.writers.get((version[0], version[1] + 1))
-            if writer is not None and (wrong := self._misreader(writer, version)):
+            if writer is not None and (wrong := self._misreaders(writer, version)):
                 return self._dirty_read(wrong[0], version)
             for reader in readers:
                 if writer is not None:
@@ -122,9 +122,9 @@ class DependencyGraph:
         unknown = [index for index, claim in enumerate(self.claims) if claim.may_be_refused]
         unknown = [index for index in unknown if min(self.claims[index].versions.values(), default=0) >= 0]
         effects = set()
-        for index in sorted(unknown, key=lambda each: self._operations[each].call_time):
+        for index in sorted(unknown, key=lambda index: self._operations[index].call_time):
             if self.returns[index] == math.inf:
-                made = frozenset((each, not self._misreader(index, each)) for each in self.made_by(index))
+                made = frozenset((version, not self._misreaders(index, version)) for version in self.made_by(index))
                 effect = frozenset(self.claims[index].versions.items()), made
                 if effect in effects:
                     continue
@@ -140,11 +140,11 @@ class DependencyGraph:
         for key, number in self.made_by(index):
             other = self.writers.setdefault((key, number), index)
             if other != index:
-                proofs = (f"it read version {number - 1} of {key!r}, which ({it}) replaced" for it in (2, 1))
+                proofs = (f"it read version {number - 1} of {key!r}, which ({other}) replaced" for other in (2, 1))
                 return Anomaly("lost update", (other, index), tuple(proofs), ("rw", "rw"))
         return None
 
-    def _misreader(self, writer: int, version: Version) -> list[int]:
+    def _misreaders(self, writer: int, version: Version) -> list[int]:
         """Returns the readers of `version` that found a different value than `writer` wrote."""
         key, value = version[0], self.claims[writer].writes[version[0]]
         readers = self.readers.get(version, ())
@@ -159,12 +159,12 @@ class DependencyGraph:
             else reader
         )
         value = self.claims[reader].values.get(key)
-        for index, each in enumerate(self._operations):
-            asked = claim_of(each.input, None)
-            is_its = key in asked.writes and (
+        for index, operation in enumerate(self._operations):
+            asked = claim_of(operation.input, None)
+            is_source = key in asked.writes and (
                 asked.versions[key] + 1 == number if value is None else asked.writes[key] == value
             )
-            if is_its and not self.claims[index].writes:
+            if is_source and not self.claims[index].writes:
                 return Anomaly(
                     "dirty read", (index, reader), ("it was refused", f"it saw what (1) would write to {key!r}")
                 )
@@ -177,7 +177,7 @@ class DependencyGraph:
     def find_cycle(self) -> Anomaly | None:
         left = self._schedule()
         starts = sorted(
-            left or (it for it, at in self._earliest.items() if at > self.returns[it]), key=self.returns.__getitem__
+            left or (txn for txn, at in self._earliest.items() if at > self.returns[txn]), key=self.returns.__getitem__
         )
         if left:  # some of these only come after a cycle, but walking backwards from any of them reaches a cycle
             seen, index = set(), starts[0]
@@ -186,7 +186,7 @@ class DependencyGraph:
                 index = next(earlier for earlier, _ in self.before[index] if earlier in left)
             starts.insert(0, index)
         cycles = filter(None, map(self._cycle_through, starts[:_MOST_STARTS]))
-        return min(cycles, key=lambda each: len(each.operations), default=None)
+        return min(cycles, key=lambda cycle: len(cycle.operations), default=None)
 
     def _schedule(self) -> set[int]:
         """Sets `_earliest`. Returns the operations that are on a cycle, or after one."""
@@ -220,7 +220,7 @@ class DependencyGraph:
                     cycle = [last]
                     while following[cycle[-1]][0] != last:
                         cycle.append(following[cycle[-1]][0])
-                    return self._named(cycle, [following[each][1] for each in cycle])
+                    return self._named(cycle, [following[node][1] for node in cycle])
                 reached.append(earlier)
         return None
 

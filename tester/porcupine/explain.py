@@ -79,16 +79,16 @@ def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
         text += ": at best it comes after " + where(operations[last], model.describe_operation)
         text += f", which leaves {model.describe_state(state)}"
     assert stuck.return_time is not None
-    later = [each for each in operations if each.call_time > stuck.return_time]
+    later = [operation for operation in operations if operation.call_time > stuck.return_time]
     if later:
-        text += ", and before " + where(min(later, key=lambda each: each.call_time), model.describe_operation)
+        text += ", and before " + where(min(later, key=lambda operation: operation.call_time), model.describe_operation)
     return text
 
 
 def explanation_in_seconds(info: LinearizationInfo, origin: Time = 0) -> str:
     """Returns the explanation with its times converted from ns to seconds since `origin`, or "" if there is none."""
     operations = [operation for partition in info.partitions for operation in partition]
-    times = {str(time) for each in operations for time in (each.call_time, each.return_time)}
+    times = {str(time) for operation in operations for time in (operation.call_time, operation.return_time)}
 
     def in_seconds(found: re.Match[str]) -> str:
         return f"{(int(found[0]) - origin) / 1e9:.9f} s" if found[0] in times else found[0]

@@ -64,10 +64,10 @@ def request_model(
     """
 
     def validate(history: Sequence[Operation]) -> None:
-        for index, each in enumerate(history):
-            wrong = _wrong_types(each, ops) or (fault and fault(each.input, each.output))
+        for index, operation in enumerate(history):
+            wrong = _wrong_types(operation, ops) or (fault and fault(operation.input, operation.output))
             if wrong:
-                raise misfit(index, each, wrong)
+                raise misfit(index, operation, wrong)
 
     parts.setdefault("describe_operation", describe_request)
     return Model(partition=partition_by_key, partition_events=partition_events_by_key, validate=validate, **parts)
@@ -89,7 +89,7 @@ def _wrong_types(operation: Operation, ops: Sequence[str]) -> str:
 
 
 def describe_request(input: Request, output: Reply | None) -> str:
-    arguments = [short(each) for each in (input.key, input.expected, input.value) if each is not None]
+    arguments = [short(value) for value in (input.key, input.expected, input.value) if value is not None]
     text = f"{input.op}({', '.join(arguments)})"
     if output is None or not output.ok:
         return f"{text} -> {'?' if output is None else 'refused'}"
@@ -103,7 +103,7 @@ def short(value: Any) -> str:
     if not isinstance(value, (tuple, frozenset)):
         return repr(value)
     is_set = isinstance(value, frozenset)
-    items = sorted(value, key=lambda each: (len(repr(each)), repr(each))) if is_set else list(value)
+    items = sorted(value, key=lambda item: (len(repr(item)), repr(item))) if is_set else list(value)
     left_out, half = len(items) - _MOST_ITEMS, _MOST_ITEMS // 2
     texts = (
         [*map(repr, items[:half]), f"{left_out} more", *map(repr, items[-half:])] if left_out > 1 else map(repr, items)

@@ -28,10 +28,10 @@ def with_late_puts(history: Sequence[Operation], retried: Iterable[Operation] | 
         retried: the puts that were refused after a retry. The default is the puts that ended in MAYBE.
     """
     reached: dict[str, list[tuple[float, int]]] = defaultdict(list)
-    for each in history:
-        if each.return_time is not None and each.output.err == "OK":
-            version = each.output.version if each.input.op == "get" else each.input.version + 1
-            reached[each.input.key].append((each.return_time, version))
+    for operation in history:
+        if operation.return_time is not None and operation.output.err == "OK":
+            version = operation.output.version if operation.input.op == "get" else operation.input.version + 1
+            reached[operation.input.key].append((operation.return_time, version))
 
     def is_ahead(put: Operation) -> bool:
         return 0 < put.input.version < len(history) and not any(
@@ -39,6 +39,6 @@ def with_late_puts(history: Sequence[Operation], retried: Iterable[Operation] | 
         )
 
     if retried is None:
-        retried = (each for each in history if each.output is not None and each.output.err == "MAYBE")
+        retried = (put for put in history if put.output is not None and put.output.err == "MAYBE")
     ahead = enumerate(filter(is_ahead, retried), 1)
     return [*history, *(Operation(f"{put.client_id}/late{number}", put.input, put.call_time) for number, put in ahead)]

@@ -149,7 +149,7 @@ class StringForesight:
                 while high < len(texts) and texts[high].startswith(state):  # its next character is U+10FFFF itself
                     high += 1
                 last = max(self._last[low:high])
-            if len(self._last_of) > _KNOWN:
+            if len(self._last_of) > _CACHE_SIZE:
                 self._last_of.clear()
             self._last_of[state] = last
         return last >= stage
@@ -179,5 +179,5 @@ class StringForesight:
         return True
 
 
-_KNOWN = 10_000
+_CACHE_SIZE = 10_000
 """The size limit of `StringForesight`'s cache of strings."""

@@ -75,7 +75,7 @@ class Stepper:
         try:
             possible, following = self._step(state, self._inputs[operation], self._outputs[operation])
         except Exception as error:
-            raise self._broken(operation, state, error) from error
+            raise self._step_error(operation, state, error) from error
         if possible is True:
             return following
         if possible is False:
@@ -100,7 +100,7 @@ class Stepper:
             possible, following = self._step(state, self._inputs[operation], self._outputs[operation])
             again, after = self._step(state, self._inputs[operation], self._outputs[operation])
         except Exception as error:
-            raise self._broken(operation, state, error) from error
+            raise self._step_error(operation, state, error) from error
         if again is not possible or (possible is True and not self.same(after, following)):
             raise ModelError(
                 f"the model's step gave two answers for {self.describe(operation)} in state {before!r}: "
@@ -148,7 +148,7 @@ class Stepper:
     def describe(self, operation: int) -> str:
         return self.model.describe_operation(self._inputs[operation], self._outputs[operation])
 
-    def _broken(self, operation: int, state: Any, error: Exception) -> ModelError:
+    def _step_error(self, operation: int, state: Any, error: Exception) -> ModelError:
         if isinstance(error, ModelError):
             return error
         return ModelError(f"the model's step failed for {self.describe(operation)} in state {state!r}: {error!r}")

@@ -31,22 +31,22 @@ class OpenOperations:
     def __init__(self, timeline: Timeline, traits: Sequence[Traits], identical: Sequence[int]) -> None:
         self._timeline = timeline
         self._identical = identical
-        self._changes_in: list[Any] = [each.changes_in for each in traits]
+        self._changes_in: list[Any] = [trait.changes_in for trait in traits]
         self._only_in: list[Any] = [None] * len(traits)
         self.kind = bytearray(len(traits))
-        for index, each in enumerate(traits):
-            if each.observer:
+        for index, trait in enumerate(traits):
+            if trait.observer:
                 self.kind[index] = LOOKING
-                if each.only_in is not ANY_STATE:
+                if trait.only_in is not ANY_STATE:
                     self.kind[index] = WAITING
-                    self._only_in[index] = each.only_in
-            elif each.blind:
+                    self._only_in[index] = trait.only_in
+            elif trait.blind:
                 self.kind[index] = BLIND
                 self._changes_in[index] = ANY_STATE
             else:
-                self.kind[index] = PROBING if each.changes_in is ANY_STATE else CHANGING
-        self._total = [each.total or each.blind for each in traits]
-        self._restless = [each.restless for each in traits]
+                self.kind[index] = PROBING if trait.changes_in is ANY_STATE else CHANGING
+        self._total = [trait.total or trait.blind for trait in traits]
+        self._restless = [trait.restless for trait in traits]
         self.operation_in = [0] * timeline.slots
         """For each slot, the operation that occupied it last."""
         self.waiting: dict[Any, int] = {}

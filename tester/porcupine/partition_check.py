@@ -48,7 +48,7 @@ class PartitionCheck:
         self.decision: Decision | None = None
         self.search: StageSearch | None = None
         self._boxed = False
-        self._is_hopeful = True
+        self._limits_pending = True
         """Whether the search considers only the latest operations that never returned."""
         self._order: list[int] | None = None
         self._run: Iterator[None] | None = None
@@ -63,15 +63,15 @@ class PartitionCheck:
                 self.verdict = CheckResult.OK if self.decision.legal else CheckResult.ILLEGAL
                 return
         if len(self.operations) <= _SMALL and len({operation.client_id for operation in self.operations}) <= _FEW:
-            self._hashing(self._plain)
+            self._retry_boxed(self._try_textbook)
         if self.verdict is CheckResult.UNKNOWN:
-            self._hashing(self._start)
+            self._retry_boxed(self._start)
 
     def advance(self) -> None:
         """Runs the next slice of the search."""
-        self._hashing(self._slice)
+        self._retry_boxed(self._slice)
 
-    def _hashing(self, work: Callable[[], None]) -> None:
+    def _retry_boxed(self, work: Callable[[], None]) -> None:
         """Calls `work`. If states turn out to be unhashable, retries with boxed states (see `model_steps`)."""
         try:
             work()
@@ -86,7 +86,7 @@ class PartitionCheck:
     def _stepper(self) -> Stepper:
         return Stepper(self.model, self.operations, boxed=self._boxed)
 
-    def _plain(self) -> None:
+    def _try_textbook(self) -> None:
         stepper = self._stepper()
         budget = _BUDGET_FACTOR * len(self.operations) + _BUDGET
         verdict, order = plain_search(stepper, budget=budget)
@@ -100,8 +100,8 @@ class PartitionCheck:
         if pending and self.model.traits is None and not self._rivals:
             graph = StateGraph(self._stepper())
             self._rivals = [Dive(graph), Sweep(graph)]
-        self._is_hopeful &= pending > 2 * _MOST_PENDING
-        most = _MOST_PENDING if self._is_hopeful else None
+        self._limits_pending &= pending > 2 * _MOST_PENDING
+        most = _MOST_PENDING if self._limits_pending else None
         self.search = StageSearch(self.model, stepper, traits_of(stepper), most_pending=most)
         self._run = self.search.run()
 
@@ -121,8 +121,8 @@ class PartitionCheck:
         is_stuck = search.verdict is CheckResult.ILLEGAL or search.configurations - search.last_progress > _PATIENCE
         if search.verdict is CheckResult.OK:
             self._accept(search.stepper, search.order())
-        elif self._is_hopeful and is_stuck:
-            self._is_hopeful = False
+        elif self._limits_pending and is_stuck:
+            self._limits_pending = False
             self._start()
             return
         self.verdict = search.verdict
@@ -176,7 +176,7 @@ class PartitionCheck:
                 found.offer(order)
                 return found.distinct(), culprit, explain_stuck(stepper, culprit, order)
         if budget and len(self.operations) <= _PREFIX_OPERATIONS:
-            self._hashing(lambda: self._offer_prefixes(found))
+            self._retry_boxed(lambda: self._offer_prefixes(found))
         search = self._retrace(budget)
         order = search.order()
         found.offer(order)
@@ -198,7 +198,7 @@ class PartitionCheck:
             return [finding.order] if finding.order else [], finding.culprit, finding.explanation
         if self.verdict is not CheckResult.ILLEGAL:
             return [], None, None
-        ends = {index: end for index, each in enumerate(self.operations) if (end := each.return_time) is not None}
+        ends = {index: end for index, call in enumerate(self.operations) if (end := call.return_time) is not None}
         last = max(ends, key=ends.__getitem__)
         named = where(self.operations[last], self.model.describe_operation)
         return [], last, "there is no order of the operations up to " + named + "; the time did not suffice to say why"
@@ -210,7 +210,7 @@ class PartitionCheck:
         """Searches again without looking ahead: such a search gets stuck exactly where the history goes wrong."""
         search = self.search
         if self.verdict is CheckResult.ILLEGAL or search is None:
-            self._hashing(self._start_retrace)
+            self._retry_boxed(self._start_retrace)
             retraced = self._retraced
             for _ in self._retraces:
                 if retraced.configurations >= budget:

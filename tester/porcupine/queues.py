@@ -69,8 +69,8 @@ class _NoPlace(Exception):
 
 
 def _decide(operations: Sequence[Operation]) -> Decision | None:
-    enqueues = {each.input.value: index for index, each in enumerate(operations) if each.input.op == "enqueue"}
-    if len(enqueues) < sum(each.input.op == "enqueue" for each in operations):
+    enqueues = {call.input.value: index for index, call in enumerate(operations) if call.input.op == "enqueue"}
+    if len(enqueues) < sum(operation.input.op == "enqueue" for operation in operations):
         return None
     try:
         stays = _in_order(_stays(operations, enqueues))
@@ -82,15 +82,15 @@ def _decide(operations: Sequence[Operation]) -> Decision | None:
 
 def _stays(operations: Sequence[Operation], enqueues: dict[Any, int]) -> list[_Stay]:
     """Pairs enqueues with dequeues, and removes the dequeued values from `enqueues`."""
-    calls = [each.call_time for each in operations]
-    ends = [inf if each.return_time is None else each.return_time for each in operations]
+    calls = [operation.call_time for operation in operations]
+    ends = [inf if operation.return_time is None else operation.return_time for operation in operations]
     pairs: list[tuple[int, int | None]] = []
     pending = []
-    for index, each in enumerate(operations):
-        if each.input.op == "dequeue" and each.output is None:
+    for index, operation in enumerate(operations):
+        if operation.input.op == "dequeue" and operation.output is None:
             pending.append(index)
-        elif each.input.op == "dequeue" and each.output.value is not None:
-            enqueue = enqueues.pop(each.output.value, None)
+        elif operation.input.op == "dequeue" and operation.output.value is not None:
+            enqueue = enqueues.pop(operation.output.value, None)
             if enqueue is None or ends[index] < calls[enqueue]:
                 raise _NoPlace(index, "nobody had enqueued that value, or another dequeue got it too")
             pairs.append((enqueue, index))
@@ -131,10 +131,10 @@ def _empty_instants(operations: Sequence[Operation], stays: list[_Stay]) -> list
             starts.append(start)
             ends.append(end)
     found = []
-    for index, each in enumerate(operations):
-        if each.input.op == "dequeue" and each.return_time is not None and each.output.value is None:
-            instant = max(each.call_time, ends[bisect_left(starts, each.call_time) - 1])
-            if instant > each.return_time:
+    for index, operation in enumerate(operations):
+        if operation.input.op == "dequeue" and operation.return_time is not None and operation.output.value is None:
+            instant = max(operation.call_time, ends[bisect_left(starts, operation.call_time) - 1])
+            if instant > operation.return_time:
                 raise _NoPlace(index, "at each instant of it, some value was in the queue")
             found.append((instant, index))
     return sorted(found)
@@ -157,4 +157,4 @@ def _linearization(stays: list[_Stay], empty: list[tuple[float, int]]) -> list[i
         placed.append((entered, stay.enqueue))
         if stay.dequeue is not None:
             placed.append((left, stay.dequeue))
-    return [index for _, index in sorted(placed + empty[passed:], key=lambda each: each[0])]
+    return [index for _, index in sorted(placed + empty[passed:], key=lambda pair: pair[0])]

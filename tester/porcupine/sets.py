@@ -32,7 +32,7 @@ def set_model() -> Model:
         if output is None:
             return True, state
         bits, found = f"{state:b}"[::-1].ljust(len(numbers) + 1, "0"), set(output.value)
-        return len(found) == state.bit_count() and all(bits[numbers.get(each, -1)] == "1" for each in found), state
+        return len(found) == state.bit_count() and all(bits[numbers.get(item, -1)] == "1" for item in found), state
 
     return request_model(
         ("add", "read"),
@@ -57,11 +57,11 @@ def _fault(input: Request, output: Reply | None) -> str:
 def _decide(operations: Sequence[Operation]) -> Decision:
     adds: dict[Any, list[int]] = {}
     reads: dict[frozenset[Any], list[int]] = {}
-    for index, each in enumerate(operations):
-        if each.input.op == "add":
-            adds.setdefault(each.input.value, []).append(index)
-        elif each.output is not None:
-            reads.setdefault(frozenset(each.output.value), []).append(index)
+    for index, operation in enumerate(operations):
+        if operation.input.op == "add":
+            adds.setdefault(operation.input.value, []).append(index)
+        elif operation.output is not None:
+            reads.setdefault(frozenset(operation.output.value), []).append(index)
     placed: list[tuple[float, int, int]] = []  # (instant, position in the chain, operation)
 
     def place(indices: list[int], earliest: float) -> list[float]:
@@ -75,7 +75,7 @@ def _decide(operations: Sequence[Operation]) -> Decision:
         if lacking := before - found:
             why = f"it lacks {short(lacking)}, which another read found in a set that was no larger"
             return refutation(operations, reads[found][0], why, describe_request)
-        if strange := frozenset(each for each in found - before if each not in adds):
+        if strange := frozenset(item for item in found - before if item not in adds):
             return refutation(operations, reads[found][0], f"nobody added {short(strange)}", describe_request)
         new = sorted(map(adds.pop, found - before))
         now = max(place(reads[found], max([min(place(indices, now)) for indices in new], default=now)))

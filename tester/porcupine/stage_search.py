@@ -58,7 +58,7 @@ _Path: TypeAlias = "tuple[_Path, int, int] | None"
 _Configuration: TypeAlias = "tuple[int, int, Any]"
 """(used, credited, state). The stage is known from the context."""
 
-_LET_GO = -1
+_JUST_RETURN = -1
 """A special candidate that takes no step: the operation simply returns, since it has credit."""
 _PAUSE = 500
 """The search pauses after this many configurations."""
@@ -125,9 +125,9 @@ class StageSearch:
         if not timeline.stages:
             self.verdict = CheckResult.OK
             return
-        traits = self.traits if self._trusted else [_without_states(each) for each in self.traits]
-        for index, each in enumerate(traits):
-            if each.blind and not each.observer:
+        traits = self.traits if self._trusted else [_without_states(trait) for trait in self.traits]
+        for index, trait in enumerate(traits):
+            if trait.blind and not trait.observer:
                 self._constant[index] = self.merged(timeline.call_stage[index], stepper.apply(stepper.initial, index))
         opened = self._opened = OpenOperations(timeline, traits, identical(stepper, traits, self._constant))
         order, bits, kinds, stages = timeline.order, timeline.bit, opened.kind, timeline.stages
@@ -135,8 +135,8 @@ class StageSearch:
         last_choosy = max(
             (
                 timeline.rank[index]
-                for index, each in enumerate(traits)
-                if not (each.total or each.blind) and each.only_in is ANY_STATE
+                for index, trait in enumerate(traits)
+                if not (trait.total or trait.blind) and trait.only_in is ANY_STATE
             ),
             default=-1,
         )
@@ -145,7 +145,7 @@ class StageSearch:
         state = self.merged(0, stepper.initial)
         path: _Path = None
         opened.arrive(0)
-        credited = self._greet(0, state, 0)
+        credited = self._credit_new(0, state, 0)
         stack: list[tuple[int, int, int, Any, _Path, list[int]]] = []  # configurations with the steps not tried yet
         memo = Memo()
         while True:
@@ -188,7 +188,7 @@ class StageSearch:
             if not stack or memo.admits(stage, state, used, credited):
                 candidates = self._candidates(stage, used, credited, state)
                 if undecided:  # the operation may return on its credit, but a step could also use it
-                    candidates.append(_LET_GO)
+                    candidates.append(_JUST_RETURN)
                 if candidates:
                     stack.append((stage, used, credited, state, path, candidates))
             after: _Configuration | None = None
@@ -200,7 +200,7 @@ class StageSearch:
                 if there < stage:
                     opened.retreat(stage, there)
                     stage = there
-                if index != _LET_GO:
+                if index != _JUST_RETURN:
                     after = self._step(stage, used, credited, state, index)
                     path = (path, stage, index)
                 elif stage + 1 == stages:
@@ -222,8 +222,8 @@ class StageSearch:
         self._opened.advance(stage - 1)
         if foresight is not None and state is not foresight.nowhere and not foresight.matters(stage, state):
             state = foresight.nowhere
-            credited = self._settle(stage, state, used, credited)
-        return self._greet(stage, state, credited) if self.timeline.arrivals[stage] else credited, state
+            credited = self._credit_open(stage, state, used, credited)
+        return self._credit_new(stage, state, credited) if self.timeline.arrivals[stage] else credited, state
 
     def _candidates(self, stage: int, used: int, credited: int, state: Any) -> list[int]:
         """Returns the operations that may take the next step. The earliest to return is last, to be popped first."""
@@ -274,7 +274,7 @@ class StageSearch:
         if self._look_ahead and foresight is not None and foresight.hopeless(stage, state, after, used):
             return None
         if after != state:
-            credited = self._settle(stage, after, used, credited)
+            credited = self._credit_open(stage, after, used, credited)
         return used, credited, after
 
     def _first(self, mask: int) -> int:
@@ -294,7 +294,7 @@ class StageSearch:
         foresight = self.foresight
         return state if foresight is None or foresight.matters(stage, state) else foresight.nowhere
 
-    def _settle(self, stage: int, state: Any, used: int, credited: int) -> int:
+    def _credit_open(self, stage: int, state: Any, used: int, credited: int) -> int:
         """Returns `credited` plus the open operations that would leave the newly reached `state` unchanged."""
         opened = self._opened
         if opened.waiting:
@@ -308,11 +308,11 @@ class StageSearch:
         while mask:
             low = mask & -mask
             mask ^= low
-            if self._idles(stage, state, opened.operation_in[low.bit_length() - 1], low):
+            if self._has_no_effect(stage, state, opened.operation_in[low.bit_length() - 1], low):
                 credited |= low
         return credited
 
-    def _greet(self, stage: int, state: Any, credited: int) -> int:
+    def _credit_new(self, stage: int, state: Any, credited: int) -> int:
         """Returns `credited` plus the newly called operations that would leave `state` unchanged, or never return."""
         timeline, opened = self.timeline, self._opened
         for index in timeline.arrivals[stage]:
@@ -328,11 +328,11 @@ class StageSearch:
                     credited |= bit & ~opened.idle.get(aspect, 0)
             elif opened.restless & bit and (self.foresight is None or state is not self.foresight.nowhere):
                 pass
-            elif self._idles(stage, state, index, bit):
+            elif self._has_no_effect(stage, state, index, bit):
                 credited |= bit
         return credited
 
-    def _idles(self, stage: int, state: Any, index: int, bit: int) -> bool:
+    def _has_no_effect(self, stage: int, state: Any, index: int, bit: int) -> bool:
         if self._opened.kind[index] == BLIND:
             after = self._constant[index]
         else:

@@ -48,9 +48,9 @@ class TimedGraph:
             for node in reached:
                 if node == first or self._ends[node] < instant:
                     return list(self._path(node, first, parents))
-                for later, its_label in self._after[node]:
+                for later, edge_label in self._after[node]:
                     if earliest[later] <= instant and later not in parents:  # a later node cannot lead to `first`
-                        parents[later] = node, its_label
+                        parents[later] = node, edge_label
                         reached.append(later)
             for node in reached:
                 if earliest[node] < instant:

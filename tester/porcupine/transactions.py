@@ -42,10 +42,10 @@ def _fault(input: Request, output: Reply | None) -> str:
     asked = []
     for steps in (input.value, (output or input).value):
         if type(steps) is not tuple or not all(
-            type(it) is tuple and it[:-2] in (("read",), ("write",)) for it in steps
+            type(step) is tuple and step[:-2] in (("read",), ("write",)) for step in steps
         ):
             return f"its steps are {steps!r}; each must be a read or a write, with a register and a value"
-        asked.append([each[:2] if each[0] == "read" else each for each in steps])
+        asked.append([step[:2] if step[0] == "read" else step for step in steps])
     return "" if asked[0] == asked[1] else "its answer has other steps than its request"
 
 

@@ -35,7 +35,7 @@ def consul_model() -> Model:
     writes if the key has the version `expected`. A `Reply` may include the version that was read or created.
     """
     return _model(
-        lambda each: each.input.expected if each.input.op == "cas" and each.output.ok else _made_or_found(each),
+        lambda call: call.input.expected if call.input.op == "cas" and call.output.ok else _made_or_found(call),
         expects_versions=True,
         init=lambda: _Key(0, None),
         step=_step_consul,
@@ -49,7 +49,7 @@ def _model(found: Callable[[Operation], int | None], *, expects_versions: bool =
         versions = [input.expected] if expects_versions and input.op == "cas" else []
         versions += [] if output is None or output.version is None else [output.version]
         return next(
-            (f"it has the version {each!r}; versions are integers" for each in versions if type(each) is not int), ""
+            (f"it has the version {item!r}; versions are integers" for item in versions if type(item) is not int), ""
         )
 
     def traits(input: Request, output: Reply | None) -> Traits:
@@ -75,13 +75,13 @@ def _made_or_found(operation: Operation) -> int | None:
 
 def _step_etcd(state: tuple[int, Any], input: Request, output: Reply | None) -> tuple[bool, tuple[int, Any]]:
     version, value = state
-    said = None if output is None else output.version
+    reported = None if output is None else output.version
     if input.op == "read":
-        return output is None or (output.value == value and said in (None, version)), state
+        return output is None or (output.value == value and reported in (None, version)), state
     matches = input.op == "write" or bool(input.expected == value)
     if output is not None and not output.ok:
         return not matches, state
-    return matches and said in (None, version + 1), (version + 1, input.value)
+    return matches and reported in (None, version + 1), (version + 1, input.value)
 
 
 class _Key(NamedTuple):
@@ -108,14 +108,14 @@ class _Key(NamedTuple):
 
 
 def _step_consul(key: _Key, input: Request, output: Reply | None) -> tuple[bool, _Key]:
-    said = None if output is None else output.version
+    reported = None if output is None else output.version
     if input.op == "read":
         fits = output is None or bool(output.value == key.value)
-        return (fits, key) if said is None else (fits and key.may_have(said), _Key(said, key.value))
+        return (fits, key) if reported is None else (fits and key.may_have(reported), _Key(reported, key.value))
     if output is not None and not output.ok:
         return not (key.is_known and key.version == input.expected), key.without(input.expected)
     before = input.expected if input.op == "cas" else key.version
-    after = _Key(before + 1, input.value, False) if said is None else _Key(said, input.value)
+    after = _Key(before + 1, input.value, False) if reported is None else _Key(reported, input.value)
     return key.may_have(before) and after.version > before, after
 
 

@@ -73,9 +73,9 @@ def _step(state: _State, input: TxnInput, output: KvOutput | None) -> tuple[bool
 
 
 def _validate(operations: Sequence[Operation]) -> None:
-    for each in operations:
-        if fault := _fault(each.input, each.output):
-            raise HistoryError(f"the operation of client {each.client_id} that was called at {each.call_time} {fault}")
+    for txn in operations:
+        if fault := _fault(txn.input, txn.output):
+            raise HistoryError(f"the operation of client {txn.client_id} that was called at {txn.call_time} {fault}")
 
 
 def _fault(input: TxnInput, output: KvOutput | None) -> str:

@@ -124,7 +124,7 @@ class _Texts:
 
 
 def _origin(partitions: Sequence[Sequence[Operation]]) -> Time:
-    times = [time for operations in partitions for each in operations for time in _times(each)]
+    times = [time for operations in partitions for operation in operations for time in _times(operation)]
     if all(abs(time) < _EXACT_IN_JAVASCRIPT for time in times):
         return 0
     return min(times)
@@ -138,7 +138,7 @@ def _times(operation: Operation) -> Iterator[Time]:
 
 def _partition(model: Model, info: LinearizationInfo, number: int, origin: Time, texts: _Texts) -> dict[str, Any]:
     operations = info.partitions[number]
-    clients = sorted({each.client_id for each in operations}, key=_lane_order)
+    clients = sorted({operation.client_id for operation in operations}, key=_lane_order)
     lanes = {client: lane for lane, client in enumerate(clients)}
     found = info.partial_linearizations[number] if number < len(info.partial_linearizations) else []
     partials = _worth_showing(found)
@@ -147,10 +147,10 @@ def _partition(model: Model, info: LinearizationInfo, number: int, origin: Time,
         "name": _name(operations, number, len(info.partitions)),
         "verdict": "illegal" if culprit is not None else "ok" if _is_complete(operations, partials) else "unknown",
         "clients": [str(client) for client in clients],
-        "lane": [lanes[each.client_id] for each in operations],
-        "call": [each.call_time - origin for each in operations],
-        "return": [None if each.return_time is None else each.return_time - origin for each in operations],
-        "text": [texts.number(model.describe_operation(each.input, each.output)) for each in operations],
+        "lane": [lanes[operation.client_id] for operation in operations],
+        "call": [operation.call_time - origin for operation in operations],
+        "return": [None if call.return_time is None else call.return_time - origin for call in operations],
+        "text": [texts.number(model.describe_operation(operation.input, operation.output)) for operation in operations],
         "culprit": culprit,
         "initial": texts.number(model.describe_state(model.init())),
         "partials": _encoded(model, operations, partials, texts),
@@ -166,7 +166,7 @@ def _lane_order(client: Hashable) -> tuple[int, float, str]:
 
 def _name(operations: Sequence[Operation], number: int, count: int) -> str:
     """Names a partition by the key that all its inputs share, or else by its number."""
-    keys = {"" if (its := getattr(each.input, "key", None)) is None else str(its) for each in operations}
+    keys = {"" if (name := getattr(operation.input, "key", None)) is None else str(name) for operation in operations}
     key = keys.pop() if len(keys) == 1 else ""
     if key:
         return f"key {key}"
@@ -175,7 +175,7 @@ def _name(operations: Sequence[Operation], number: int, count: int) -> str:
 
 def _is_complete(operations: Sequence[Operation], partials: Sequence[Sequence[int]]) -> bool:
     """Whether one of the orders contains every operation that returned."""
-    returned = {index for index, each in enumerate(operations) if each.return_time is not None}
+    returned = {index for index, operation in enumerate(operations) if operation.return_time is not None}
     return not returned or any(returned <= set(partial) for partial in partials)
 
 
