@@ -1,4 +1,4 @@
-"""The plugin for pytest where there is no lab: it leaves other projects alone, and loads the lab for tests that use it.
+"""The pytest plugin for folders outside a lab. It loads the lab only for tests that use it.
 
     a test asks for a fixture that only the lab has -+
     an option is given that only the lab has        -+--> tester.plugin, as in the lab itself
@@ -6,7 +6,7 @@
     -m 2A where there is nothing to test            ----> an error that says how to make a lab
     anything else                                   ----> nothing: this is another project
 
-What a project itself defines is known once pytest has loaded its first conftest files, so the decision comes then.
+The decision is made after pytest has loaded the first conftest files, which show what the project itself defines.
 """
 
 from __future__ import annotations
@@ -39,10 +39,10 @@ OPTIONS = frozenset(
 """The lab's options."""
 
 _VARIABLES = frozenset(option.lstrip("-").replace("-", "_") for option in OPTIONS)
-"""The names of their values in `config.option`."""
+"""The attribute names of these options in `config.option`."""
 
 PART = re.compile(r"\b[0-9][A-Z]\b", re.IGNORECASE)
-"""The name of a part, of the lab or of a course, in an expression for `-m`."""
+"""Matches the name of a part, such as 2A, in an expression for `-m`."""
 
 
 @pytest.hookimpl(wrapper=True)
@@ -70,7 +70,7 @@ def pytest_load_initial_conftests(
     theirs = [each for each in plugins if not each.__name__.startswith("_pytest.")]
     used.read(Path(file) for module in theirs if (file := getattr(module, "__file__", None)))
     values_now = copy.copy(early_config.option)
-    is_worker = vars(values_now).keys() >= _VARIABLES  # of pytest-xdist: the process that started it has the lab
+    is_worker = vars(values_now).keys() >= _VARIABLES  # a pytest-xdist worker whose controller has loaded the lab
     unknown = {each.partition("=")[0] for each in parser.parse_known_and_unknown_args(args, values_now)[1]}
     is_used = bool(used.names or unknown & OPTIONS)
     if is_worker or "raftlab" in known.plugins or (is_used and _are_free(parser, early_config)):
@@ -95,7 +95,7 @@ def _check_there_is_a_lab(config: pytest.Config, tests: list[Path]) -> None:
 
 
 def _are_free(parser: pytest.Parser, config: pytest.Config) -> bool:
-    """Whether nobody else defines an option of the lab."""
+    """Whether none of the lab's options is already defined by the project or by another plugin."""
     values = copy.copy(config.option)
     if vars(values).keys() & _VARIABLES:
         return False
@@ -107,7 +107,7 @@ def _are_free(parser: pytest.Parser, config: pytest.Config) -> bool:
 
 
 def _choose_lab(tests: list[Path]) -> None:
-    """Tests in a lab that lies below this folder are run by that lab."""
+    """Selects the lab that contains `tests`, if there is one. Raises `UsageError` if they are in several labs."""
     labs = {lab: None for test in tests if (lab := lab_above(test.parent)) is not None}
     if len(labs) > 1:
         some = " and ".join(map(str, list(labs)[:2]))

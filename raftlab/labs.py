@@ -17,32 +17,31 @@ INSTALLED = Path(__file__).resolve().parents[1]
 """The folder that holds this package."""
 
 MARKER = "release.json"
-"""The file that lists what a release has put into a lab."""
+"""The file that lists the files which a release has put into a lab."""
 
 WHEELS = ".harness"
-"""The folder in which a small lab keeps the students' wheel that it was made for."""
+"""The folder in which a small lab keeps the wheel of the harness that it was made for."""
 
 INSTALL = "pip install -c constraints.txt -e ."
 """The command that installs a lab's harness, in a lab of either kind."""
 
 
 def has_harness(folder: Path) -> bool:
-    """Whether `folder` is a whole tree."""
+    """Whether `folder` contains the source code of the harness."""
     return (folder / "tester" / "run.py").is_file() and (folder / "labrpc" / "__init__.py").is_file()
 
 
 def is_small_lab(folder: Path) -> bool:
-    """Whether `folder` is a small lab. The material inside the students' package only looks like one."""
+    """Whether `folder` is a lab without the harness's source. The installed `tester/material` does not count."""
     is_marked = (folder / MARKER).is_file() or (folder / WHEELS).is_dir()
     is_packed = folder.parts[-2:] == ("tester", "material")
     return is_marked and (folder / "tests" / "labs").is_dir() and not (is_packed or has_harness(folder))
 
 
 def is_lab(folder: Path) -> bool:
-    """Whether `folder` is a lab of either kind."""
     return has_harness(folder) or is_small_lab(folder)
 
 
 def lab_above(path: Path) -> Path | None:
-    """The nearest lab, from `path` upwards."""
+    """Returns the nearest lab in or above `path`, or None."""
     return next(filter(is_lab, (path, *path.parents)), None)

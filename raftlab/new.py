@@ -1,4 +1,4 @@
-"""`python -m raftlab.new DIR`, or `make lab`: makes a lab with an environment of its own, which has no solution.
+"""`python -m raftlab.new DIR`, or `make lab`: creates a lab without the solution, in its own virtual environment.
 
     DIR/.venv with the dependencies --> tester new DIR --> the students' wheel is installed in DIR/.venv
 
@@ -24,12 +24,12 @@ ENVIRONMENT = ".venv"
 
 
 def is_free(folder: Path) -> bool:
-    """Whether a new lab may be written into `folder`: it has at most an environment and an empty repository."""
+    """Whether a new lab may be written into `folder`: it is missing, or has only `.venv`, `.git` or `.DS_Store`."""
     return not folder.exists() or (folder.is_dir() and {*os.listdir(folder)} <= {ENVIRONMENT, ".git", ".DS_Store"})
 
 
 def main() -> None:
-    """Exit codes: 0 the lab is ready, 2 it is not."""
+    """Creates or updates the lab. Exits with code 2 if that fails."""
     parser = argparse.ArgumentParser(prog="python -m raftlab.new", description="Make a lab and its environment.")
     parser.add_argument("folder", metavar="DIR", type=Path, help="a new folder, or a lab to update")
     named = parser.parse_args().folder.expanduser()
@@ -43,7 +43,7 @@ def main() -> None:
 
     print(f"setting up {named / ENVIRONMENT}", flush=True)
     python = _environment(folder / ENVIRONMENT)
-    # Only this process sees the project: pip would take it for installed.
+    # Only the `tester` process gets the project on its path. Otherwise pip would consider the project installed.
     tester = f"import sys; sys.path.insert(0, {str(INSTALLED)!r}); from tester.cli import main; main()"
     printed = _run(python, "-I", "-X", "utf8", "-c", tester, "update" if is_lab(folder) else "new", "--", named)
     wheels = [*(folder / WHEELS).glob("*.whl")]  # a whole tree has none, and installs itself
@@ -53,8 +53,8 @@ def main() -> None:
 
 
 def _environment(place: Path) -> Path:
-    """Makes a virtual environment with the harness's dependencies; returns its Python."""
-    import tomllib  # not above: older Pythons lack it
+    """Creates a virtual environment with the harness's dependencies, and returns the path of its Python."""
+    import tomllib  # imported late, so that an older Python reaches the version check
 
     commands = place / ("Scripts" if os.name == "nt" else "bin")
     python = commands / ("python.exe" if os.name == "nt" else "python")

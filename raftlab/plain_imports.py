@@ -1,9 +1,9 @@
 """Keeps pytest from rewriting the assertions in the lab's own modules.
 
 pytest rewrites every module of a plugin's distribution, and ignores the bytecode that pip has compiled. That takes
-seconds in each new tree or environment, and the lab's reports leave out what it adds. Tests are still rewritten.
+seconds in each new tree or environment, and the lab's reports do not use the added detail. Tests are still rewritten.
 
-Load this module with `-p` before a plugin of the lab that is itself loaded with `-p`.
+When loading a plugin of the lab with `-p`, load this module first, also with `-p`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from types import ModuleType
 __all__ = ["import_lab_plainly", "pytest_addhooks"]
 
 _PREFIXES = ("labrpc.", "tester.")
-"""The two packages themselves are left to pytest: a second run in one process would warn if it had not loaded them."""
+"""Only submodules bypass pytest. If the packages did too, a second pytest session in the process would warn."""
 
 
 class _PlainFinder:
@@ -30,7 +30,7 @@ _FINDER = _PlainFinder()
 
 
 def import_lab_plainly() -> None:
-    """From now on, the lab's modules are imported without pytest's import hook."""
+    """Makes later imports of the lab's modules bypass pytest's import hook."""
     sys.meta_path[:] = [_FINDER, *(finder for finder in sys.meta_path if finder is not _FINDER)]
 
 

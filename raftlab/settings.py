@@ -7,10 +7,9 @@ import pytest
 __all__ = ["HAS_OWN_SERVERS_ONLY", "add_settings"]
 
 HAS_OWN_SERVERS_ONLY = pytest.StashKey[bool]()
-"""In a config's stash: whether no solution of the lab is under test."""
+"""A key in pytest's `config.stash`: whether only the project's own servers are tested, and no lab solution."""
 
 
 def add_settings(parser: pytest.Parser) -> None:
-    """Makes the settings known to pytest."""
     parser.addini("raftlab_imports", "further modules that servers may import; they are not simulated", type="args")
     parser.addini("raftlab_packages", "further packages to simulate, like the servers' own code", type="args")

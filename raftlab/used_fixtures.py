@@ -1,7 +1,7 @@
-"""Finds out whether tests use the lab's fixtures, from their source: before pytest imports them, and in its time.
+"""Finds out whether tests use the lab's fixtures, by parsing their source before pytest imports them.
 
-A project may have a fixture of its own called `raft_cluster`, say. Then a file of it defines, imports or parametrizes
-that name, and the lab's fixture is not meant.
+A project may have its own fixture called `raft_cluster`, for example. If one of its files defines, imports or
+parametrizes such a name, the name does not count as a use of the lab's fixture.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ _COMMON_TO_ALL = (b"_cluster", b"lab_run")
 """Every name in `FIXTURES` contains one of these."""
 
 _MOST_FILES = 1000
-"""No folder of the lab's tests has as many; reading more would cost other projects time."""
+"""The most test files to read. No lab has this many, and reading more would slow down other projects."""
 
 
 class UsedFixtures:
-    """The lab's fixtures that the files read so far use."""
+    """Collects the lab's fixtures that test files use."""
 
     def __init__(self) -> None:
         self._asked: set[str] = set()
@@ -53,11 +53,11 @@ class UsedFixtures:
 
     @property
     def names(self) -> frozenset[str]:
-        """The fixtures that are asked for, and not defined."""
+        """The lab's fixtures that the files read so far request, but do not define themselves."""
         return FIXTURES & (self._asked - self._defined)
 
     def read(self, files: Iterable[Path]) -> None:
-        """Reads Python files. A file that cannot be read is left to pytest to complain about."""
+        """Scans Python files for fixtures. Skips a file that cannot be read or parsed, since pytest will report it."""
         for file in files:
             try:
                 source = file.read_bytes()
@@ -74,7 +74,7 @@ class UsedFixtures:
                     arguments = {each.arg for each in ast.walk(node.args) if isinstance(each, ast.arg)}
                     if name.startswith("test") or node.decorator_list:
                         self._asked |= arguments
-                    if name not in arguments:  # else it replaces the lab's fixture, and uses it
+                    if name not in arguments:  # otherwise it overrides the lab's fixture, but also uses it
                         self._defined.add(name)
                 case ast.ImportFrom(names=names):
                     self._defined |= {each.asname or each.name for each in names}
@@ -87,7 +87,7 @@ class UsedFixtures:
 
 
 def files_of_tests(config: pytest.Config) -> list[Path]:
-    """The files of tests, and conftest.py, that pytest will find by their names: at most `_MOST_FILES`."""
+    """Returns the test files and conftest.py files that pytest will find by name, at most `_MOST_FILES`."""
     here = config.invocation_params.dir
     named = [str(here / each.partition("::")[0]) for each in config.known_args_namespace.file_or_dir]
     named = [path for path in named if os.path.exists(path)]
@@ -100,7 +100,7 @@ def files_of_tests(config: pytest.Config) -> list[Path]:
 
 
 def has_other_tests(config: pytest.Config) -> bool:
-    """Whether there may be tests in other languages here, which plugins run."""
+    """Whether the current folder may contain tests in other languages, which a pytest plugin could run."""
     return any(_files(config, str(config.invocation_params.dir), ["test*", "*test.*", "*tests.*"]))
 
 

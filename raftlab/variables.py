@@ -1,6 +1,7 @@
-"""Tells the environment variables that tests have set, which a project's hosts get, from those of the user's shell.
+"""Separates the environment variables that tests have set from those of the user's shell.
 
-Comparing values would not do: a test may set a variable to the value that it has in some user's shell.
+A project's hosts get only the variables that tests have set. Comparing values is not enough to find these: a test may
+set a variable to the value that it already has in some user's shell.
 """
 
 from __future__ import annotations
@@ -12,7 +13,10 @@ from typing import Any
 __all__ = ["for_child", "set_by_tests", "watch_variables"]
 
 _INHERITED = "RAFTLAB_SET_VARIABLES"
-"""Names what was set outside tests, for a child process. There `os.environ.setdefault` would not set it again."""
+"""The environment variable that lists, for a child process, the variables that this process set outside of tests.
+
+The child inherits their values, so it could not detect them: `os.environ.setdefault` would not assign them again.
+"""
 _TEST = "PYTEST_CURRENT_TEST"
 _OF_TOOLS = ("COV_CORE_", "COVERAGE_", "PYTEST_", "PYTHON", "RAFTLAB_")
 
@@ -24,7 +28,7 @@ _of_tests: set[str] = set()
 
 @functools.cache
 def watch_variables() -> None:
-    """Notes each assignment to `os.environ` from now on."""
+    """Records each assignment to `os.environ` from now on."""
     put = os.putenv
 
     def putenv(key: Any, value: Any, /) -> None:
@@ -50,12 +54,12 @@ def watch_variables() -> None:
 
 
 def set_by_tests() -> dict[str, str]:
-    """The variables that this process has set."""
+    """Returns the environment variables that this process has set, except those of Python, test tools and the lab."""
     assigned = _lasting | _of_tests
     found = sorted(each for each in os.environ.items() if each[0] in assigned or each[1] != _shell.get(each[0]))
     return {name: value for name, value in found if not name.startswith(_OF_TOOLS)}
 
 
 def for_child() -> dict[str, str]:
-    """The environment for a process that runs the same tests."""
+    """Returns the environment for a child process that runs the same tests."""
     return {**os.environ, _INHERITED: " ".join(_lasting)}

@@ -1,9 +1,9 @@
-"""What runs in a child process on the real clock: one host with its own threads and a real disk.
+"""The child process on the real clock. It runs one host, with its own threads and a real disk.
 
     socket --inbox items--> this thread --post--> RealHost --emit--> socket
 
-A thread writes each of its effects into the socket before it goes on. So after a kill at any instant the supervisor has
-been told of every save that reached the disk. When the supervisor's end of the socket closes, the process ends at once.
+A thread writes each effect to the socket before it continues. So whenever the child is killed, the supervisor knows of
+every save that reached the disk. When the supervisor closes its end of the socket, the process exits at once.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ def serve(
     folder: str | None,
     switch_interval: float | None,
 ) -> None:
-    """Serves `connection` until it closes.
+    """Runs one host, and passes it the items that arrive on `connection` until the connection closes.
 
     Args:
-        folder: the host's disk, or None if it has no disk.
+        folder: the folder of the host's disk, or None if it has no disk.
         switch_interval: see `RealProcessMachines`.
     """
     gc.enable()

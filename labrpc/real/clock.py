@@ -1,4 +1,4 @@
-"""Real time: hosts run by themselves, on threads of their own; the test's thread handles what they do.
+"""The real clock. Hosts run freely on their own threads, and the test's thread handles their effects.
 
     wait until an event is due or an effect is in the mailbox -> handle it -> ...
           hosts' threads --effects--> mailbox          items --post--> hosts' threads
@@ -27,11 +27,7 @@ __all__ = ["RealClock"]
 
 
 class RealClock:
-    """The real time of one run; see `labrpc.simulation.clock.Clock`.
-
-    Args:
-        machines: makes the hosts.
-    """
+    """The clock of one run in real time; see `labrpc.simulation.clock.Clock`. `machines` creates the hosts."""
 
     is_real = True
     happen: Callable[[Node[Any], frames.Effect], None]
@@ -45,12 +41,12 @@ class RealClock:
         self._watch = MachineWatch(self._origin)
         self._mailbox = machines.mailbox
         self._queue: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
-        """(due, sequence, action, args) of each event to come."""
+        """A heap of (due, sequence, action, args), one for each scheduled event."""
         self._sequence = 0
         self._interruption: BaseException | None = None
         self._nodes: dict[tuple[str, int], Node[RealMachine]] = {}
-        """By name and incarnation."""
-        gc.freeze()  # a collection stops every thread, so it should not look at pytest's objects too
+        """The nodes by (name, incarnation)."""
+        gc.freeze()  # a collection pauses every thread, so keep it short: skip pytest's objects
 
     @property
     def lost(self) -> Stall:
@@ -80,7 +76,7 @@ class RealClock:
                 action(*args)
 
     def _wait_for_arrival(self, due: int) -> ArrivingEffect | None:
-        """Returns the next effect, or None if there is none until `due` or `interrupt` is called."""
+        """Waits for the next effect and returns it. Returns None at time `due`, or when `interrupt` is called."""
         wait = due - (time.monotonic_ns() - self._origin)
         try:
             return self._mailbox.get(timeout=wait / 1e9) if wait > 0 else self._mailbox.get_nowait()

@@ -1,7 +1,4 @@
-"""What the threads of a host do at this moment. This explains deadlocks, blocked calls and threads that do not end.
-
-It reads the threads' frames and takes no lock of the code under test.
-"""
+"""Describes what a host's threads are doing, to explain deadlocks, blocked calls and threads that do not end."""
 
 from __future__ import annotations
 
@@ -16,7 +13,7 @@ __all__ = ["innermost_site", "thread_states"]
 
 
 def thread_states(host: ThreadedHost) -> list[ThreadState]:
-    """The busy threads of the host, and then the tasks of `asyncio`."""
+    """Returns the states of the host's busy threads, followed by those of its `asyncio` tasks."""
     states = []
     for name, innermost in host.roster.frames():
         stack = _stack(innermost)
@@ -28,14 +25,14 @@ def thread_states(host: ThreadedHost) -> list[ThreadState]:
 
 
 def innermost_site(host: ThreadedHost, frame: FrameType | None) -> str:
-    """The innermost line of the code under test in `frame` or its callers, as file:line, or ""."""
+    """Returns `file:line` of the innermost code under test in the stack of `frame`, or "" if there is none."""
     while frame is not None and not host.is_server_file(frame.f_code.co_filename):
         frame = frame.f_back
     return "" if frame is None else site_of(host, frame)
 
 
 def _stack(frame: FrameType | None) -> list[FrameType]:
-    """The frames up to `frame`, outermost first."""
+    """Returns `frame` and its callers, outermost first."""
     found = []
     while frame is not None:
         found.append(frame)
@@ -44,7 +41,7 @@ def _stack(frame: FrameType | None) -> list[FrameType]:
 
 
 def _state(host: ThreadedHost, stack: list[FrameType]) -> str:
-    """What a thread waits for. The library function that the code under test has called tells it."""
+    """Describes what a thread waits for, judging by the library function that the code under test has called."""
     inner = stack
     for position, frame in enumerate(stack):
         if host.is_server_file(frame.f_code.co_filename):

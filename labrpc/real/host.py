@@ -31,20 +31,20 @@ __all__ = ["RealHost"]
 
 _MOST_HANDLERS = 64
 _MOST_CONTROLS = 256
-"""More than any test calls at once, because a call that blocks must not keep others from being answered."""
+"""More than any test calls at once, so that a blocked call cannot keep other calls from being answered."""
 
 _AFTERLIFE_S = 0.01
-"""Seconds that a call takes on a host that has ended, so that a loop around it does not take CPU from living hosts."""
+"""Seconds that an RPC takes on a host that has ended, so that a retry loop there leaves the CPU to live hosts."""
 
 
 class RealHost(HostBase):
-    """One incarnation of one server or clerk.
+    """One incarnation of a server or clerk, on real threads.
 
     Args:
         settings: the host's name, and how it is disturbed.
         bundle: the code under test, compiled without preemption points.
-        make_persister: makes the host's persister. It is called on the thread that boots the host.
-        emit: sends an effect. It is called on any thread, and returns at once.
+        make_persister: creates the host's persister. It is called on the thread that boots the host.
+        emit: sends an effect. It may be called on any thread, and must not block.
     """
 
     current = None
@@ -85,11 +85,11 @@ class RealHost(HostBase):
     # -------------------------------------------------------------- the coordinator's side
 
     def post(self, item: frames.InboxItem) -> None:
-        """Handles `item`. Any thread may call it."""
+        """Passes `item` to the host without blocking. Any thread may call it."""
         _ACCEPT[type(item)](self, item)
 
     def end(self) -> None:
-        """Cuts the host off. Its threads may run on, but their calls return None and their saves are not made."""
+        """Disconnects the host. Its threads may keep running, but their RPCs return None and their saves are lost."""
         self.ended = True
         with self._mu:
             calls = list(self._calls.values())
@@ -105,7 +105,7 @@ class RealHost(HostBase):
         self.loader.release_pools()
 
     def at_end(self, callback: Callable[[], None]) -> None:
-        """Has `end` call `callback`."""
+        """Registers `callback` to be called by `end`."""
         with self._mu:
             self._at_end.append(callback)
 
@@ -116,7 +116,7 @@ class RealHost(HostBase):
             self.roster.start("lab kill", kill)
 
     def forget(self) -> None:
-        """Frees everything that ran on the host. Called when it has ended and has no threads left."""
+        """Drops the host's references to the code under test. Called once the host and all its threads have ended."""
         self._controls = None
         self._handlers, self.services = {}, ()
         self._at_end.clear()
@@ -193,9 +193,9 @@ class RealHost(HostBase):
             return super().annotate(tag, text)
 
     def prolong_annotation(self, number: int) -> None:
-        """Has the latest annotation last until it is ended or its server is gone.
+        """Makes annotation `number`, if it is the latest, last until it is ended or its server stops.
 
-        If it has already been sent to the supervisor, it lasts only if it is ended.
+        If the annotation was already sent to the supervisor, it gets a duration only if it is ended explicitly.
         """
         last = self._last_annotation
         if last is not None and last.number == number:
@@ -246,7 +246,7 @@ class RealHost(HostBase):
         return None if pending.payload is None else decode(pending.payload)
 
     def sleep(self, seconds: float, /) -> None:
-        """`time.sleep` as server code sees it. It ends when the host ends."""
+        """Replaces `time.sleep` for server code. Raises `HostEnded` as soon as the host ends."""
         if not isinstance(seconds, (int, float)) or not 0 < seconds <= threading.TIMEOUT_MAX:
             time.sleep(seconds)
             return
@@ -269,12 +269,12 @@ class _PendingCall:
         self.error = ""
 
     def finish(self, payload: bytes | None, error: str) -> None:
-        """Sets the outcome. Called once."""
+        """Sets the outcome and wakes the waiting thread. Call it only once."""
         self.payload, self.error = payload, error
         self._lock.release()
 
     def wait(self, timeout: float | None) -> bool:
-        """Waits for `finish`, at most `timeout` seconds. Returns whether it was called."""
+        """Waits up to `timeout` seconds for `finish` to be called. Returns False on a timeout."""
         if timeout is None:
             return self._lock.acquire()
         return self._lock.acquire(timeout=min(max(timeout, 0), threading.TIMEOUT_MAX))

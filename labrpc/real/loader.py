@@ -16,12 +16,7 @@ __all__ = ["RealLoader"]
 
 
 class RealLoader(Loader):
-    """The modules of one incarnation; see `labrpc.hosts.code.loader.Loader`.
-
-    Args:
-        host: the host that the modules belong to.
-        bundle: the server packages and programs, compiled without preemption points.
-    """
+    """Loads the modules of one incarnation; see `labrpc.hosts.code.loader.Loader`."""
 
     _fills = stdlib.FILLS
 

@@ -1,10 +1,10 @@
-"""Tells whether the machine had time for the servers of a run on the real clock.
+"""Measures whether the machine was too busy to run the servers on time, in a run on the real clock.
 
     a process that only sleeps, 5 ms at a time --how late it woke up----------------> MachineWatch --> `RealClock.lost`
     the test's thread, which handles every message --how long it waited for a CPU -->
 
-A correct server sleeps most of the time, and so does that process: what it loses, such a server loses, too. It shows a
-machine that stands still as a whole. The other figure, which only Linux has, shows one that is shared with too many.
+A correct server sleeps most of the time, like the sleeping process, so both are delayed alike. That delay reveals a
+pause of the whole machine. The wait for a CPU, which only Linux reports, reveals a machine with too many processes.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ __all__ = ["MachineWatch"]
 
 _TICK_S = 0.005
 _WINDOW_S = 0.25
-"""Losses are added up over so long: many short ones delay a server as one long one does."""
+"""Delays are summed over a window of this length: many short delays slow a server as much as a long one."""
 
 _LEAST_S = 0.02
-"""A loss that is worth a line."""
+"""The sleeping process reports a window only if its delay is longer than this."""
 
 _CAN_POLL = hasattr(os, "set_blocking")
-"""False on Windows before Python 3.12."""
+"""Whether a pipe can be read without blocking. False on Windows before Python 3.12."""
 
 _PROGRAM = f"""
 import os, time
@@ -44,10 +44,10 @@ while os.getppid() == parent:
 
 
 class MachineWatch:
-    """Watches from now on, until it is closed.
+    """Measures the machine's delays from its creation until `close`.
 
     Args:
-        origin_ns: the run's beginning by `time.monotonic_ns`, which is the same in all processes.
+        origin_ns: the start of the run as a `time.monotonic_ns` value, which is comparable across processes.
     """
 
     def __init__(self, origin_ns: int) -> None:
@@ -69,7 +69,7 @@ class MachineWatch:
             os.set_blocking(self._pipe.fileno(), False)
 
     def look(self) -> None:
-        """Adds what the calling thread had to wait for a processor since the last look, if that was a window ago."""
+        """Records how long the calling thread has waited for a CPU since the last sample. Samples once per window."""
         now = time.monotonic_ns()
         if now < self._next_look_ns:
             return
@@ -84,7 +84,7 @@ class MachineWatch:
 
     @property
     def lost(self) -> Stall:
-        """The most time that the machine took from a process in a quarter of a second, and when."""
+        """The longest total delay within one window (a quarter of a second), and when it occurred."""
         while not self._pipe.closed and (_CAN_POLL or self._process.returncode is not None):
             try:
                 data = os.read(self._pipe.fileno(), 1 << 16)
@@ -98,7 +98,7 @@ class MachineWatch:
         return self._longest
 
     def close(self) -> None:
-        """Ends the process. `lost` still says what it found."""
+        """Ends the sleeping process. `lost` remains available."""
         if not self._pipe.closed:
             self._process.kill()
             self._process.wait()
@@ -107,7 +107,7 @@ class MachineWatch:
 
 
 def _waited_ns() -> int:
-    """How long the calling thread has been ready to run, and did not; 0 where the system does not tell."""
+    """Returns the total time that the calling thread has waited for a CPU, or 0 if the system does not report it."""
     try:
         return int(Path("/proc/thread-self/schedstat").read_text(encoding="ascii").split()[1])
     except (OSError, ValueError, IndexError):

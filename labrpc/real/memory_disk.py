@@ -1,9 +1,9 @@
-"""The disk of a server on threads of the supervisor's process: in memory, with delays like those of a real disk.
+"""An in-memory disk with realistic delays, for a server that runs on threads of the supervisor's process.
 
     save_async --Save--> supervisor ... 0 to 5 ms ... --Saved--> supervisor, then the future is done
 
-The supervisor is told of each save and keeps the durable contents. Futures and the order of saves are as in
-`labrpc.virtual.persister`. The coordinator decides what a crash leaves.
+Each save is sent to the supervisor, which keeps the durable contents. Futures and the order of saves are as in
+`labrpc.virtual.persister`. The coordinator decides which saves survive a crash.
 """
 
 from __future__ import annotations
@@ -22,11 +22,7 @@ __all__ = ["MemoryDisk"]
 
 
 class MemoryDisk(LatestContents):
-    """See `labrpc.Persister`.
-
-    Args:
-        host: the host that the disk belongs to. `host.found` has the disk's contents at the start.
-    """
+    """An in-memory `labrpc.Persister` for `host`. Its initial contents are `host.found`."""
 
     def __init__(self, host: RealHost) -> None:
         self._host = host
@@ -71,7 +67,7 @@ class MemoryDisk(LatestContents):
         return save
 
     def _write(self) -> None:
-        """Completes one save after the other, none before it is due."""
+        """Completes the queued saves in order, each when it is due."""
         while (write := self._writes.get()) is not None:
             due, save = write
             self._host.sleep(max(0, due - self._host.instant()) / 1e9)

@@ -31,10 +31,10 @@ _MOST_KEPT = 64 << 20
 
 
 class LostSave(HarnessError):
-    """A save that a server had reported durable is not on its disk. `DiskPersister` or the file system is to blame.
+    """A save that a server reported as durable is missing from its disk: a fault of `DiskPersister` or the file system.
 
     Attributes:
-        files: the contents of each file on the disk, by name; empty if they were more than 64 MiB.
+        files: the contents of each file on the disk, by name; empty if they total more than 64 MiB.
     """
 
     def __init__(self, text: str, files: dict[str, bytes]) -> None:
@@ -43,16 +43,18 @@ class LostSave(HarnessError):
 
 
 def advice(error: Exception) -> str:
-    """Adds to an error of the file system what to do about it."""
+    """Returns the message of a file system error, followed by advice on how to fix it."""
     return f"{error}; set TMPDIR to a folder on a file system that has room and may be written to"
 
 
 class MirroredDisk(LatestContents):
-    """See `labrpc.Persister`. After a failed save no save ever returns: the server stands still, and the run is over.
+    """A `labrpc.Persister` on a real disk that also reports each save to the supervisor.
+
+    After a save fails, no save ever returns: the server hangs, and the run ends.
 
     Args:
         folder: the server's own folder.
-        host: reports to the supervisor. Once its `emit` has returned, the effect will arrive whatever happens.
+        host: sends the reports. Once its `emit` has returned, the effect arrives even if the process is killed.
     """
 
     def __init__(self, folder: str, host: RealHost) -> None:
@@ -67,7 +69,7 @@ class MirroredDisk(LatestContents):
 
     def save_async(self, raft_state: bytes, snapshot: bytes | None = None) -> MirroredSave:
         check_save(raft_state, snapshot)
-        with self._mu:  # the supervisor hears of saves in the order in which the disk gets them
+        with self._mu:  # so that the supervisor and the disk get the saves in the same order
             self._count += 1
             number, save = self._count, MirroredSave(self)
             self._hand_over(raft_state, snapshot)
@@ -85,7 +87,7 @@ class MirroredDisk(LatestContents):
         save.finish()
 
     def is_calling_back(self) -> bool:
-        """Whether the caller is the callback of a save. Such a caller must not wait for another save."""
+        """Whether the caller runs inside the callback of a save. Such a caller must not wait for another save."""
         return self._disk.is_calling_back()
 
     def _on_failure(self, error: OSError) -> None:
@@ -106,21 +108,21 @@ class MirroredSave(ThreadedSave):
 
 
 def recovered(folder: Path, survivors: Sequence[Contents], title: str) -> Contents:
-    """Reads what a restart would find in `folder`, with the same recovery as the server itself.
+    """Returns the contents that a restart would find in `folder`, using the server's own recovery code.
 
     Args:
-        survivors: the contents that the disk may have: those of the last save reported durable, and of each later save.
-        title: the server's name for the error, such as `server 2`.
+        survivors: the allowed contents: those of the last save reported durable, and of each later save.
+        title: the server's name in error messages, such as `server 2`.
 
     Raises:
-        LostSave: the disk has none of these contents.
-        HarnessError: of the file system.
+        LostSave: the disk has none of the allowed contents.
+        HarnessError: the file system failed.
     """
     try:
-        files = _read_all(folder)  # to open it cuts off what a kill has torn
+        files = _read_all(folder)  # read them first: opening the store truncates a torn write
         store = DiskStore(RealFiles(folder))
         store.close()
-    except (DiskCorruption, UsageError) as error:  # UsageError: even what says that it is a disk of ours is damaged
+    except (DiskCorruption, UsageError) as error:  # UsageError: the folder is no longer recognised as a disk
         raise LostSave(f"{title} lost a save that it had reported durable: {error}", files) from None
     except OSError as error:
         raise HarnessError(f"the disk of {title} cannot be opened: {advice(error)}") from None

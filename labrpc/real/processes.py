@@ -3,11 +3,12 @@
     coordinator --post--> RealProcess --socket--> child (`labrpc.real.child`)
     coordinator's mailbox <--emit-- reader thread <--sockets-- all children
 
-A crash is SIGKILL at any instant. A pause is SIGSTOP. A restarted server finds what is on its disk, which is a folder
-of its own inside the run's folder. The run's folder is removed when the run is over, however it ended. After each crash
-the server's folder is compared with the saves that the server had reported. A child that dies, writes garbage or does
-not read is reported by name. One reader thread reads from all children, and writes what a child did not take at
-once, so `post` never waits.
+A crash is a SIGKILL, which may come at any instant. A pause is a SIGSTOP. Each server's disk is a subfolder of the
+run's folder, which is removed however the run ends. After each crash, the server's disk is checked against the saves
+that the server had reported. A child that dies, writes garbage or stops reading is reported by name.
+
+One reader thread reads from all children. It also writes any data that a child's socket did not accept at once, so
+`post` never blocks.
 """
 
 from __future__ import annotations
@@ -44,13 +45,13 @@ from labrpc.wire.socket_messages import Splitter, frame
 __all__ = ["RealProcess", "RealProcessMachines"]
 
 MOST_UNREAD = 64 << 20
-"""The most bytes that may wait for a child to read them."""
+"""The most bytes that may be queued for a child to read."""
 
 LONGEST_UNREAD_S = 20.0
-"""Seconds that a child may read nothing while something waits for it. Pauses of the child do not count."""
+"""Seconds that a child may go without reading while data is queued for it. Time while it is paused does not count."""
 
 MOST_UNHANDLED = 20_000
-"""Number of effects in the mailbox from which children must wait until the coordinator has caught up."""
+"""With more effects than this in the mailbox, reading from children pauses until the coordinator catches up."""
 
 _PATIENCE_S = 2.0
 """Seconds that a child may take to end after it has closed its connection."""
@@ -63,16 +64,15 @@ _decode_effect = msgspec.msgpack.Decoder(frames.Effect).decode
 
 
 class RealProcessMachines:
-    """Makes hosts in children of `fork_server`, each with a disk.
+    """Creates hosts in child processes of `fork_server`. Each server gets a real disk.
 
     Args:
         bundle: the code under test, without preemption points.
-        switch_interval: seconds that a thread may keep the interpreter's lock while others wait for it; None leaves
-            Python's own.
+        switch_interval: the value for `sys.setswitchinterval`, in seconds. None keeps Python's default.
         longest_unread_s: see `LONGEST_UNREAD_S`.
 
     Raises:
-        UsageError: there is no place for the disks. The text says what to set.
+        UsageError: the folder for the disks cannot be created.
     """
 
     def __init__(
@@ -93,16 +93,16 @@ class RealProcessMachines:
         self._machines: set[RealProcess] = set()
         self._disks: dict[str, DiskFolder] = {}
         self.folder = _make_folder(fork_server)
-        """The run's folder. It has a folder for each server's disk, and one for each restart after a shutdown."""
+        """The run's folder. It has a subfolder for each server's disk, and one for each restart after a shutdown."""
         self._made = 0
         self.reader = _ReaderThread(self.mailbox)
         atexit.register(self.close)
 
     def create(self, settings: frames.HostSettings) -> RealProcess:
-        """Makes one incarnation of one host.
+        """Starts the process for one incarnation of a host.
 
         Raises:
-            UsageError: the system has no file or process left for it. The text says what to set.
+            UsageError: the system is out of files or processes.
         """
         machine = RealProcess(self, settings)
         self._machines.add(machine)
@@ -115,18 +115,17 @@ class RealProcessMachines:
             return self.fork_server.fork("real", settings, self._bundle, file, arguments)
 
     def new_path(self, what: str) -> Path:
-        """A new path in the run's folder."""
+        """Returns an unused path in the run's folder."""
         self._made += 1
         return self.folder / f"{what}-{self._made}"
 
     def disk_of(self, name: str) -> DiskFolder | None:
-        """The disk that host `name` starts from next. A clerk has no disk."""
+        """Returns the disk from which host `name` starts next, or None for a clerk."""
         if is_clerk(name):
             return None
         return self._disks.setdefault(name, DiskFolder(self.folder / f"server-{name}", Contents(b"", b"")))
 
     def set_disk(self, name: str, disk: DiskFolder) -> None:
-        """Has host `name` start from `disk` from now on."""
         self._disks[name] = disk
 
     def forget(self, machine: RealProcess) -> None:
@@ -142,7 +141,7 @@ class RealProcessMachines:
 
 
 class DiskFolder(NamedTuple):
-    """A server's disk while the server is down: its folder, and the contents."""
+    """A server's disk while the server is down."""
 
     folder: Path
     contents: Contents
@@ -160,21 +159,21 @@ class RealProcess:
         disk = machines.disk_of(settings.name)
         self._folder = None if disk is None else disk.folder
         self._claims = MemoryPersister(*(disk.contents if disk is not None else ()))
-        """The contents of its disk, as the child reports them."""
+        """The contents of the child's disk, according to the saves that the child has reported."""
         self._errors = machines.new_path(f"stderr-{settings.name}")
         self._reading = threading.Lock()
         """Held while reading from the socket, until everything read has been handled."""
         self._writing = threading.Lock()
         self._unread: deque[memoryview] = deque()
-        """Bytes that the child has not taken yet."""
+        """The bytes that are still to be written to the child's socket."""
         self._unread_bytes = 0
         self._took_at = 0.0
-        """When the child last took something, or nothing was waiting for it."""
+        """When the child last accepted data, or when data was last added to an empty queue."""
         self._last_at = 0
         self._paused = False
         self._ended = False
         self.is_over = False
-        """Whether nothing more can come from the child: its socket has ended, or it was reported."""
+        """Whether no more effects can come from the child, because its socket closed or its failure was reported."""
         try:
             self.pid, self.connection = machines.fork(settings, self._errors, self._folder)
         except OSError as error:
@@ -202,7 +201,7 @@ class RealProcess:
                 self._machines.reader.watch(self, for_writing=True)
 
     def pause(self, paused: bool) -> None:
-        """Stops the process, whatever it is doing, or lets it go on."""
+        """Pauses the process, whatever it is doing, or resumes it."""
         if paused == self._paused:
             return
         self._paused = paused
@@ -213,7 +212,7 @@ class RealProcess:
             self._continue()
 
     def end(self) -> None:
-        """Kills the process. Nothing of it runs when this returns."""
+        """Kills the process, and returns only when it is dead."""
         if self._ended:
             return
         self._ended = True
@@ -226,13 +225,13 @@ class RealProcess:
         self._machines.forget(self)
 
     def surviving_disk(self) -> MemoryPersister:
-        """What a crash at this instant leaves.
+        """Returns the disk contents that a crash at this instant leaves, and sets them up for the next incarnation.
 
-        If the process goes on, because it was shut down, its successor starts from a copy of the disk.
+        After a shutdown the process keeps running, so the next incarnation starts from a copy of the disk.
 
         Raises:
             LostSave: the disk lacks a save that the server had reported durable.
-            HarnessError: of the file system.
+            HarnessError: the file system failed.
         """
         folder = self._folder
         if folder is None:
@@ -248,15 +247,12 @@ class RealProcess:
         return MemoryPersister(*contents)
 
     def _copy_disk(self, folder: Path) -> tuple[Path, list[Contents]]:
-        """Copies `folder` at one instant, between two system calls of the process.
-
-        Returns the copy, and the contents that it may have.
-        """
+        """Copies `folder` while the process is stopped. Returns the copy's path, and the contents that it may have."""
         copy = self._machines.new_path(f"server-{self._name}")
         self._machines.fork_server.stop(self.pid)
         try:
             self.take_in_all()
-            survivors = self._claims.survivors()  # now: when it goes on, they will soon be others
+            survivors = self._claims.survivors()  # before the process resumes and saves again
             if folder.exists():
                 shutil.copytree(folder, copy)
         except (OSError, shutil.Error) as error:
@@ -292,12 +288,12 @@ class RealProcess:
             return not self.is_over
 
     def take_in_all(self) -> None:
-        """Reads and handles everything that the child has sent. The child is stopped or dead."""
+        """Reads and handles everything that the child has sent. The child must be stopped or dead."""
         while self.take_in():
             pass
 
     def _accept(self, effect: frames.Effect) -> None:
-        # Its threads send in another order than they look at the clock in; and it may lie.
+        # Timestamps may be out of order, because several threads send them. The child may also lie.
         effect.at = self._last_at = min(max(effect.at, self._last_at), time.monotonic_ns())
         if isinstance(effect, frames.Save):
             if self._claims.begin(effect.raft_state, effect.snapshot) != effect.number:
@@ -310,11 +306,11 @@ class RealProcess:
         self._machines.mailbox.put(ArrivingEffect(self._name, self._incarnation, effect))
 
     def write_on(self) -> None:
-        """Writes as much as the child takes now."""
+        """Writes as much of the queued data as the child's socket accepts now."""
         with self._writing:
             if not self._ended:
                 self._write()
-            if not self._unread:  # not later: who posts then may have more that has to wait
+            if not self._unread:  # under the lock, or this could cancel the watch of a later `post`
                 self._machines.reader.watch(self, for_writing=False)
 
     def _write(self) -> None:
@@ -335,7 +331,7 @@ class RealProcess:
             self._unread_bytes = 0
 
     def check_patience(self) -> None:
-        """Reports that the child does not read what is sent to it."""
+        """Kills and reports the child if it has not read for too long, or if too much data is queued for it."""
         waited = time.monotonic() - self._took_at
         if self._unread and not self._paused and waited > self._machines.longest_unread_s:
             why = f"for {waited:.0f} s"
@@ -347,8 +343,8 @@ class RealProcess:
             self._report(f"its process does not read what is sent to it, {why}", kill=True)
 
     def _report_end(self) -> None:
-        """Handles the end of the socket."""
-        if self._ended:  # it was killed: that it was in the middle of a frame means nothing
+        """Reports that the child's socket has closed, and why, unless `end` killed the child."""
+        if self._ended:  # it was killed on purpose, so a partial frame is no error
             self.is_over = True
             return
         middle = " in the middle of a frame" if self._splitter.left else ""
@@ -361,7 +357,7 @@ class RealProcess:
             self._report(f"its process died ({describe_status(status)}){middle}")
 
     def _report(self, text: str, *, kind: str = "process", kill: bool = False) -> None:
-        """Reports a failure to the coordinator, as the last effect of this process. The reader's lock is held."""
+        """Reports a failure to the coordinator, as the last effect of this process. The caller holds `_reading`."""
         if self.is_over or self._ended:
             return
         self.is_over = True
@@ -382,7 +378,7 @@ class RealProcess:
 
 
 class _ReaderThread:
-    """The thread that reads from all children, and writes what they did not take at once."""
+    """The thread that reads from all children, and writes the data that their sockets did not accept at once."""
 
     def __init__(self, mailbox: Mailbox) -> None:
         self._mailbox = mailbox
@@ -407,7 +403,7 @@ class _ReaderThread:
                 self._selector.unregister(machine.connection)
 
     def watch(self, machine: RealProcess, *, for_writing: bool) -> None:
-        """Sets whether the thread also waits until `machine` takes more."""
+        """Sets whether the thread also waits for the socket of `machine` to become writable."""
         with self._mu:
             if machine in self._machines:
                 events = selectors.EVENT_READ | (selectors.EVENT_WRITE if for_writing else 0)
@@ -450,7 +446,7 @@ class _ReaderThread:
 
 
 def _make_folder(fork_server: ForkServer) -> Path:
-    """Makes a folder for one run. It is removed however the run ends."""
+    """Creates the run's folder, and checks that it is writable. The folder is removed however the run ends."""
     try:
         folder = Path(tempfile.gettempdir()).resolve() / f"raftlab-{secrets.token_hex(6)}"
         fork_server.remove_at_end(str(folder))

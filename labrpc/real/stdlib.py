@@ -1,4 +1,4 @@
-"""The standard library that server code sees on the real clock: Python's own, except for what reaches out of a host.
+"""The standard library that server code sees on the real clock: Python's own, with changes that isolate each host.
 
 The same modules are allowed and refused as on virtual time.
 """
@@ -27,7 +27,7 @@ def _os(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, A
 
 
 def _random(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """The functions of `random` are methods of one generator. Here it is the host's own generator."""
+    """Returns the namespace of `random`, with its functions bound to a generator of the host's own."""
     own = random.Random(f"{host.streams.path} {host.settings.key.hex()}")
     bound = {name: getattr(own, name) for name in random.__all__ if hasattr(own, name)}
     return {**vars(random), **bound, "__all__": list(random.__all__)}
@@ -39,7 +39,7 @@ def _time(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str,
 
 class _End(socket.socket):
     def __del__(self) -> None:
-        self.close()  # without a warning: a crash closes nothing
+        self.close()  # avoids a ResourceWarning: a crashed server cannot close its sockets
 
 
 def _socketpair() -> tuple[socket.socket, ...]:
@@ -47,14 +47,14 @@ def _socketpair() -> tuple[socket.socket, ...]:
 
 
 def _socket(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """Enough for an event loop."""
+    """Returns a `socket` namespace with only what an event loop needs. Network sockets are refused."""
     refused = network.refusing("sockets need the virtual clock; leave out --clock real")
     names = "create_connection", "create_server", "getaddrinfo", "gethostbyname", "socket"
     return {**network.socket_constants(), **dict.fromkeys(names, refused), "socketpair": _socketpair}
 
 
 def _select(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """An event loop must come back from C now and then, or it could not be ended."""
+    """Returns a `select` namespace with a capped timeout: a thread cannot be ended while it is blocked in C."""
 
     def briefly(read: Any, write: Any, urgent: Any, timeout: float | None = None) -> Any:
         return select.select(

@@ -20,7 +20,7 @@ from labrpc.wire import frames
 __all__ = ["ArrivingEffect", "Mailbox", "RealMachine", "RealMachines", "ThreadMachine", "ThreadMachines"]
 
 _PATIENCE_S = 2.0
-"""Seconds that the threads of all servers have to end after the run."""
+"""Seconds to wait after the run for the threads of all servers to end."""
 
 
 class ArrivingEffect(NamedTuple):
@@ -36,41 +36,40 @@ Mailbox = queue.SimpleQueue[ArrivingEffect | None]
 
 
 class RealMachine(Protocol):
-    """A host as the real clock sees it."""
+    """The interface through which the real clock controls a host."""
 
     def post(self, item: frames.InboxItem) -> None:
         """Sends `item` to the host and returns at once."""
 
     def end(self) -> None:
-        """Ends the host at this instant."""
+        """Ends the host immediately."""
 
     def pause(self, paused: bool) -> None:
-        """Stops the host or lets it go on, if that is possible. No items are sent to it while it is paused."""
+        """Pauses or resumes the host, if that is possible. No items are sent to a paused host."""
 
     def surviving_disk(self) -> MemoryPersister | None:
-        """What a crash now leaves on the host's own disk. None if it has no disk of its own."""
+        """Returns the contents of the host's own disk after a crash now, or None if it has no disk of its own."""
 
 
 class RealMachines(Protocol):
-    """Makes the machine of each incarnation. Their effects come into the mailbox."""
+    """Creates a machine for each incarnation of a host. The machines put their effects into `mailbox`."""
 
     mailbox: Mailbox
     warnings: list[str]
-    """Names of hosts that went on after the run's end. Complete after `close`."""
+    """Warnings about hosts whose threads kept running after the run ended. Complete after `close`."""
 
     def create(self, settings: frames.HostSettings) -> RealMachine: ...
 
     def close(self) -> None:
-        """Waits until nothing is left of the machines, which have all ended, or gives up."""
+        """Waits, up to a timeout, until the threads or processes of the ended machines are gone."""
 
 
 class ThreadMachines:
-    """Makes hosts in this process.
+    """Creates hosts that run on threads of this process.
 
     Args:
         bundle: the code under test, not instrumented.
-        switch_interval: seconds that a thread may keep the interpreter's lock while others wait for it; None leaves
-            Python's own.
+        switch_interval: the value for `sys.setswitchinterval`, in seconds. None keeps Python's default.
     """
 
     def __init__(self, bundle: CodeBundle, switch_interval: float | None = None) -> None:
@@ -99,8 +98,6 @@ class ThreadMachines:
 
 
 class ThreadMachine:
-    """One host in this process."""
-
     def __init__(self, host: RealHost, reaper: Reaper) -> None:
         self._host = host
         self._reaper = reaper
@@ -113,7 +110,7 @@ class ThreadMachine:
         self._reaper.take(self._host)
 
     def pause(self, paused: bool) -> None:
-        """Does nothing. The host's threads go on as far as they can without the network."""
+        """Does nothing. The host's threads keep running as far as they can without the network."""
 
     def surviving_disk(self) -> None:
         """Returns None: the coordinator keeps the disk."""

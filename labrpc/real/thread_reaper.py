@@ -22,16 +22,16 @@ _INTERVAL_S = 0.02
 
 
 class Reaper:
-    """The dead hosts of one run."""
+    """Ends the threads of a run's dead hosts, from a background thread."""
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
         self._dying: dict[RealHost, float] = {}
-        """Each host, with the instant (`time.monotonic`) from which `HostEnded` is raised in its threads."""
+        """The dead hosts, each with the `time.monotonic` deadline after which `HostEnded` is raised in its threads."""
         self._thread: threading.Thread | None = None
 
     def take(self, host: RealHost) -> None:
-        """Ends the threads of `host`, which is dead. Returns at once."""
+        """Starts to end the threads of the dead `host`, and returns at once."""
         host.kill()
         with self._changed:
             self._dying[host] = time.monotonic() + _GRACE_S
@@ -41,7 +41,7 @@ class Reaper:
             self._changed.notify_all()
 
     def survivors(self, patience: float) -> list[RealHost]:
-        """Waits up to `patience` seconds. Returns the hosts that still have threads then, and gives them up."""
+        """Waits up to `patience` seconds. Returns the hosts that still have threads, and stops trying to end them."""
         with self._changed:
             self._changed.wait_for(lambda: not self._dying, patience)
             left = list(self._dying)
@@ -64,7 +64,7 @@ class Reaper:
 
 
 def _press(host: RealHost, due: float) -> bool:
-    """Returns whether `host` has threads left. From `due` on it raises `HostEnded` in them."""
+    """Raises `HostEnded` in the threads of `host` once `due` has passed. Returns whether any threads are left."""
     if not host.roster.alive():
         host.forget()
         return False

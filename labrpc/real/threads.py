@@ -4,7 +4,7 @@
     HostThread   threading.Thread as server code sees it
     Workers      threads that run one handler or call after another
 
-A thread is on its host's roster during all the time in which it may run code under test.
+A thread is on its host's roster for as long as it may run code under test.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ IDLE = "lab idle"
 
 
 class ThreadedHost(CodeHost, context.Environment, Protocol):
-    """A host on real threads, as its threads, its standard library and its diagnosis see it."""
+    """The interface of a real host that its threads, its standard library and `labrpc.real.diagnosis` use."""
 
     streams: Streams
     roster: Roster
@@ -47,11 +47,10 @@ class ThreadedHost(CodeHost, context.Environment, Protocol):
 
 
 class Roster:
-    """The threads of one host.
+    """The live threads of one host.
 
     Args:
-        host: the host that the threads belong to.
-        title: the host's title, such as `server 2`. The names of threads that the host itself starts begin with it.
+        title: the host's title, such as `server 2`. It prefixes the names of the threads that `start` creates.
     """
 
     def __init__(self, host: ThreadedHost, title: str) -> None:
@@ -61,18 +60,17 @@ class Roster:
         self._alive: dict[threading.Thread, None] = {}
 
     def start(self, name: str, function: Callable[[], object]) -> None:
-        """Starts a thread of the host that runs `function`."""
         thread = threading.Thread(target=self.live, args=(function,), name=self._prefix + name, daemon=True)
         self.add(thread)
         thread.start()
 
     def add(self, thread: threading.Thread) -> None:
-        """Puts `thread` on the roster, before it is started."""
+        """Adds `thread` to the roster. Call it before the thread starts."""
         with self._mu:
             self._alive[thread] = None
 
     def live(self, function: Callable[[], object]) -> None:
-        """Runs `function` on the calling thread, as one of the host's threads. An exception in it is reported."""
+        """Runs `function` on the calling thread, as one of the host's threads. Reports any exception that it raises."""
         me = threading.current_thread()
         context.enter(self._host)
         try:
@@ -90,22 +88,22 @@ class Roster:
             pass  # raised once more while the thread was ending
 
     def rename(self, name: str) -> None:
-        """Gives the calling thread, which `start` made, the name `name`."""
+        """Renames the calling thread, which must have been created by `start`."""
         threading.current_thread().name = self._prefix + name
 
     def name_of(self, thread: threading.Thread) -> str:
-        """The thread's name without the host's title."""
+        """Returns the thread's name without the host's title."""
         return thread.name.removeprefix(self._prefix)
 
     def alive(self) -> list[threading.Thread]:
-        """The threads that have not ended, in the order of their start."""
+        """Returns the threads that have not ended, in the order in which they started."""
         with self._mu:
             for thread in [thread for thread in self._alive if thread.ident is not None and not thread.is_alive()]:
-                del self._alive[thread]  # it was asked to end just as it left
+                del self._alive[thread]  # `HostEnded` interrupted it just before it removed itself
             return list(self._alive)
 
     def frames(self) -> list[tuple[str, FrameType]]:
-        """(name, innermost frame) of each thread that is not idle. The threads run on meanwhile."""
+        """Returns (name, innermost frame) of each thread that is not idle. The threads are not paused for this."""
         running = sys._current_frames()
         named = [(self.name_of(thread), running.get(thread.ident or 0)) for thread in self.alive()]
         return [(name, frame) for name, frame in named if frame is not None and name != IDLE]
@@ -124,11 +122,10 @@ class Roster:
 
 
 class Workers:
-    """Threads of a host that run one job after another. A new thread is started only if all are busy.
+    """A thread pool of a host. It starts a new thread only if all threads are busy.
 
     Args:
-        roster: the roster of the host.
-        most: the most threads to start. Further jobs wait.
+        most: the maximum number of threads. Further jobs wait in a queue.
     """
 
     def __init__(self, roster: Roster, most: int) -> None:
@@ -141,7 +138,7 @@ class Workers:
         self._jobs: queue.SimpleQueue[tuple[str, Callable[[Any], None], Any] | None] = queue.SimpleQueue()
 
     def submit(self, name: str, function: Callable[[Any], None], argument: Any) -> None:
-        """Runs `function(argument)` on a worker, which has the name `name` meanwhile."""
+        """Runs `function(argument)` on a worker thread, which is called `name` for the duration of the job."""
         with self._mu:
             self._free -= 1
             grows = self._free < 0 and self._count < self._most
@@ -175,11 +172,6 @@ class HostThread(threading.Thread):
     __module__ = "threading"
 
     def start(self) -> None:
-        """Starts the thread.
-
-        Raises:
-            RuntimeError: it was started before.
-        """
         host = _host()
         if host.ended:
             raise HostEnded
@@ -191,7 +183,7 @@ class HostThread(threading.Thread):
         super().start()
 
     def _run_and_report(self, host: ThreadedHost, run: Callable[[], None]) -> None:
-        del self.run  # it holds this thread
+        del self.run  # breaks the reference cycle with this thread
         try:
             run()
         except HostEnded:
@@ -212,7 +204,7 @@ HostTimer.__name__ = HostTimer.__qualname__ = "Timer"
 
 
 def namespace(host: ThreadedHost, module: ModuleType) -> dict[str, Any]:
-    """The contents of `module`, the host's `threading`: Python's own, except for threads and functions about them."""
+    """Returns the namespace of the host's `threading` module: Python's own, but limited to the host's threads."""
     host.stdlib["threading"] = module
     return {
         **{name: getattr(threading, name) for name in (*threading.__all__, "activeCount", "currentThread")},
@@ -229,7 +221,7 @@ def namespace(host: ThreadedHost, module: ModuleType) -> dict[str, Any]:
 
 
 def _excepthook(args: Any, /) -> None:
-    """Has the host report that a thread died of an exception. `SystemExit` is an ordinary end."""
+    """Reports to the host that a thread died of an exception. `SystemExit` counts as a normal exit."""
     if args.exc_type is not SystemExit:
         host = _host()
         thread = args.thread or threading.current_thread()

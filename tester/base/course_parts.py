@@ -1,11 +1,11 @@
-"""The parts that a course adds to the lab. Their files lie beside course.toml as the lab's own lie in a tree:
+"""Loads the parts that a course adds to the lab. Their files are beside course.toml, in the same layout as a lab:
 
     course.toml                        [part.7A] with a title and packages
     twophase/                          a package: the reference solution
     tests/labs/test_7a_commit.py       the graded tests, with their points
     docs/handouts/7a.md                the handout
 
-A process has the parts of one course. Their tests are trusted code, so the course is never looked for in a submission.
+A process uses one course at a time. A course's tests are trusted code, so a course is never loaded from a submission.
 """
 
 from __future__ import annotations
@@ -30,23 +30,25 @@ __all__ = [
 ]  # fmt: skip
 
 FILE = "course.toml"
-"""The file's name in a course's folder, and beside the lab, where students have it."""
+"""The name of a course's file, both in the course's folder and in a student's lab."""
 
 KEYS = ("title", "packages")
 """The keys of a table [part.NAME] that declare a part."""
 
 VARIABLE = "RAFTLAB_COURSE"
-"""The environment variable that tells a grading's workers the course's file."""
+"""The environment variable that passes the path of course.toml to grading workers."""
 
 _races = "off"
 
 _PACKAGE = re.compile(r"[a-z][a-z0-9_]*")
 _TAKEN = ("build", "dist", "docs", "labrpc", "pytest", "raftlab", "setup", "tester", "tests")
-"""Names that have another meaning in a student's tree."""
+"""Names that a course's package must not have, because a student's tree already uses them."""
 
 
 def use_course(path: Path | None) -> dict[str, Any]:
-    """Gives this process and its workers the parts that the file declares; returns its TOML. None is no course.
+    """Activates the course file at `path` for this process and its workers, and returns its parsed TOML.
+
+    If `path` is None, no course is active afterwards.
 
     Raises:
         UsageError: the file cannot be read, a declaration is wrong, or a declared part has no tests.
@@ -71,30 +73,30 @@ def use_course(path: Path | None) -> dict[str, Any]:
 
 
 def course_races() -> str:
-    """`Options.races` for the runs of the course that is in use."""
+    """Returns the active course's value for `Options.races`: "off" or "fail"."""
     return _races
 
 
 def use_inherited_course() -> None:
-    """In a worker: uses the course that `VARIABLE` names, if any."""
+    """Activates, in a worker process, the course that the environment variable `VARIABLE` names, if any."""
     if os.environ.get(VARIABLE) and course_folder() is None:
         use_course(Path(os.environ[VARIABLE]))
 
 
 def use_nearest_course(places: Iterable[Path]) -> None:
-    """For pytest: uses the first course with tests in or above one of `places`, or else the one beside the lab."""
+    """Activates the first course with tests in or above one of `places`, or else the course in the lab's folder."""
     above = (folder for place in map(Path.resolve, places) for folder in (place, *place.parents))
     found = (each / FILE for each in (*above, material_root()) if (each / FILE).is_file() and (each / LABS).is_dir())
     use_course(next(found, None))
 
 
 def course_files(below: str) -> dict[str, Path]:
-    """Path in a tree -> file, for the files of the course's own parts in tests/labs or docs/handouts."""
+    """Returns the course's own files in `below` (tests/labs or docs/handouts), keyed by their path in a lab."""
     return {path: file for each in TABLE.values() for path, file in _files_of(each, below).items()}
 
 
 def files_of_tests() -> list[Path]:
-    """The files of graded tests of the lab and of the course. A tree may have more, of a course that is not in use."""
+    """Returns the graded test files of the lab and the active course. Files of other courses are left out."""
     files = {f"{LABS}/{file.name}": file for file in (material_root() / LABS).glob("test_*.py")} | course_files(LABS)
     return [file for path, file in sorted(files.items()) if part_of(path) in ("", *TABLE)]
 
@@ -143,14 +145,10 @@ def _check_tests(part: Part, where: str) -> None:
 
 
 def read_course(path: Path) -> dict[str, Any]:
-    """The file's TOML.
-
-    Raises:
-        UsageError: the file cannot be read.
-    """
+    """Parses a course file as TOML. Raises `UsageError` if it cannot be read or parsed."""
     try:
         text = "\n".join(re.split("\r\n?|\n", decoded(path.read_bytes())))
-        return tomllib.loads(text.replace("\N{NO-BREAK SPACE}", " "))  # word processors and web pages have them
+        return tomllib.loads(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
     except UnicodeDecodeError as error:

@@ -1,4 +1,4 @@
-"""Gives the processes that pin their servers to a CPU different ones, whichever commands have started them."""
+"""Reserves CPUs, so that processes that pin their servers to a CPU get different ones, even across commands."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["own_cpu", "take_cpu"]
 
 @functools.cache
 def own_cpu() -> int | None:
-    """The CPU that this process keeps until it ends; None if it cannot choose one."""
+    """Reserves a CPU until this process ends, and returns its number. Returns None if none can be reserved."""
     taken = take_cpu()
     if taken is None:
         return None
@@ -22,7 +22,10 @@ def own_cpu() -> int | None:
 
 
 def take_cpu() -> tuple[int, socket.socket] | None:
-    """Reserves the CPU with the fewest reservations, until the returned socket is closed. Only Linux can do that."""
+    """Reserves the CPU with the fewest reservations. Returns it with a socket that holds the reservation until closed.
+
+    Returns None on systems other than Linux.
+    """
     cpus = sorted(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else []
     for number, cpu in enumerate(itertools.cycle(cpus)):
         held = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

@@ -11,7 +11,10 @@ __all__ = ["collection_paused"]
 
 @contextmanager
 def collection_paused() -> Iterator[None]:
-    """A context manager or decorator. Full collections would visit the growing structure often, and free nothing."""
+    """Disables the garbage collector in a block or a decorated function.
+
+    While a large structure without cycles is built, full collections would traverse it often and free nothing.
+    """
     was_enabled = gc.isenabled()
     gc.disable()
     try:

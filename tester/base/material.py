@@ -1,8 +1,8 @@
-"""Where the lab's material lies: graded tests, handouts, mutants, and whatever else students are given.
+"""Locates the lab's material: graded tests, handouts, mutants, and whatever else students are given.
 
 a checkout, or a student's tree    tests/labs, docs/handouts, tests/mutants, pyproject.toml, … beside raft/
 an installed package               the same paths below tester/material/, where pyproject.toml puts them
-the students' package              likewise, with all else of their tree that is not the lab's code
+the students' package              also below tester/material/, with the rest of their tree except the lab's code
 """
 
 from __future__ import annotations
@@ -15,19 +15,19 @@ from labrpc.errors import UsageError
 __all__ = ["LABS", "MATERIAL", "SKELETON", "is_packed", "material_root", "place_of", "reference_root"]
 
 LABS = "tests/labs"
-"""The graded tests, seen from `material_root`."""
+"""The folder of the graded tests, relative to `material_root`."""
 
 MATERIAL = "tester/material"
-"""The folder for it in a package."""
+"""The folder of the material inside an installed package."""
 
 SKELETON = "tester/course/skeleton.json"
-"""Where students' labs and Gradescope's autograder keep the skeleton: path -> source. A checkout has no such file."""
+"""The JSON file with the skeleton's sources by path. It exists only in students' labs and Gradescope autograders."""
 
 _INSTALLED = Path(__file__).resolve().parent.with_name("material")
 
 
 def reference_root() -> Path:
-    """The folder that holds this installation's own raft/ and kvraft/."""
+    """Returns the folder that holds this installation's own raft/ and kvraft/."""
     spec = importlib.util.find_spec("raft")
     if spec is None or spec.origin is None:
         raise UsageError("no raft package is installed here; name one with --solution DIR")
@@ -35,7 +35,7 @@ def reference_root() -> Path:
 
 
 def material_root() -> Path:
-    """The folder that the material's paths start from."""
+    """Returns the folder that the material's paths, such as `LABS`, are relative to."""
     root = reference_root().resolve()
     return root if (root / LABS).is_dir() or not _INSTALLED.is_dir() else _INSTALLED
 
@@ -46,6 +46,6 @@ def is_packed(path: Path) -> bool:
 
 
 def place_of(root: Path, path: str) -> Path:
-    """Where a file or folder of the project lies, if its packages are in `root`."""
+    """Returns the location of the project file or folder `path`: in root/tester/material if there, else in `root`."""
     packed = root / MATERIAL / path
     return packed if packed.exists() else root / path

@@ -20,7 +20,7 @@ _GROUPS = {
     "tools": "hunt play replay shrink",
     "course": "update",
 }
-"""Package -> those of its members that version 0.2.0 had directly in `tester`."""
+"""For each subpackage, the modules in it that were directly in `tester` in version 0.2.0."""
 
 MOVED = {
     **{f"tester.{name}": f"tester.{group}.{name}" for group in _GROUPS for name in _GROUPS[group].split()},
@@ -62,7 +62,7 @@ MOVED = {
 
 
 class _Finder:
-    """Imports the simulator only if an old path is used, because the checker must work without it."""
+    """An import finder for the old paths. It imports `labrpc` lazily, because the checker must work without it."""
 
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
         if name not in MOVED and ".".join(name.split(".")[:2]) not in MOVED:

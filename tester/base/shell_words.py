@@ -1,4 +1,4 @@
-"""Commands and paths as they are printed, for the user's shell: a POSIX shell, or cmd and PowerShell alike."""
+"""Formats commands and paths for the user's shell: POSIX, or on Windows a form for both cmd and PowerShell."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from pathlib import Path
 __all__ = ["command_line", "folded", "quoted", "relative"]
 
 _PLAIN = re.compile(r"[\w/:=+][\w/:=+.-]*|\.[\w/.-]*|-[\w-]*(=[\w/:.-]+)?", re.ASCII)
-"""Words that neither cmd nor PowerShell reads in a way of its own."""
+"""Matches the words that need no quotes in either cmd or PowerShell."""
 
 
 def quoted(word: str | Path, *, is_windows: bool = os.name == "nt") -> str:
-    """`word` as one argument of a command."""
+    """Quotes `word`, if necessary, so that the shell reads it as one argument."""
     if not is_windows:
         return shlex.quote(str(word))
     text = word.as_posix() if isinstance(word, Path) else word
@@ -23,14 +23,13 @@ def quoted(word: str | Path, *, is_windows: bool = os.name == "nt") -> str:
 
 
 def command_line(words: Iterable[str]) -> str:
-    """The command that consists of `words`."""
     return " ".join(map(quoted, words))
 
 
 def folded(command: str, width: int, *, indent: int, is_windows: bool = os.name == "nt") -> str:
-    """`command`, which begins in column `indent`, in lines of at most `width` that the shell reads as one.
+    """Wraps `command`, which begins in column `indent`, into shell continuation lines of at most `width` columns.
 
-    cmd and PowerShell continue a line in different ways. So there a long command only gets a line of its own.
+    cmd and PowerShell continue lines differently, so on Windows a long command is only moved to a line of its own.
     """
     if indent + len(command) <= width:
         return command
@@ -46,7 +45,7 @@ def folded(command: str, width: int, *, indent: int, is_windows: bool = os.name 
 
 
 def relative(path: Path, start: Path | None = None) -> str:
-    """The way from `start`, or from the current folder, to `path`, with `/`. To another drive it is the whole path."""
+    """Returns `path` relative to `start` (default: the current folder), with `/`. On another drive it is absolute."""
     try:
         return Path(os.path.relpath(path, start)).as_posix()
     except ValueError:

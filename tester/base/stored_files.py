@@ -30,23 +30,23 @@ _MARKS = (
 
 
 def decoded(data: bytes) -> str:
-    """The text in `data`, without its byte-order mark.
+    """Decodes `data` in the encoding that its byte-order mark names, or as UTF-8. The mark is removed.
 
     Raises:
-        UnicodeDecodeError: it is in another encoding, or no text.
+        UnicodeDecodeError: `data` is not text in that encoding.
     """
     return data.decode(next((encoding for mark, encoding in _MARKS if data.startswith(mark)), "utf-8"))
 
 
 def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given: object) -> T:
-    """The `kind` in a file: TOML if its name ends in .toml, else JSON.
+    """Loads a file as an instance of `kind`. The file is TOML if its name ends in .toml, and JSON otherwise.
 
     Args:
-        remedy: what to do if the content is wrong.
-        given: fields that the file must not have, such as a name that is the file's.
+        remedy: the advice in the error message if the content is wrong.
+        given: fields that the caller supplies and the file must not contain, such as a name taken from its path.
 
     Raises:
-        UsageError: the file cannot be read, or is no `kind`. The message begins with `path`, and names the field.
+        UsageError: the file cannot be read, or does not match `kind`. The message names `path` and the field.
     """
     language = "TOML" if path.suffix == ".toml" else "JSON"
     try:

@@ -3,8 +3,8 @@
     UTF-8     2.0193  C1◄──F1    1 votes for 0, term 1 (§5.2)
     ASCII     2.0193  C1<--F1    1 votes for 0, term 1 (section 5.2)
 
-Columns stay aligned: a replacement is as wide as the character, or takes its room from the gap before the next column.
-Letters become question marks, because a similar letter would make another name.
+Columns stay aligned: if a replacement is wider than the character, the gap before the next column is narrowed.
+Letters become question marks, because a similar letter would spell a different name.
 """
 
 from __future__ import annotations
@@ -28,20 +28,20 @@ _SIMILAR = {
 }  # fmt: skip
 
 _GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃]))")
-"""The rest of a column's text, and the blanks before the next column."""
+"""Matches the rest of a column's text, and the spaces before the next column."""
 
 
 def replace_what_cannot_be_shown() -> None:
-    """From now on, stdout and stderr show something similar for each character that their encodings lack."""
+    """Makes stdout and stderr print a similar ASCII text for each character that their encoding lacks."""
     codecs.register_error(_HANDLER, _replace)
     for stream in (sys.stdout, sys.stderr):
-        reconfigure = getattr(stream, "reconfigure", None)  # what others have put there may lack it
+        reconfigure = getattr(stream, "reconfigure", None)  # a replaced stream may lack this method
         if reconfigure is not None:
             reconfigure(errors=_HANDLER)
 
 
 def _replace(error: UnicodeError) -> tuple[str, int]:
-    """The handler for `codecs.register_error`: a replacement, and where encoding goes on."""
+    """Handles an encoding error for `codecs.register_error`. Returns the replacement and the position to resume at."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
     text, after = error.object, error.start + 1
@@ -58,7 +58,7 @@ def _replace(error: UnicodeError) -> tuple[str, int]:
 
 
 def _similar(character: str) -> str:
-    """What looks like `character` in ASCII; a question mark for each column that it takes if nothing does."""
+    """Returns ASCII text that looks like `character`, or else one question mark for each column of its width."""
     if character in _SIMILAR:
         return _SIMILAR[character]
     name = unicodedata.name(character, "")

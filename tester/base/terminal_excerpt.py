@@ -1,8 +1,8 @@
-"""Bounds what a command shows of something long on a terminal, and tells where all of it is.
+"""Shortens long output for a terminal to its first and last lines.
 
     lines --add--> the first ones at once, ... 12,345 lines are left out ..., the last ones at the end
 
-Nothing is left out where the output is read by a program, such as `less`.
+Callers turn this off when the output goes to a program, such as `less`.
 """
 
 from __future__ import annotations
@@ -14,21 +14,21 @@ from typing import Generic, TypeVar
 __all__ = ["Excerpt", "clipped", "excerpt"]
 
 FIRST, LAST = 500, 300
-"""How many lines are shown of the beginning and of the end."""
+"""How many lines are shown at the beginning and at the end."""
 
 MOST_CHARACTERS = 2000
-"""Of one line."""
+"""The length at which a line is cut."""
 
 Line = TypeVar("Line")
 
 
 class Excerpt(Generic[Line]):
-    """Shows lines as they come, up to a number, and the last ones at the end.
+    """Shows the first `FIRST` lines as they are added, and the last `LAST` lines on `close`.
 
     Args:
         show: shows one line.
-        tell: called with the number of lines that are left out, before the last ones are shown.
-        is_bounded: whether any are.
+        tell: called with the number of omitted lines, before the last lines are shown.
+        is_bounded: if False, all lines are shown.
     """
 
     def __init__(self, show: Callable[[Line], None], tell: Callable[[int], None], *, is_bounded: bool = True) -> None:
@@ -38,7 +38,6 @@ class Excerpt(Generic[Line]):
         self.count = 0
 
     def add(self, line: Line) -> None:
-        """Takes the next line."""
         self.count += 1
         if self._is_bounded and self.count > FIRST:
             self._last.append(line)
@@ -46,7 +45,7 @@ class Excerpt(Generic[Line]):
             self._show(line)
 
     def close(self) -> None:
-        """Shows the last lines. There are no more."""
+        """Shows the last lines. Call it after the final `add`."""
         left_out = self.count - FIRST - len(self._last)
         if self._last and left_out > 0:
             self._tell(left_out)
@@ -55,7 +54,7 @@ class Excerpt(Generic[Line]):
 
 
 def clipped(line: str, *, most: int = MOST_CHARACTERS) -> str:
-    """`line`, or its first `most` characters and how many more there are."""
+    """Cuts `line` after `most` characters, and appends the number of characters that were cut."""
     more = len(line) - most
     if more <= 0:
         return line
@@ -64,7 +63,7 @@ def clipped(line: str, *, most: int = MOST_CHARACTERS) -> str:
 
 
 def excerpt(text: str) -> str:
-    """The beginning and the end of `text`, each line of which is clipped; `text` itself if it is not long."""
+    """Returns `text` with overlong lines clipped and, if it has too many lines, with the middle left out."""
     shown: list[str] = []
     lines = Excerpt[str](shown.append, lambda count: shown.append(f"… {count:,} lines are left out …"))
     for line in text.split("\n"):

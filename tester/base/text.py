@@ -1,4 +1,4 @@
-"""Small pieces of sentences, so that all messages write them alike."""
+"""Formats lists, times and values, so that all messages write them alike."""
 
 from __future__ import annotations
 
@@ -9,36 +9,36 @@ __all__ = ["contrasted", "listed", "seconds", "short_repr", "shortened", "some",
 
 
 def listed(items: Iterable[object]) -> str:
-    """The items as a sentence lists them: "a", "a and b", "a, b and c"."""
+    """Joins the items as in a sentence: "a", "a and b", "a, b and c"."""
     *others, last = [str(item) for item in items] or [""]
     return f"{', '.join(others)} and {last}" if others else last
 
 
 def some(names: Sequence[str], most: int = 5) -> str:
-    """The first few names, and the number of the others."""
+    """Lists the first `most` names and counts the rest, as in "a, b and 3 more"."""
     more = f" and {len(names) - most} more" if len(names) > most else ""
     return f"{', '.join(names[:most])}{more}"
 
 
 def seconds(at: int) -> str:
-    """A time in ns as verdicts write it."""
+    """Formats a time given in ns as seconds, such as "1.250 s"."""
     return f"{at / 1e9:.3f} s"
 
 
 def span(length: float) -> str:
-    """A length of time in seconds, with three digits and its unit."""
+    """Formats a duration given in seconds with a fitting unit, such as "1.50 s" or "12.5 ms"."""
     if length >= 1:
         return f"{length:.2f} s"
     return f"{length * 1e3:.3g} ms" if length >= 1e-5 else f"{length * 1e6:.3g} µs"
 
 
 def shortened(text: str, most: int) -> str:
-    """`text`, cut to at most `most` characters. An ellipsis marks the cut."""
+    """Cuts `text` to at most `most` characters. An ellipsis marks the cut."""
     return text if len(text) <= most else f"{text[: most - 1]}…"
 
 
 def short_repr(value: object, most: int = 40) -> str:
-    """Any value, also one from the code under test, as at most `most` printable characters."""
+    """Returns `repr(value)` as at most `most` printable characters, or the type's name if `repr` gives up."""
     try:
         text = repr(value)
     except (RecursionError, ValueError):  # too deep, or a number that is too long to print
@@ -47,7 +47,7 @@ def short_repr(value: object, most: int = 40) -> str:
 
 
 def contrasted(one: object, other: object, most: int = 40) -> tuple[str, str]:
-    """Two values as `short_repr` writes them, but cut so that their first difference shows."""
+    """Formats two values like `short_repr`, but cuts them so that their first difference stays visible."""
     first, second = short_repr(one, sys.maxsize), short_repr(other, sys.maxsize)
     pairs = enumerate(zip(first, second, strict=False))
     same = next((place for place, (a, b) in pairs if a != b), min(len(first), len(second)))

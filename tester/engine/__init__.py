@@ -1,4 +1,4 @@
-"""Runs tests. pytest, gradings, hunts, shrinking and the kill matrix all ask this package.
+"""Runs tests for pytest, gradings, hunts, shrinking and the kill matrix.
 
     RunSpec --execute--> Attempt, with its Run and its Status --> Result, which can be sent and stored
 

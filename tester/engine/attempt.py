@@ -30,11 +30,11 @@ During = contextlib.AbstractContextManager[Any]
 
 
 class LabTest(Protocol):
-    """A test that can run as often as wanted."""
+    """A test that can be run any number of times."""
 
     @property
     def name(self) -> str:
-        """The name of its function."""
+        """The name of the test function."""
         ...
 
     def attempt(self, run: Run) -> BaseException | None:
@@ -43,7 +43,7 @@ class LabTest(Protocol):
 
 
 def status_of(error: BaseException | None) -> Status:
-    """The status of a run whose test, or one of whose fixtures, has ended with `error`."""
+    """Returns the status of a run whose test or fixture raised `error`. None means that nothing was raised."""
     if error is None:
         return Status.PASSED
     if isinstance(error, pytest.skip.Exception | pytest.xfail.Exception):
@@ -53,7 +53,7 @@ def status_of(error: BaseException | None) -> Status:
 
 @dataclass
 class Attempt:
-    """One run of one test, at its end. Leaving its `with` block frees the run's journals.
+    """One finished run of one test. Leaving its `with` block frees the run's journals.
 
     Attributes:
         error: what the test raised; None if it passed or was skipped.
@@ -76,7 +76,7 @@ class Attempt:
         return RunSpec(self.test.name, self.run.seed, self.run.options, self.run.plan)
 
     def end_with(self, error: BaseException | None) -> None:
-        """Records what the test has raised."""
+        """Records the exception that the test raised, as a skip or as an error. None means that it passed."""
         if status_of(error) is Status.SKIPPED:
             self.error, self.skipped = None, str(error) or "no reason is given"
         elif isinstance(error, pytest.fail.Exception):
@@ -85,7 +85,7 @@ class Attempt:
             self.error = error
 
     def replace_by(self, other: Attempt) -> None:
-        """Frees this attempt's run, and takes over that of a repetition."""
+        """Frees this attempt's run, and replaces it by the run and the outcome of `other`."""
         self.run.discard()
         self.run, self.error, self.skipped = other.run, other.error, other.skipped
 
@@ -97,11 +97,11 @@ class Attempt:
 
 
 def execute(spec: RunSpec, test: LabTest | None = None, *, during: Callable[[Run], During] | None = None) -> Attempt:
-    """Makes the run of `spec`.
+    """Runs the test once, as `spec` describes.
 
     Args:
-        test: the test that `spec` names; by default it is a graded one.
-        during: gives the run a limit of another kind than `spec.cpu_s`.
+        test: the test to run. By default, the graded test named `spec.test` is looked up.
+        during: returns a context manager that limits the given run, in place of `spec.cpu_s`.
 
     Raises:
         UsageError: there is no such graded test.
@@ -112,7 +112,7 @@ def execute(spec: RunSpec, test: LabTest | None = None, *, during: Callable[[Run
 
 
 def attempt(test: LabTest, run: Run, *, during: During | None = None) -> Attempt:
-    """As `execute`, on an unused `run` of the caller's own. `during` is entered until the servers have ended."""
+    """Runs `test` on `run`, which must be unused. The context `during` is active until the servers have ended."""
     made, began = Attempt(test, run), time.process_time()
     try:
         with interrupts.deferred(run), during or contextlib.nullcontext():
@@ -128,7 +128,7 @@ def attempt(test: LabTest, run: Run, *, during: During | None = None) -> Attempt
 
 
 def _as_assertion(failed: BaseException) -> AssertionError:
-    """`pytest.fail()` as the failed `assert` that it stands for. A verdict's place is then the line of the test."""
+    """Converts a `pytest.fail()` exception to an `AssertionError` whose traceback ends at the test's own line."""
     last = own = failed.__traceback__
     while last is not None:
         if not last.tb_frame.f_globals.get("__name__", "").startswith("_pytest."):

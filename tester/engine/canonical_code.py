@@ -1,7 +1,7 @@
-"""A text form of a syntax tree that is the same on every version of Python.
+"""Serializes a syntax tree to a canonical text that is the same on every version of Python.
 
-Two trees have the same form if they differ only in layout, comments and docstrings. `ast.dump` would not do: versions
-add fields, print empty ones or omit them, and split f-strings into different pieces.
+Two trees have the same text if they differ only in layout, comments and docstrings. `ast.dump` is not stable enough:
+Python versions add fields, print or omit empty ones, and split f-strings into different pieces.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ __all__ = ["canonical", "is_docstring"]
 
 
 def canonical(node: object) -> str:
-    """The form of a node, or of the value of one of its fields; in ASCII."""
+    """Returns the canonical ASCII text of a syntax node, or of the value of one of its fields."""
     match node:
         case ast.Constant() | ast.MatchSingleton():
             return ascii(node.value)  # what `repr` escapes depends on the version of Unicode
@@ -33,7 +33,7 @@ def canonical(node: object) -> str:
 
 
 def is_docstring(node: object) -> bool:
-    """Whether it is a statement that is only a string. This includes the strings that describe attributes."""
+    """Whether `node` is a statement that is only a string. This includes the docstrings of attributes."""
     return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str)
 
 
@@ -43,7 +43,7 @@ def _field(node: ast.AST, name: str) -> object:
 
 
 def _merged(string: ast.expr) -> Iterator[str | ast.expr]:
-    """The pieces of an f-string, with adjacent text joined and empty text dropped."""
+    """Yields the pieces of an f-string, with adjacent text joined and empty text dropped."""
     for is_text, pieces in groupby(_pieces(string), key=lambda piece: isinstance(piece, str)):
         if not is_text:
             yield from pieces

@@ -1,13 +1,13 @@
-"""Hashes of the code that decides runs. A stored run is reused for as long as they stay the same.
+"""Hashes the code that can affect the outcome of runs. A stored run is reused as long as the hashes stay the same.
 
-with_tests(ENTRY, …)      the code that these modules decide runs with (`deciding_code.py`), and the graded tests
+with_tests(ENTRY, …)      these modules with all that they need for a run (`deciding_code.py`), and the graded tests
 without_tests(ENTRY, …)   the same without the graded tests
 file_of_tests(FILE)       the graded tests in one file
-solution(RAFT, KVRAFT)    the code under test: of kvraft/ the lab's modules, without the service that stands on them
+solution(RAFT, KVRAFT)    the code under test, without the subpackages of kvraft/, such as the service
 
-Each is the same on every version of Python, and ignores the words of docstrings. In the simulator and the tester,
-comments and layout are ignored too. In the tests, the solution and the programs on its hosts, they count: verdicts name
-lines there.
+Each hash is the same on every version of Python, and ignores the text of docstrings. In the simulator and the tester,
+comments and layout are ignored too. They count in the tests, the solution and the programs that run on hosts, because
+verdicts name line numbers in those files.
 """
 
 from __future__ import annotations
@@ -31,26 +31,26 @@ _PROGRAMS = "tester.programs."
 
 
 def with_tests(*entries: str) -> str:
-    """The hash of the graded tests, and of all code that decides their runs.
+    """Returns a hash of the graded tests, and of all code that can affect their runs.
 
     Args:
-        entries: the names of the modules that make the runs, as "tester.course.runs.worker".
+        entries: the names of the modules that execute the runs, such as "tester.course.runs.worker".
     """
     return _with_tests(entries, _files_in_labs())
 
 
 def file_of_tests(file: Path) -> str:
-    """The hash of one file of graded tests. Such files do not import each other."""
+    """Returns the hash of one file of graded tests. Such files do not import each other."""
     return _digest([(file.name, file)])
 
 
 def without_tests(*entries: str) -> str:
-    """As `with_tests`, without the graded tests. What they import counts, and so do other modules in their folder."""
+    """Returns a hash like `with_tests`, but without the test files. Their imports and helper modules still count."""
     return _without_tests(entries, _files_in_labs())
 
 
 def forget() -> None:
-    """Makes the next hashes read the files again. Otherwise a process reads them once for each set of tests."""
+    """Clears the cached hashes, so that the next call reads the files again."""
     _with_tests.cache_clear()
     _without_tests.cache_clear()
 
@@ -62,7 +62,7 @@ def _with_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
 
 @functools.cache
 def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
-    sources = own_sources()  # this file is among them, so a change of the method renews the cache
+    sources = own_sources()  # includes this file, so changing how hashes are made invalidates the cache
     tests = [path.read_bytes() for path in labs]
 
     def hashed() -> bytes:
@@ -78,7 +78,7 @@ def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
 
 
 def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
-    """The hash of the packages in these folders, and of a change that is made to them."""
+    """Returns a hash of the packages in the given folders, and of `change`, which describes an edit to them."""
     files = (
         *sorted(raft.rglob("*.py")),
         *sorted(kvraft.glob("*.py")),
@@ -88,7 +88,7 @@ def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
 
 
 def _files_in_labs() -> tuple[Path, ...]:
-    """The Python files in the lab's tests/labs, and the tests of the course's own parts."""
+    """Returns the Python files in the lab's tests/labs, and the tests of the course's own parts."""
     root = material_root()
     files = {path.relative_to(root).as_posix(): path for path in (root / LABS).rglob("*.py")} | course_files(LABS)
     return tuple(files[name] for name in sorted(files))
@@ -111,7 +111,7 @@ def _digest(files: Iterable[tuple[str, Path]], text: str = "") -> str:
 
 @functools.cache
 def _without_words(source: bytes) -> bytes:
-    """Python code with its docstrings emptied, each followed by as many lines as it had; other text as it is."""
+    """Empties the docstrings in `source`, keeping all line numbers. Returns invalid Python unchanged."""
     try:
         tree = parse(source)
     except (SyntaxError, ValueError):

@@ -1,4 +1,4 @@
-"""pdb in the code under test, in a run of pytest: at `breakpoint()` the simulator stops and the prompt opens.
+"""Runs the code under test with pdb. At `breakpoint()`, the simulator stops and the prompt opens.
 
     breakpoint() --DebuggedRun--> labrpc.virtual.debugger --q--> LeftDebugger in the test --> the session ends
 
@@ -25,11 +25,11 @@ _CALL = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
 
 
 class LeftDebugger(BaseException):
-    """The user has quit pdb, which ends the run. It is no Exception, because tests may catch those."""
+    """The user has quit pdb, which ends the run. It does not derive from `Exception`, because tests may catch that."""
 
 
 def calls_breakpoint(code: CodeBundle | Path) -> bool:
-    """Whether the code under test calls `breakpoint()`. A path is the folder of a solution."""
+    """Whether the code under test calls `breakpoint()`. `code` is a bundle, or the folder of a solution."""
     if isinstance(code, Path):
         files = (file for package in PACKAGES for file in (code / package).rglob("*.py"))
         texts = [file.read_text(encoding="utf-8", errors="replace") for file in files]
@@ -39,22 +39,17 @@ def calls_breakpoint(code: CodeBundle | Path) -> bool:
 
 
 def check_lines(code: CodeBundle, breaks: Sequence[Break]) -> None:
-    """Checks the breakpoints that name a line.
-
-    Raises:
-        UsageError: the code under test has no such line.
-    """
+    """Raises `UsageError` if a breakpoint names a line that the code under test does not have."""
     for each in breaks:
         if each.line:
             check_line(code, each.file, each.line)
 
 
 class DebuggedRun(Run):
-    """A run whose servers stop in pdb, at `breaks` and where their code says so.
+    """A run whose servers stop in pdb, at `breaks` and at each call of `breakpoint()`.
 
     Args:
-        breaks: where to stop, beside the calls of `breakpoint()`.
-        stops: whether it stops at all.
+        stops: if False, the servers never stop.
         terminal: see `labrpc.virtual.debugger.Terminal`.
     """
 
@@ -70,7 +65,7 @@ class DebuggedRun(Run):
     ) -> None:
         super().__init__(seed, options, plan=plan)
         self.debugged: DebuggedMachines | None = None
-        """The machines of the last cluster, if they can stop."""
+        """The machines of the latest cluster, or None if they run without the debugger."""
         self._breaks = breaks
         self._stops = stops
         self._terminal = terminal

@@ -1,9 +1,9 @@
-"""Finds the code that can decide a run: all that a worker imports, directly or not, except what `LEFT_OUT` names.
+"""Finds the code that can affect the outcome of a run: all that a worker imports, directly or not, minus `LEFT_OUT`.
 
     entry modules --imports, and strings that name a module--> more modules --without LEFT_OUT--> a hash each
 
-New code counts as soon as code that counts imports it. So an outdated `LEFT_OUT` includes too much, unless runs begin
-to call something that it names. A test traces graded runs to rule that out.
+A new module is included as soon as an included module imports it. So an outdated `LEFT_OUT` is harmless, unless runs
+begin to call something that it lists. A test traces graded runs to rule that out.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ LEFT_OUT = frozenset(
         # They start the commands `tester` and `pytest`.
         "raftlab.main",
         "raftlab.__getattr__",
-        # It only names modules by their earlier paths.
+        # It only maps old module paths to new ones.
         "tester.base.old_paths",
         # It only chooses the lab, before any of it is loaded.
         "raftlab",
@@ -51,7 +51,7 @@ LEFT_OUT = frozenset(
         *(f"tester.course.runs.artefacts.{name}" for name in ("artefacts_of", "_page", "_report")),
     }
 )
-"""The packages, modules and functions that a worker imports, but that cannot decide a run."""
+"""The packages, modules and functions that a worker imports, but that cannot affect the outcome of a run."""
 
 _MODULE_NAME = re.compile(rf"(?:{'|'.join(_PACKAGES)})(?:\.\w+)+")
 
@@ -60,20 +60,18 @@ _parsing = threading.Lock()
 
 
 class Source(NamedTuple):
-    """The file of a module."""
-
     code: bytes
     is_package: bool = False
 
 
 def parse(code: bytes) -> ast.Module:
-    """As `ast.parse`; any thread may call it."""
+    """A thread-safe `ast.parse`."""
     with _parsing:
         return ast.parse(code)
 
 
 def own_sources() -> dict[str, Source]:
-    """Module name -> its file as it is now, for the simulator and the tester. Imports none of them."""
+    """Reads the source of every module of the harness, without importing any. Returns the sources by module name."""
     sources = {}
     for package in _PACKAGES:
         spec = importlib.util.find_spec(package)
@@ -88,9 +86,9 @@ def own_sources() -> dict[str, Source]:
 
 
 def deciding_code(sources: Mapping[str, Source], entries: Iterable[str]) -> dict[str, str]:
-    """Module name -> a hash of its code without what is left out, for `entries` and all that they lead to.
+    """Returns a hash for each module that `entries` lead to, by module name. Code in `LEFT_OUT` is not hashed.
 
-    An entry counts even if `LEFT_OUT` names it. Names that are not in `sources` are ignored.
+    An entry is included even if `LEFT_OUT` lists it. Names that are not in `sources` are ignored.
     """
     method = [Path(file).read_bytes() for file in (__file__, canonical_code.__file__)]
     hashes: dict[str, str] = {}
@@ -111,10 +109,9 @@ def is_left_out(name: str) -> bool:
 
 
 def modules_named(node: ast.AST, package: str = "") -> Iterator[str]:
-    """The names of all modules that this code may import, also inside functions or by a string; and some other names.
+    """Yields the names of all modules that `node` may import, also inside functions or by a string.
 
-    Args:
-        package: where relative imports start.
+    Some of the names may not be modules. Relative imports are resolved against `package`.
     """
     match node:
         case ast.Import():
@@ -132,7 +129,7 @@ def modules_named(node: ast.AST, package: str = "") -> Iterator[str]:
 
 
 def _summary(name: str, source: Source) -> bytes:
-    """The module's hash, then the modules that it leads to, separated by spaces."""
+    """Returns the module's hash, followed by the names of the modules that it leads to, separated by spaces."""
     tree, parent = parse(source.code), name.rpartition(".")[0]
     _prune(tree, name)
     named = {each for each in modules_named(tree, name if source.is_package else parent) if not is_left_out(each)}
@@ -140,7 +137,7 @@ def _summary(name: str, source: Source) -> bytes:
 
 
 def _prune(scope: ast.Module | ast.ClassDef, name: str) -> None:
-    """Removes the functions that are left out, and the imports from modules that are."""
+    """Removes from `scope` the functions in `LEFT_OUT`, and the imports from modules in `LEFT_OUT`."""
     kept = []
     for statement in scope.body:
         match statement:

@@ -12,12 +12,12 @@ __all__ = ["file_name_of", "find_test", "has_own_servers", "own_test_files"]
 
 
 def find_test(test: str) -> str:
-    """The pytest node ID for `test`: a node ID, or the name of a test of the current project or of a graded test.
+    """Returns the pytest node ID for `test`, which is a node ID or the name of a project's test or of a graded test.
 
-    The course that pytest will use for it becomes that of this process.
+    Also activates, in this process, the course that pytest will use for the test.
 
     Raises:
-        UsageError: there is none; for a test in a file of its own only that file is looked for.
+        UsageError: the name is unknown or ambiguous. For a node ID, only the existence of its file is checked.
     """
     file, _, name = test.partition("::")
     use_nearest_course([Path(), Path(file if name else "")])
@@ -25,7 +25,7 @@ def find_test(test: str) -> str:
         if not Path(file).is_file():
             raise UsageError(f"there is no test {test}: {file} is no file")
         return test
-    from tester.engine.graded import graded_test  # not above: it imports pytest, and `tester --help` must be quick
+    from tester.engine.graded import graded_test  # imported late: it loads pytest, and `tester --help` must be quick
 
     function = test.partition("[")[0]  # a project's files may need its conftest.py, so they are not imported here
     own = [file for file in own_test_files() if f"\ndef {function}(".encode() in b"\n" + file.read_bytes()]
@@ -35,18 +35,18 @@ def find_test(test: str) -> str:
 
 
 def file_name_of(test: str) -> str:
-    """Names the files of a test's runs: `test_x` itself, and `test_x-2-a_b` for its case `test_x[2-a b]`."""
+    """Returns a test's name in a form that is safe in file names. `test_x[2-a b]` becomes `test_x-2-a_b`."""
     name, _, case = test.partition("[")
     safe = re.sub(r"[^\w.-]", "_", case.removesuffix("]"))[:80]
     return "-".join(filter(None, (name.rpartition("::")[2], safe)))
 
 
 def has_own_servers(file: Path) -> bool:
-    """Whether a file of tests, or the conftest.py beside it, uses the fixture for servers of one's own."""
+    """Whether a test file, or the conftest.py beside it, mentions the `own_cluster` fixture."""
     return any(each.is_file() and b"own_cluster" in each.read_bytes() for each in (file, file.with_name("conftest.py")))
 
 
 def own_test_files() -> list[Path]:
-    """The files here and in tests/ that test servers of one's own."""
+    """Returns the test files in the current folder and below tests/ that use the `own_cluster` fixture."""
     files = sorted((*Path().glob("test_*.py"), *Path("tests").rglob("test_*.py")))
     return [file for file in files if file.is_file() and has_own_servers(file)]

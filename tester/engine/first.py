@@ -21,12 +21,12 @@ def first(
     *,
     cpu_limit_s: float | None = None,
 ) -> T | None:
-    """The first answer of `look`; None if it has none for any of `tries`.
+    """Runs each of `tries` until `look` returns something other than None, and returns that. Otherwise returns None.
 
     Args:
-        tries: names of tests, each with a seed.
-        look: called with each attempt, while its run can still be looked at.
-        cpu_limit_s: CPU time a run may take; None: as much as it takes.
+        tries: pairs of a test's name and a seed.
+        look: called with each attempt, before its run is freed.
+        cpu_limit_s: the CPU time that each run may take; None for no limit.
 
     Raises:
         UsageError: there is no such test.

@@ -1,8 +1,8 @@
-"""Ctrl-C and wall-clock alarms while the code under test runs.
+"""Handles Ctrl-C and time limits while the code under test runs.
 
-A signal handler that raised would raise inside a server, whose bare `except` could swallow it. So while a cluster is
-alive the handlers set a flag that preemption points and the event loop poll, and the exception comes up in the test.
-Code that polls nothing, such as a real wait, is left by force a second later; see `_insist`.
+An exception from a signal handler would be raised inside a server, where a bare `except` could swallow it. So while a
+cluster is alive, the handlers only set a flag. Preemption points and the event loop poll that flag, and the exception
+is raised in the test. Code that never polls, such as a real blocking wait, is interrupted by force a second later.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ __all__ = [
 ]
 
 STOPPED = 130
-"""The exit code of our commands after Ctrl-C, as shells have it."""
+"""The exit code of the lab's commands after Ctrl-C. It follows the shell convention of 128 + SIGINT."""
 
 TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.", kind="progress")
-"""Facts: `resource`, "wall time" or "CPU time"."""
+"""The rule that `TookTooLong` reports. Its verdict has the fact `resource`, which is "wall time" or "CPU time"."""
 
 
 class TookTooLong(AssertionError):
-    """The test took more time than it may."""
+    """The test exceeded its limit of wall time or CPU time."""
 
 
 _ALARM_AGAIN_S = 0.01
@@ -54,12 +54,15 @@ _EXIT_AFTER_S = 15.0
 
 _active: list[Run] = []
 _cancel: dict[str, Callable[[], object]] = {}
-"""Kind of limit -> what cancels its latest timer."""
+"""For each kind of limit, the function that cancels its latest timer."""
 
 
 @contextlib.contextmanager
 def deferred(run: Run) -> Iterator[None]:
-    """While `run` is on, Ctrl-C is raised in the test, not in the code under test; a second one is raised at once."""
+    """Defers Ctrl-C in this block, so that it is raised in the test and not in the code under test.
+
+    A second Ctrl-C is raised at once.
+    """
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -101,12 +104,12 @@ def stops_on_sigterm() -> Iterator[None]:
 
 
 def limit_wall_time(seconds: float, *, stderr: int | None = None) -> Callable[[], None]:
-    """After `seconds` of wall time the test fails; the returned function lifts the limit.
+    """Makes the test fail after `seconds` of wall time. Returns a function that lifts the limit.
 
-    There is no limit under an editor's debugger, which may stand at a breakpoint for any time.
+    There is no limit under an editor's debugger, which may wait at a breakpoint indefinitely.
 
     Args:
-        stderr: if given, and native code lets no signal handler run, the process writes its stack there and exits.
+        stderr: a file descriptor. If native code blocks the signal handler, stacks are dumped there and Python exits.
     """
     if stderr is not None and not editor_debugger.is_attached():
         faulthandler.dump_traceback_later(seconds + _EXIT_AFTER_S, exit=True, file=stderr)
@@ -120,7 +123,7 @@ def _cancel_exit(kind: str) -> None:
 
 
 def lift_wall_limit() -> None:
-    """Lifts the limit of `limit_wall_time` on the run that is on: somebody is looking into it."""
+    """Lifts the wall time limit of the active run, so that the user can inspect the run for as long as needed."""
     if _active and "wall time" in _cancel:
         _cancel["wall time"]()
         _cancel_exit("wall time")
@@ -128,9 +131,9 @@ def lift_wall_limit() -> None:
 
 @contextlib.contextmanager
 def limits(*, wall_s: float | None = None, cpu_s: float | None = None) -> Iterator[None]:
-    """Within this block the test fails with `TookTooLong` after `wall_s` of wall time, or `cpu_s` of CPU time.
+    """Makes the test fail with `TookTooLong` after `wall_s` of wall time or `cpu_s` of CPU time within this block.
 
-    CPU time is this process's own: what a busy machine takes from a test does not count against it.
+    Only this process's own CPU time counts, so a busy machine does not use up `cpu_s`.
     """
     with contextlib.ExitStack() as lifted:
         if wall_s is not None:
@@ -146,7 +149,7 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
     report_unraisable = sys.unraisablehook
 
     def on_unraisable(unraisable: sys.UnraisableHookArgs) -> None:
-        """Python drops what a finalizer or a callback of the garbage collector raises. So the alarm is set again."""
+        """Sets the alarm again if Python dropped its exception, as it does in a finalizer or a `gc` callback."""
         nonlocal cancel
         if raised is not None and unraisable.exc_value is raised:
             _cancel[kind] = cancel = _start_timer(_ALARM_AGAIN_S, kind)
@@ -190,10 +193,10 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
 
 
 def _insist(error: BaseException | None) -> None:
-    """Until the servers of the current run have ended, breaks into the main thread once a second.
+    """Signals the main thread once a second, until the servers of the active run have ended.
 
-    A server's thread is left where it is, since it could catch an exception. Anywhere else `error` is raised, once,
-    unless the test has it by then.
+    If the signal arrives in a server's thread, that thread is abandoned, since it could catch an exception. Anywhere
+    else `error` is raised, at most once, and only if the run has not failed by then.
     """
     coordinators = [weakref.ref(cluster.coordinator) for run in _active for cluster in run.clusters]
     if not coordinators:
@@ -228,7 +231,7 @@ if sys.platform == "win32":
     _ALARMS = {"wall time": signal.SIGBREAK, "CPU time": signal.SIGTERM}
 
     def _start_timer(seconds: float, kind: str) -> Callable[[], object]:
-        """Windows has no timers that send signals, so a thread does. Returns what cancels it."""
+        """Starts a timer thread, since Windows has no timers that send signals. Returns a function that cancels it."""
         clock, is_over = time.monotonic if kind == "wall time" else time.process_time, threading.Event()
         deadline = clock() + seconds
 
@@ -261,7 +264,7 @@ def _is_checking(frame: FrameType | None) -> bool:
 
 
 def _site(frame: FrameType | None) -> str:
-    """The line of the code under test that this thread was at, "" if it was elsewhere."""
+    """Returns `file:line` of the innermost code under test in the stack of `frame`, or "" if there is none."""
     files = {
         path: name for run in _active if not run.options.is_real for path, name in run.options.bundle().files.items()
     }
@@ -273,7 +276,7 @@ def _site(frame: FrameType | None) -> str:
 
 
 def _print_threads() -> None:
-    """Every thread of this process and where it is: the servers' are among them."""
+    """Prints the stack of every thread in this process, including the servers' threads, to stderr."""
     stacks = sys._current_frames()
     for thread in threading.enumerate():
         stack = traceback.format_stack(stacks.get(thread.ident or 0))
@@ -284,7 +287,10 @@ def _print_threads() -> None:
 def ended_after(
     run: Run, seconds: float, error: Exception, *, clock: Callable[[], float] = time.monotonic
 ) -> Iterator[None]:
-    """Ends what goes on in `run` with `error` once `clock` has gone on by `seconds`. It must not outrun wall time."""
+    """Interrupts `run` with `error` if the block is still running after `seconds`, as measured by `clock`.
+
+    `clock` must not advance faster than wall time.
+    """
     is_over = threading.Event()
     lock = threading.Lock()
     deadline = clock() + seconds
@@ -292,7 +298,7 @@ def ended_after(
     def watch() -> None:
         while not is_over.wait(max(0.01, deadline - clock())):
             if clock() >= deadline:
-                with lock:  # never the run after this one
+                with lock:  # so that nothing is interrupted after the block has ended
                     for cluster in () if is_over.is_set() else run.clusters:
                         cluster.coordinator.interrupt(error)
                 return
@@ -306,7 +312,7 @@ def ended_after(
 
 
 def interrupt(error: BaseException) -> bool:
-    """Ends all runs that are on with `error`, as soon as the code under test can be left; False if there is none."""
+    """Ends all active runs with `error`, as soon as their code can be stopped. Returns False if none is running."""
     clusters = [cluster for run in _active for cluster in run.clusters]
     reached = [cluster.coordinator.interrupt(error) for cluster in clusters]  # all: any of them may be running
     return any(reached)

@@ -1,4 +1,4 @@
-"""Finds the code that is tested if `--solution` names none."""
+"""Finds the code to test when `--solution` is not given."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["nearest_code", "own_code"]
 
 
 def own_code() -> Path | None:
-    """The folder with the raft/ and kvraft/ that belong to this lab, if they are there."""
+    """Returns the folder with this lab's own raft/ and kvraft/, or None if they are not installed."""
     try:
         return reference_root().resolve()
     except UsageError:
@@ -21,14 +21,14 @@ def own_code() -> Path | None:
 
 
 def nearest_code(here: Path, tests: Iterable[Path]) -> Path | None:
-    """The nearest folder with a package of a part, from `here` or from the tests upwards; None if there is none.
+    """Returns the nearest folder with a solution package (such as raft/) in or above `here` or `tests`, or None.
 
     Args:
-        here: the folder that one stands in.
-        tests: the files and folders of tests that the command names.
+        here: the current folder.
+        tests: the test files and folders that the command names.
 
     Raises:
-        UsageError: more than one folder could be meant.
+        UsageError: these paths lead to different folders.
     """
     found = list(dict.fromkeys(code for path in (here, *tests) if (code := _code_above(path.resolve())) is not None))
     if len(found) > 1:

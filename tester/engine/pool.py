@@ -2,8 +2,8 @@
 
     in_parallel --> WorkerProcess.ask --task--> a process that calls `serve` --heartbeats, then the answer-->
 
-A worker that dies, falls silent, or takes too much time or memory is killed. Only its current task is lost: the next
-gets a new process. Messages are pickled, because both ends are the harness; a submission's code runs in neither.
+A worker that dies, stops sending heartbeats, or takes too much time or memory is killed. Only its current task is lost,
+and the next task gets a new process. Pickle is safe here: both ends are the harness, and neither runs a submission.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ R = TypeVar("R")
 W = TypeVar("W", bound="WorkerProcess")
 
 _ADDRESS = "RAFTLAB_POOL"
-"""The environment variable with the descriptor of a worker's socket; on Windows, with a port and a password."""
+"""The environment variable that holds the descriptor of a worker's socket, or on Windows a port and a password."""
 _BEAT_S = 1.0
 _TASKS_A_COLLECTION = 20
 _MOST_OUTPUT = 2000
@@ -49,10 +49,10 @@ class Limits:
     """Limits for one task.
 
     Attributes:
-        wall_s: seconds for the run itself. A run that takes longer fails, with that as its verdict.
+        wall_s: seconds for the run itself. A run that takes longer fails with a time-limit verdict.
         grace_s: additional seconds for starting and reporting; after that the worker is killed.
-        silence_s: seconds without a sign of life, after which the worker is killed.
-        memory: the most memory of the worker process in bytes, without the servers' processes.
+        silence_s: seconds without a heartbeat, after which the worker is killed.
+        memory: the memory limit of the worker process in bytes, not counting the servers' processes.
     """
 
     wall_s: float = 600.0
@@ -63,22 +63,22 @@ class Limits:
 
 @dataclass(frozen=True)
 class Lost:
-    """The worker ended without an answer, for this reason."""
+    """The result of a task whose worker ended without an answer."""
 
     reason: str
 
 
 class _Beat(NamedTuple):
-    """A sign of life, with the worker's memory in bytes."""
+    """A heartbeat from a worker, with its memory use in bytes."""
 
     memory: int
 
 
 class WorkerProcess:
-    """A process that is started when it is first needed, and again after it was lost.
+    """A worker process that is started on first use, and restarted after it was lost.
 
     Args:
-        start: starts it, with options of `subprocess.Popen`; see `labrpc.base.child_processes`.
+        start: starts the process, given options for `subprocess.Popen`; see `labrpc.base.child_processes`.
     """
 
     def __init__(
@@ -95,11 +95,10 @@ class WorkerProcess:
 
     @property
     def pid(self) -> int | None:
-        """The current process's ID, if there is one."""
         return None if self._process is None else self._process.pid
 
     def ask(self, task: object) -> Any:
-        """The worker's answer to `task`, or `Lost`."""
+        """Sends `task` to the worker and returns its answer. Returns `Lost` if the worker dies or exceeds a limit."""
         try:
             answer = self._answer_to(task, self._connection or self._start())
         except TimeoutError:  # it neither sends nor receives
@@ -111,7 +110,7 @@ class WorkerProcess:
         return answer
 
     def stop(self) -> None:
-        """Ends the worker for good. Any thread may call this, even while another waits for an answer."""
+        """Ends the worker permanently. Any thread may call this, even while another waits for an answer."""
         with self._mu:
             self._is_over = True
             if self._process is not None:
@@ -183,10 +182,10 @@ class WorkerProcess:
 
 
 def in_parallel(workers: Sequence[W], take: Callable[[], T | None], do: Callable[[W, T], R]) -> Generator[tuple[T, R]]:
-    """Yields each item that `take` returns with the result of `do`, as soon as that is there.
+    """Runs `do(worker, item)` for each item that `take` returns, and yields (item, result) as each one finishes.
 
-    `take` is called when a worker is free, and may return None until more results are known. `do` runs on other
-    threads. If it raises, or the iterator is closed early, the workers are killed.
+    `take` is called whenever a worker is free, and may return None until more results are known. `do` runs on other
+    threads. If `do` raises, or the iterator is closed early, the workers are killed.
     """
     free = list(workers)
     under_way: dict[Future[R], tuple[W, T]] = {}
@@ -217,8 +216,8 @@ def is_worker() -> bool:
 
 
 def serve(answer_to: Callable[[Any], object], clean_up: Callable[[], object] = lambda: None) -> None:
-    """Answers the pool's tasks. If the pool is gone, calls `clean_up` and exits."""
-    import psutil  # not above: the environment of an older lab lacks it, and most commands do without
+    """Replies to each task from the pool with `answer_to(task)`. Calls `clean_up` and ends when the pool is gone."""
+    import psutil  # imported late: an older lab's environment lacks it, and most commands do not need it
 
     address, sending = os.environ.pop(_ADDRESS), threading.Lock()
     if CAN_FORK:

@@ -1,4 +1,4 @@
-"""Shows how far a long piece of work is, and roughly how long the rest will take.
+"""Shows the progress of a long task, and an estimate of the remaining time.
 
     on a terminal   ━━━━━━━━━━━━━━━━━━━━ 0:00:46 120 of 900 runs, all passed, about 5 min left
     in a log        120 of 900 runs, all passed, about 5 min left
@@ -21,21 +21,21 @@ if TYPE_CHECKING:
 __all__ = ["ProgressLine"]
 
 _FIRST_ESTIMATE_S = 3.0
-"""Before this, the rate mostly shows how long workers take to start."""
+"""No estimate is shown before this time, because the early rate mostly reflects the start-up of workers."""
 _SHORTEST_GAP_S, _LONGEST_GAP_S = 10.0, 60.0
-"""Between these bounds, the gap between two lines of a log is a tenth of the time so far."""
+"""The bounds on the interval between two log lines, which is otherwise a tenth of the elapsed time."""
 
 
 class ProgressLine:
-    """A line that changes on a terminal, and is removed when the `with` block ends. A log gets a line now and then.
+    """A context manager that shows progress: as a temporary live line on a terminal, or as occasional log lines.
 
-    It may be entered again, so that other output can be printed in between.
+    It may be left and entered again, so that other output can be printed in between.
 
     Args:
-        console: gets the changing line if it is a terminal, and otherwise the lines of a log.
-        text: is shown until the first `update`.
-        log: prints the lines of a log in place of `console`, even if that is a terminal.
-        has_thread: whether a thread redraws the line between updates. It would disturb runs in this process.
+        console: shows the live line if it is a terminal, and otherwise the log lines.
+        text: the text to show until the first `update`.
+        log: if given, prints the log lines in place of `console`, even if that is a terminal.
+        has_thread: whether a thread redraws the line between updates. That thread would disturb runs in this process.
     """
 
     def __init__(
@@ -47,7 +47,7 @@ class ProgressLine:
         self._began = self._last_logged = monotonic()
 
     def update(self, text: str, done: float = 0, total: float | None = None) -> None:
-        """Shows `text`. With a `total`, in the unit of `done`, it also fills the bar and adds the time that is left."""
+        """Shows `text`. If `total` is given, also fills the bar to `done / total` and estimates the remaining time."""
         now = monotonic()
         elapsed = now - self._began
         if total is not None and 0 < done < total and elapsed >= _FIRST_ESTIMATE_S:
@@ -92,7 +92,7 @@ def _bar(console: Console, text: str, has_thread: bool) -> Progress:
 
 
 def _rounded(seconds: float) -> str:
-    """Formats a duration no more exactly than an estimate deserves: `40 s`, `6 min`, `2.5 h`."""
+    """Formats an estimated duration, coarsely rounded: `40 s`, `6 min`, `2.5 h`."""
     if seconds < 95:
         step = 5 if seconds < 30 else 10
         return f"{max(5, step * round(seconds / step))} s"

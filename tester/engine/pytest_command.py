@@ -16,7 +16,7 @@ __all__ = ["run_pytest", "start_pytest"]
 
 
 _INTERRUPTED = 2
-"""The exit code of pytest after Ctrl-C, and after errors of a test's file."""
+"""The exit code of pytest after Ctrl-C, and after an error in collecting a test file."""
 
 
 def start_pytest(
@@ -28,13 +28,10 @@ def start_pytest(
 
 
 def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:
-    """Runs pytest, and returns its exit code.
-
-    Args:
-        folder: where it runs, if not here.
+    """Runs pytest in `folder` (by default the current one), and returns its exit code.
 
     Raises:
-        KeyboardInterrupt: Ctrl-C has ended it.
+        KeyboardInterrupt: Ctrl-C ended pytest.
     """
     with _ctrl_c_is_its_own() as heard:
         code = start_pytest(arguments, cwd=folder).wait()
@@ -45,7 +42,10 @@ def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:
 
 @contextlib.contextmanager
 def _ctrl_c_is_its_own() -> Iterator[list[int]]:
-    """Leaves Ctrl-C to the child, where it may only end a search or a command of pdb. Yields the signals that came."""
+    """Ignores Ctrl-C in this process, and yields a list that collects the signals.
+
+    The child handles Ctrl-C itself: there it may end only a search or a pdb command, and not the whole process.
+    """
     heard: list[int] = []
     before = signal.signal(signal.SIGINT, lambda number, _: heard.append(number))  # the child would inherit SIG_IGN
     try:

@@ -2,7 +2,7 @@
 
     sandboxed_run(Path("submission"), "test_initial_election", seed=7) --> Verdict(passed, text, journal_hash, ...)
 
-The supervisor, which is this process, never executes the submission. docs/sandbox.md says what is stopped, and by what.
+This process is the supervisor, and never executes the submission. docs/sandbox.md lists what the sandbox prevents.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ class Verdict(Result, frozen=True):
     """How a run ended, with texts that are safe to print.
 
     Attributes:
-        text: one sentence, "" of a run that passed.
-        detail: what there is beside it: a traceback, a list of threads.
+        text: the reason for a failure or a skip, in one line; "" if the run passed.
+        detail: further information, such as a traceback or a list of threads.
     """
 
     passed: bool
@@ -39,10 +39,10 @@ class Verdict(Result, frozen=True):
 
 
 def require_protections() -> None:
-    """Demands a whole sandbox.
+    """Checks that this machine supports every protection of the sandbox.
 
     Raises:
-        UsageError: this machine lacks a part of it; the text says which, why, and what that part is good for.
+        UsageError: some are missing. The message names each, with its purpose and the reason why it is missing.
     """
     missing = {name: reason for name, reason in protections().items() if reason}
     if missing:
@@ -53,15 +53,15 @@ def require_protections() -> None:
 def sandboxed_run(
     solution: Path, test: str, seed: int, *, bounds: Bounds | None = None, allow_unsandboxed: bool = False
 ) -> Verdict:
-    """Runs graded test `test` on the submission in folder `solution`.
+    """Runs the graded test `test` on the submission in the folder `solution`.
 
     Args:
-        bounds: limits on the output and the time of its processes.
-        allow_unsandboxed: whether a sandbox will do that lacks parts; see `tester.clusters.run.protections`.
+        bounds: limits on the output and the time of the submission's processes.
+        allow_unsandboxed: whether to run even if protections are missing; see `tester.clusters.run.protections`.
 
     Raises:
-        UsageError: the sandbox lacks parts, or there is no such test, or nothing in the folder.
-        HarnessError: of the tester or the machine: no verdict on the submission.
+        UsageError: protections are missing, there is no such test, or the folder has no code.
+        HarnessError: the tester or the machine failed, so there is no verdict on the submission.
     """
     if not allow_unsandboxed:
         require_protections()

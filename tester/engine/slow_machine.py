@@ -1,6 +1,6 @@
-"""Retries a real-clock run whose time-out may be due to an overloaded machine.
+"""Retries a real-clock run whose timeout may be due to an overloaded machine.
 
-Other verdicts stand, however slow the machine was: a broken rule of the paper, a dead thread, or a wrong history.
+Other failures count however slow the machine was: a broken rule of the paper, a dead thread, or a wrong history.
 """
 
 from __future__ import annotations
@@ -13,20 +13,19 @@ from tester.engine.attempt import Attempt, execute
 __all__ = ["fair_verdict", "judge_fairly"]
 
 MOST_STALL_NS = 250_000_000
-"""How late the harness itself may be: less than a clerk waits for an answer before it asks again."""
+"""The longest tolerated delay of the harness itself. It is shorter than a clerk's timeout before a retry."""
 
 MOST_LOST_NS = 50_000_000
-"""What the machine may take from a server in a quarter of a second. A heartbeat that is so much later than it should be
-starts no election."""
+"""The longest tolerated CPU wait of a server per quarter second. A heartbeat this late starts no election."""
 
 MOST_TRIES = 4
 
 
 def judge_fairly(attempt: Attempt) -> str:
-    """Takes back a verdict on the real clock that may be the machine's fault, and runs the test again.
+    """Reruns a test that failed on the real clock if an overloaded machine may be the cause. Updates `attempt`.
 
-    If the machine is too busy each time, the attempt ends with `HarnessStalled`, which is no verdict. Returns what to
-    warn of; "" if the first verdict stands.
+    If the machine is too busy on every try, the attempt ends with `HarnessStalled`, which is not a verdict. Returns a
+    warning about the reruns, or "" if there were none.
     """
     run = attempt.run
     if attempt.error is None or not run.options.is_real:
@@ -42,7 +41,7 @@ def judge_fairly(attempt: Attempt) -> str:
 
 
 def fair_verdict(run: Run, error: BaseException) -> BaseException:
-    """`error`, with which `run` has failed, or the machine's fault if it was too busy for such a verdict."""
+    """Returns `HarnessStalled` if `error` may be due to the machine being too busy during `run`, and else `error`."""
     if not _is_matter_of_time(error):
         return error
     clocks = [cluster.coordinator.clock for cluster in run.clusters]

@@ -9,7 +9,7 @@ __all__ = ["Status", "counts_as"]
 
 
 class Status(StrEnum):
-    """`tester.engine.attempt.status_of` decides it."""
+    """The outcome of a run, as decided by `tester.engine.attempt.status_of`."""
 
     PASSED = "passed"
     FAILED = "failed"
@@ -21,7 +21,7 @@ class Status(StrEnum):
 
 
 def counts_as(status: Status, of_all_runs: Collection[Status]) -> Status:
-    """How a run counts for its test's points. A skipped run costs nothing, but only a run that passes earns any."""
+    """Returns the status that counts for points. A skipped run counts as passed only if another run passed."""
     if status is not Status.SKIPPED:
         return status
     return Status.PASSED if Status.PASSED in of_all_runs else Status.FAILED

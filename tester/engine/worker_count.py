@@ -1,6 +1,6 @@
-"""How many runs to make at the same time: one for each CPU, and no more than fit into the memory.
+"""Decides how many runs to execute in parallel: one for each CPU, but no more than fit into memory.
 
-Only what this process may use counts. In a container that is often less than the machine has.
+Only the CPUs and memory that this process may use count. In a container that is often less than the machine has.
 """
 
 from __future__ import annotations
@@ -13,18 +13,18 @@ from pathlib import Path
 __all__ = ["RUN_BYTES", "cpu_count", "worker_count"]
 
 RUN_BYTES = 384 << 20
-"""Memory that a worker needs with all processes below it, and some to spare."""
+"""The memory that one worker needs, including its child processes and a safety margin."""
 
 _GROUPS = Path("/sys/fs/cgroup")
 _OWN = Path("/proc/self/cgroup")
 
 
 def worker_count(groups: Path = _GROUPS, own: Path = _OWN) -> int:
-    """The number of runs that this process should make at the same time, at least 1.
+    """Returns the number of runs to execute in parallel, at least 1.
 
     Args:
-        groups: where the kernel shows the limits of control groups, in either version of that interface.
-        own: the file that names the groups of this process.
+        groups: the mount point of the cgroup file system, version 1 or 2.
+        own: the file that lists the cgroups of this process.
     """
     limits = [_memory_of_the_machine()]
     for group in _groups_above("memory", groups, own):
@@ -33,18 +33,18 @@ def worker_count(groups: Path = _GROUPS, own: Path = _OWN) -> int:
 
 
 def cpu_count(groups: Path = _GROUPS, own: Path = _OWN) -> int:
-    """The number of CPUs that this process may use, at least 1. Half a CPU counts as one."""
+    """Returns the number of CPUs that this process may use, at least 1. A fractional quota is rounded up."""
     cpus: float = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     for group in _groups_above("cpu", groups, own):
         share = _numbers(group / "cpu.max")
         share = share or _numbers(group / "cpu.cfs_quota_us") + _numbers(group / "cpu.cfs_period_us")
-        if len(share) == 2 and min(share) > 0:  # the older interface shows no limit as -1
+        if len(share) == 2 and min(share) > 0:  # in cgroup v1, -1 means no limit
             cpus = min(cpus, share[0] / share[1])
     return max(1, math.ceil(cpus))
 
 
 def _groups_above(controller: str, groups: Path, own: Path) -> Iterator[Path]:
-    """The folders of this process's control groups and of all groups around them: each may set a limit."""
+    """Yields the folders of this process's cgroups and of all their ancestors, since each may set a limit."""
     try:
         lines = own.read_text().splitlines()
     except OSError:  # this is not Linux
@@ -58,7 +58,7 @@ def _groups_above(controller: str, groups: Path, own: Path) -> Iterator[Path]:
 
 
 def _numbers(file: Path) -> list[float]:
-    """The numbers in `file`, where "max" is infinite; none if there is no such file."""
+    """Returns the numbers in `file`, reading "max" as infinity. Returns [] if the file cannot be read."""
     try:
         return [float(word.replace("max", "inf")) for word in file.read_text().split()]
     except OSError:

@@ -4,5 +4,5 @@
     locks, queues, threads --detector.py--> clocks.py ----^            | no
                                                                  findings.py --> race.py: one for each missing lock
 
-Wherever it forgets something to bound its cost, it may miss a race, but it never invents one.
+The detector drops old records to bound its cost. That may hide a race, but never causes a false report.
 """

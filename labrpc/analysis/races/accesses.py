@@ -1,6 +1,6 @@
-"""The functions that the code under test calls at each access; see `labrpc.hosts.code.observed_accesses`.
+"""The hooks that instrumented code calls at each memory access; see `labrpc.hosts.code.observed_accesses`.
 
-They catch a `RecursionError`, so that they need no more stack than a preemption point.
+The hooks catch `RecursionError`, so that they need no more stack than a preemption point does.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ Hooks = dict[str, Callable[..., Any]]
 
 
 def access_hooks(host: Host, memory: Memory) -> Hooks:
-    """The functions by their names. They are closures, since those are called faster than methods."""
+    """Returns the hooks by name. They are closures because a closure is faster to call than a method."""
     callee = LibraryCalls(memory, host.is_server_file).callee
     return {**_of_attributes(host, memory), **_of_names(memory), **_of_containers(memory), "__callee__": callee}
 
@@ -160,7 +160,7 @@ def _of_containers(memory: Memory) -> Hooks:
 
 
 def _iterate(memory: Memory, iterable: object, iterator: Iterator[Any], mode: int, site: Any) -> Iterator[Any]:
-    """A loop reads its container again in each epoch."""
+    """Yields the items of `iterator`, and records a read of `iterable` in each epoch that the loop spans."""
     me = memory.running()
     epoch = me and me.epoch
     memory.use_all(iterable, mode, site)
@@ -172,7 +172,7 @@ def _iterate(memory: Memory, iterable: object, iterator: Iterator[Any], mode: in
 
 
 class _Items:
-    """Stands for a container in one statement that assigns or deletes an item."""
+    """A proxy for a container that records the write when a statement assigns or deletes an item."""
 
     __slots__ = ("_container", "_memory", "_site")
 

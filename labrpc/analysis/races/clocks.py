@@ -1,9 +1,10 @@
-"""Which epochs of other threads happen before a thread's next step.
+"""Logical clocks that track which work of other threads happens before a thread's next step.
 
-An epoch is what a thread does between two releases. It gets its number when it ends, and a clock has one bit for each
-number. Deviation: FastTrack's vector clocks have an entry for each thread, and here each RPC is a new thread.
+An epoch is the work of one thread between two releases (of a lock, for example). An epoch is numbered when it ends,
+and a clock is a bit set of these numbers. Deviation: FastTrack's vector clocks have an entry for each thread, which
+would be too many here, because each RPC runs on a new thread.
 
-Epochs that have ended more than `window` releases ago may count as known to all. So clocks do not grow with the run.
+An epoch that ended more than `window` releases ago may count as known to all threads, so clocks have a bounded size.
 """
 
 from __future__ import annotations
@@ -17,9 +18,11 @@ OPEN = 1 << 29
 
 
 class Epoch:
-    """Attributes:
-    position: its bit in a clock, plus `Clock.base`.
-    label: a number for reports; 0 until one is needed.
+    """The work of one thread between two releases.
+
+    Attributes:
+        position: the epoch's number. Its bit in a clock is `position - Clock.base`.
+        label: the number that reports show for the epoch; 0 until a report needs it.
     """
 
     position = OPEN
@@ -27,7 +30,7 @@ class Epoch:
 
 
 class Clock:
-    """Knows the epochs before position `base`, and `base + n` for each bit n in `bits`."""
+    """A set of epochs: all with a position below `base`, and position `base + n` for each bit n set in `bits`."""
 
     __slots__ = ("base", "bits")
 
@@ -45,9 +48,10 @@ class Clock:
 
 
 class ThreadClock(Clock):
-    """A thread's clock, with its open epoch, the locks that it holds, and the site of its latest `return`.
+    """A thread's clock, with its current epoch, the locks that it holds, and the site of its latest `return`.
 
-    Accesses with one `token` are ordered: it stands for the latest lock that the thread holds, or else for the thread.
+    `token` identifies the innermost lock that the thread holds, or the thread itself if it holds none. Two accesses
+    with the same token are therefore always ordered.
     """
 
     __slots__ = ("epoch", "locks", "own_token", "site", "token")
@@ -72,7 +76,7 @@ class Clocks:
         self._count = 0
 
     def release(self, thread: ThreadClock, channel: Clock) -> None:
-        """Ends the epoch of `thread`, and passes all that it knows to `channel`."""
+        """Ends the current epoch of `thread`, and merges the thread's clock into `channel`."""
         self._count = thread.epoch.position = position = self._count + 1
         if position - thread.base >= 2 * self._window:
             base = position - position % self._window - self._window

@@ -18,7 +18,7 @@ __all__ = ["Detector"]
 
 
 class Detector:
-    """Messages order nothing: the network may deliver any two requests at once."""
+    """Finds the data races of one host. Messages create no order: any two requests may arrive at the same time."""
 
     def __init__(self, host: Host) -> None:
         self._host = host
@@ -32,9 +32,9 @@ class Detector:
         self._memory.clear()
         self._memory.assigned |= self._assigned
         self._test, self._answered = Clock(), 0
-        """What the test knows from the calls whose results it has got, and their number."""
+        """The test's own clock, merged from the calls whose results it has received, and the number of those calls."""
         self._returned: deque[Clock] = deque()
-        """The calls whose results are on their way."""
+        """The clocks of calls that have returned, but whose results the test has not received yet."""
 
     def builtins(self) -> dict[str, Callable[..., Any]]:
         return {**access_hooks(self._host, self._memory), "__loads__": self._loads}

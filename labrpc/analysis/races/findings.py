@@ -1,4 +1,4 @@
-"""Decides whether two unordered accesses are a finding, and names their variable, locks and callers."""
+"""Decides whether to report two unordered accesses as a race, and names their variable, locks and callers."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _COMPREHENSIONS = "<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>"
 
 
 class Findings:
-    """The races of one incarnation: the first for each line that lacks a lock."""
+    """The races found in one incarnation. Only the first race is kept for each line that lacks a lock."""
 
     def __init__(self, host: Host) -> None:
         self._host = host
@@ -30,7 +30,7 @@ class Findings:
         self._labels = 0
 
     def callers(self) -> list[tuple[CodeType, int]]:
-        """The code and the line of each call that has led to the running function under test."""
+        """Returns (code, line) for each caller of the running function under test, the innermost first."""
         files, found = self._host.bundle.files, []
         frame: FrameType | None = sys._getframe(1)
         while frame is not None:
@@ -40,7 +40,7 @@ class Findings:
         return found[1 : _MOST_CALLERS + 1]
 
     def add(self, place: Place, earlier: Record, wrote: bool, now: Record, writes: bool) -> None:
-        """Notes that the running thread's access `now` is not ordered after `earlier`."""
+        """Records a race between `earlier` and the running thread's access `now`, unless it is harmless or known."""
         if place.is_marked or (earlier[1][0] | now[1][0]) & MARKED or len(self._reported) >= _MOST_RACES:
             return
         if _is_polled_flag(place, earlier, wrote, now, writes):
@@ -75,7 +75,10 @@ class Findings:
 
 
 def _is_polled_flag(place: Place, earlier: Record, wrote: bool, now: Record, writes: bool) -> bool:
-    """Whether all racing writes to `place` have stored one constant, and no two threads have tested and then set it."""
+    """Whether the race is harmless polling of a flag.
+
+    It is harmless if all racing writes store the same constant, and no two threads test the flag and then set it.
+    """
     if place.turns > 1:
         return False
     for record in [earlier] * wrote + [now] * writes:
@@ -88,7 +91,10 @@ def _is_polled_flag(place: Place, earlier: Record, wrote: bool, now: Record, wri
 
 
 def _variable(place: Place, *sites: Site) -> str:
-    """A container has no name of its own: it is called by an expression for it, if possible an attribute of `self`."""
+    """Returns the name to report for `place`.
+
+    A container has no name, so an expression from one of `sites` is used, preferably an attribute of `self`.
+    """
     if place.name:
         name = place.name.replace(f"_{place.owner}__", "__")
         return f"{place.owner}.{name}" if place.owner else name

@@ -1,4 +1,4 @@
-"""What the methods of containers, the built-ins, the standard library and the lab do to their arguments."""
+"""Models how container methods, built-ins, the standard library and the lab read and write their arguments."""
 
 from __future__ import annotations
 
@@ -53,18 +53,24 @@ _EFFECTS = {
     "set": "builtins.setattr builtins.delattr",
 }
 _EFFECT_OF = {name: effect for effect, names in _EFFECTS.items() for name in names.split()}
-"""`package.function` -> what it does: `change`, `get` and `set` to its first argument, the others to all of them."""
+"""The effect of each `package.function`.
+
+`change`, `copy`, `get` and `set` apply to the first argument, and the other effects to all arguments.
+"""
 
 
 class LibraryCalls:
-    """Replaces a function that is about to be called by one that also reports its accesses to `memory`."""
+    """Wraps a library function that is about to be called, so that its accesses are reported to `memory`."""
 
     def __init__(self, memory: Memory, is_server_file: Callable[[str], bool]) -> None:
         self._memory, self._kinds, self._is_server_file = memory, memory.kinds, is_server_file
         self._effects: dict[tuple[str | None, str], str] = {}
 
     def callee(self, function: Any, owner_site: Any, site: Any) -> Any:
-        """The two sites differ in their text: that of a method's object, and that of the first argument."""
+        """Returns a wrapper of `function` that records its accesses, or `function` itself if none are known.
+
+        The sites differ only in their source text: `owner_site` has the method's object, `site` the first argument.
+        """
         cls = type(function)
         try:
             if cls is MethodType or cls is BuiltinFunctionType or cls is MethodWrapperType:

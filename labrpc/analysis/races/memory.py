@@ -1,4 +1,4 @@
-"""Checks each read and write against the earlier ones. None of it runs code under test, except a key's `__hash__`."""
+"""Checks each read and write against earlier accesses. The only code under test that it runs is a key's `__hash__`."""
 
 from __future__ import annotations
 
@@ -27,17 +27,23 @@ from labrpc.virtual.host import Host
 __all__ = ["BORN", "CLOCK", "Memory"]
 
 CONTENTS, CLOCK, BORN, WHOLE, SOURCES = range(5)
-"""Keys of a shadow: a container's `Contents`; a channel's `Clock`; the epoch in which an object was first seen; the
-`Place` of the reads of all its attributes at once; and the containers behind a view."""
+"""The keys of an object's shadow (see `Shadows`), apart from attribute names.
+
+CONTENTS  a container's `Contents`
+CLOCK     the `Clock` of a lock or another channel
+BORN      the epoch in which the object was first seen
+WHOLE     the `Place` for reads of all attributes at once
+SOURCES   the containers that a view reads
+"""
 
 _PLAIN_KEYS = frozenset({int, str, bytes, bool, type(None)})
 _MOST_ITEMS = 4096
 _MOST_VISITS, _VISITS_A_VALUE = 1000, 4
-"""How many nested values `read_deeply` may visit at once, and on average. A whole log is encoded at every save."""
+"""Limits the nested values that `read_deeply` visits, in one call and on average: each save encodes the whole log."""
 
 
 class Memory:
-    """The memory of one host. A `site` is a `Site` as a plain tuple."""
+    """Tracks the accesses to one host's memory. A `site` argument is a `Site` as a plain tuple."""
 
     def __init__(self, host: Host) -> None:
         self._host = host
@@ -47,7 +53,7 @@ class Memory:
         """See `Observer.list_accesses`."""
         self._in_class: dict[tuple[type, str], type | None] = {}
         self.assigned: set[str] = set()
-        """The names of attributes that may change once their object is shared. Reads of others cannot race."""
+        """The names of attributes that may change after their object is shared. Only reads of these can race."""
         self.clear()
 
     def clear(self) -> None:
@@ -58,14 +64,14 @@ class Memory:
         self._visits = _MOST_VISITS
 
     def running(self) -> ThreadClock | None:
-        """The running thread; None where accesses do not count: in imports and output-only statements."""
+        """Returns the running thread's clock, or None where accesses are ignored (imports, output-only statements)."""
         thread = self._host.current
         return None if thread is None or thread.atomic or self._host.untimed_depth else thread.observed
 
     # -------------------------------------------------------------- variables
 
     def attribute(self, me: ThreadClock, owner: Any, name: str) -> Place | None:
-        """The place of an attribute; None for a property."""
+        """Returns the `Place` that tracks attribute `name` of `owner`, or None if the attribute is a property."""
         cls = type(owner)
         if cls is ModuleType:
             return self.variable(vars(owner), name)
@@ -85,7 +91,7 @@ class Memory:
         return found
 
     def variable(self, holder: object, name: str) -> Place:
-        """The place of a variable in a cell, or in a module's globals."""
+        """Returns the `Place` that tracks variable `name`. `holder` is a closure cell or a module's globals."""
         shadow = self.shadows.of(holder)
         place: Place = shadow.get(name) or shadow.setdefault(name, Place("", name))
         return place
@@ -115,7 +121,7 @@ class Memory:
         place.latest, place.token = record, None if needs_checks else me.token
 
     def write(self, me: ThreadClock, place: Place, site: Any, owner: object = None) -> None:
-        """`owner` is the object whose attribute `place` is."""
+        """Checks a write to `place` for races, and records it. If `place` is an attribute, `owner` is its object."""
         locks, write, traits = me.locks, place.write, site[0]
         record = me.epoch, site, locks, None if locks else self._callers(place, site)
         if place.token is not me.token and write is not None and not me.knows(write[0]):
@@ -136,13 +142,13 @@ class Memory:
             place.guard = locks
         if traits & MARKED and traits & INITIALIZES:
             place.is_marked = True
-        if traits & (MARKED | SETS | CLEARS) or place.is_marked:  # like an atomic variable, it orders what came before
+        if traits & (MARKED | SETS | CLEARS) or place.is_marked:  # this write is a release, as on an atomic variable
             place.turns += write is not None and (write[1][0] | traits) & (SETS | CLEARS | INITIALIZES) == SETS | CLEARS
             place.published, place.token = place.published or Clock(), None
             self.clocks.release(me, place.published)
 
     def _callers(self, place: Place, site: Any) -> Any:
-        """The callers of an access without a lock, if it is likely to be reported. Finding them takes long."""
+        """Returns the callers of an unlocked access, or None if a report is unlikely: walking the stack is slow."""
         if id(site) in self._unlocked_sites and not (place.guard and place.write):
             return None
         self._unlocked_sites.add(id(site))
@@ -156,7 +162,7 @@ class Memory:
         return found
 
     def use(self, me: ThreadClock, container: object, mode: int, site: Any, item: object = None) -> Contents:
-        """An access to `container` in one of the modes of `places`."""
+        """Checks and records an access to `container`. `mode` is a constant of `places`, such as `READ_ALL`."""
         if self.trail is not None:
             self.trail.append((id(container), item, mode >= WRITE_ITEM))
         shadow, epoch, locks = self.shadows.by_id.get(id(container)), me.epoch, me.locks
@@ -195,14 +201,14 @@ class Memory:
         return contents
 
     def _publish(self, me: ThreadClock, contents: Contents, mode: int) -> None:
-        """A container whose races are deliberate passes its items on as a queue does."""
+        """Orders the accesses to a container that is marked `# race: ok`, as if the container were a queue."""
         contents.published = contents.published or Clock()
         me.learn(contents.published)
         if mode >= WRITE_ITEM:
             self.clocks.release(me, contents.published)
 
     def use_item(self, me: ThreadClock, container: Any, key: Any, mode: int, site: Any) -> None:
-        """An access to one item. Writing a key that is missing resizes the container."""
+        """Checks and records an access to one item. A write to a missing key counts as resizing the container."""
         is_keyed = self.kinds[type(container)] == KEYED
         if type(key) in _PLAIN_KEYS:
             is_missing = is_keyed and key not in container
@@ -228,7 +234,7 @@ class Memory:
         (self.write if mode >= WRITE_ITEM else self.read)(me, place, site)
 
     def use_all(self, value: object, mode: int, site: Any) -> None:
-        """An access of the running thread to `value` if that is a container, or to the containers behind a view."""
+        """Checks and records an access to a whole container, or to those that a view reads. Ignores other values."""
         kind = self.kinds[type(value)]
         if kind >= VIEW and (me := self.running()) is not None:
             if kind > VIEW:
@@ -238,17 +244,17 @@ class Memory:
                     self.use(me, container, mode, site)
 
     def behind(self, view: object) -> Sequence[object]:
-        """The containers that a view or an iterator reads."""
+        """Returns the containers that a view or an iterator reads."""
         return cast(Sequence[object], self.shadows.by_id.get(id(view), {}).get(SOURCES, ()))
 
     def note_view(self, view: object, arguments: Iterable[object]) -> None:
-        """`view` has been made of `arguments`."""
+        """Records that `view` reads the containers among `arguments`, and those of any views among them."""
         sources = [it for each in arguments for it in ([each] if self.kinds[type(each)] > VIEW else self.behind(each))]
         if sources and self.kinds[type(view)] == VIEW:
             self.shadows.of(view)[SOURCES] = sources
 
     def read_deeply(self, value: object, site: Any, *, levels: int = 100) -> None:
-        """A read of `value` and of what it holds, breadth first. Of a large value, only the last items are visited."""
+        """Records a read of `value` and all its nested values. Of a large container, only the last items are read."""
         kinds, me = self.kinds, self.running()
         if me is None or not kinds[type(value)]:
             return

@@ -1,4 +1,4 @@
-"""The accesses to a variable or a container that a later one may race with."""
+"""Stores the earlier accesses to a variable or a container, which a later access may race with."""
 
 from __future__ import annotations
 
@@ -27,38 +27,38 @@ CONFLICTS = (
     {WRITE_ALL, READ_ALL, READ_SIZE},
     {WRITE_ALL, READ_ALL, READ_SIZE, READ_ITEM, RESIZE, WRITE_ITEM},
 )
-"""Mode -> the modes that it conflicts with. Two accesses to single items meet in the item's own `Place`."""
+"""For each mode, the modes that conflict with it. Two accesses to one item are compared in that item's `Place`."""
 
 
 class Place:
-    """One attribute, variable or item."""
+    """The access history of one attribute, variable or item."""
 
     write: Record | None = None
     guard: tuple[object, ...] = ()
     """The locks of the latest access that held any."""
     token: object = None
-    """The `ThreadClock.token` under which it was last checked. The next read under it needs no check."""
+    """The `ThreadClock.token` of the last checked access. A further read with this token needs no check."""
     latest: Record | None = None
-    """The latest read under `token`, which stands for the earlier ones."""
+    """The latest read with `token`. It replaces earlier reads with that token, since it is ordered after them."""
     is_marked = False
-    """Whether its initialization says that all its races are deliberate."""
+    """Whether the statement that initializes it is marked `# race: ok`, which allows all its races."""
     flag = 0
-    """`SETS` or `CLEARS`, whichever has raced first. A flag may race in this one direction."""
+    """`SETS` or `CLEARS`, whichever the first racing write did. Only writes of that kind may race on a flag."""
     turns = 0
-    """How often it has been set after it was cleared, or the reverse. `running` turns once; a role turns more often."""
+    """How often the flag has flipped. A stop flag such as `running` flips once; a role flips more often."""
     published: Clock | None = None
-    """What the threads knew that have written it as a flag, or in a deliberate race."""
+    """The merged clocks of the threads that wrote it as a flag, or in a deliberate race."""
     inherited: Place | None = None
-    """The attribute of its class, which is read until the object has its own."""
+    """The class attribute of the same name, which reads fall back to until the object has its own."""
 
     def __init__(self, owner: str, name: str) -> None:
         self.owner, self.name = owner, name
         self.reads: dict[Epoch, Record] = {}
-        """The other reads since the last write."""
+        """The reads since the last write, apart from `latest`."""
 
 
 class Contents(Place):
-    """The contents of a container. Its `token` follows all earlier accesses, so no access under it needs a check."""
+    """The access history of a container. Its `token` is ordered after all earlier accesses, so it skips all checks."""
 
     def __init__(self) -> None:
         self.owner = self.name = ""
@@ -67,7 +67,10 @@ class Contents(Place):
 
 
 def pruned(records: dict[Epoch, Record], thread: ThreadClock) -> dict[Epoch, Record]:
-    """Drops the records that the next access of `thread` stands for. Of too many others it keeps two for each site."""
+    """Returns the records that are not ordered before the next access of `thread`.
+
+    If too many remain, it keeps only the oldest and the newest record of each site, up to a limit.
+    """
     kept = [each for each in records.values() if not thread.knows(each[0])]
     if len(kept) > MOST_RECORDS // 2:
         oldest, newest = ({id(each[1]): each for each in order} for order in (kept[::-1], kept))

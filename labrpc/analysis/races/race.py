@@ -14,7 +14,7 @@ Function = tuple[str, str]
 
 
 def distinct(races: Iterable[Race]) -> list[Race]:
-    """One race for each function that lacks a lock, with those of the functions that it calls."""
+    """Returns one race for each function that lacks a lock. Races in the functions that it calls are merged in."""
     races = list(races)
     racing = {(each.file, each.function) for race in races for each in _unguarded(race)}
     blamed_for: dict[Function, Function] = {}
@@ -34,7 +34,7 @@ def distinct(races: Iterable[Race]) -> list[Race]:
 
 
 def _unguarded(race: Race) -> list[Access]:
-    """The accesses that the race is blamed on. Two that both lack a known guard are two mistakes."""
+    """Returns the accesses to blame: the unlocked one if the guarding lock is known, and otherwise both."""
     return [race.first] if race.guard and not race.first.locks else [race.first, race.second]
 
 
@@ -44,7 +44,7 @@ def _outermost(access: Access, racing: set[Function]) -> Function:
 
 
 def _summary(races: list[Race], racing: set[Function]) -> Race:
-    """Prefers a race that shows the guard, and whose line is in the function that should take it."""
+    """Picks one race to represent a group, preferably with a known lock and in the function that should take it."""
     called = {race.first.function for race in races if _outermost(race.first, racing)[1] != race.first.function}
     best = min(races, key=lambda it: (not it.guard, it.first.function in called, not it.second.locks, it.first.line))
     return replace(best, others=tuple(sorted({each.variable for each in races} - {best.variable})))

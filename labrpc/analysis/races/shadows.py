@@ -1,7 +1,7 @@
-"""What the detector knows of each object, by the object's `id`.
+"""Stores the detector's data about each object (its shadow), keyed by the object's `id`.
 
-An entry must go before its `id` is used again. Lists, dicts and cells have no weak references, so they are held until
-nothing else refers to them.
+An entry must be removed before its `id` is reused. Lists, dicts and cells do not support weak references, so they are
+kept alive here until nothing else refers to them.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import Any
 __all__ = ["FROZEN", "KEYED", "OBJECT", "PLAIN", "SEQUENCE", "VIEW", "Kinds", "Shadows", "class_with", "is_computed"]
 
 PLAIN, FROZEN, OBJECT, VIEW, SEQUENCE, KEYED = range(6)
-"""The kinds of values. A `FROZEN` one cannot change but may hold what can. A `VIEW` reads a container."""
+"""The kinds of values. A `FROZEN` value is immutable but may hold mutable ones. A `VIEW` reads a container."""
 
 _SEQUENCES = list, collections.deque, bytearray, array.array, collections.UserList
 _KEYED = dict, set, collections.UserDict
@@ -37,7 +37,7 @@ _UNREFERENCED = next(map(sys.getrefcount, {0: [None]}.values()))
 
 
 class Kinds(dict[type, int]):
-    """Class -> the kind of its objects."""
+    """A cache that maps each class to the kind of its instances, such as `OBJECT` or `SEQUENCE`."""
 
     def __init__(self, is_server_file: Callable[[str], bool]) -> None:
         self._is_server_file = is_server_file
@@ -62,17 +62,17 @@ class Kinds(dict[type, int]):
 
 
 def class_with(cls: type, name: str) -> type | None:
-    """The class from which `cls` has attribute `name`."""
+    """Returns the first class in the MRO of `cls` that defines `name`, or None."""
     return next((base for base in cls.__mro__ if name in vars(base)), None)
 
 
 def is_computed(attribute: object) -> bool:
-    """Whether this attribute of a class is a property or the like. The accesses inside that are seen instead."""
+    """Whether a class attribute is a descriptor such as a property. The accesses in its code are tracked instead."""
     return type(attribute) not in (MemberDescriptorType, FunctionType) and hasattr(type(attribute), "__get__")
 
 
 class Shadows:
-    """The shadow of an object is a dict. Its attributes' names are keys, and the users choose further ones."""
+    """The shadows of all tracked objects. A shadow is a dict, keyed by attribute names and by the caller's own keys."""
 
     def __init__(self) -> None:
         self.by_id: dict[int, dict[Any, Any]] = {}
@@ -97,7 +97,10 @@ class Shadows:
         return shadow
 
     def sweep_promptly(self) -> None:
-        """Lets go of garbage now. If many objects are held, only every so many calls do that."""
+        """Releases objects that only the detector still refers to.
+
+        With many tracked objects, most calls are skipped to bound the cost.
+        """
         self._credit += _CHECKS_A_STEP
         if self._credit >= len(self._held):
             self._credit = 0

@@ -1,10 +1,10 @@
-"""Keeps a shadow copy of a host's objects, and compares with it to find the field that a write has changed.
+"""Finds the field that a write has changed, by comparing a host's objects with a shadow copy of them.
 
     Raft --.log--> Log --.entries--> list --[3]--> Entry --.term--> 2
     a part         a part            the field Log.entries, and its item [3].term
 
-A part is an object of the code under test that a thread runs in, that is built while the server starts, or that another
-part holds in an attribute. Its attributes are fields. Locals and globals are not followed.
+A part is an object of the code under test whose method a thread started in, or that was built while the server started,
+or that is an attribute of another part. A field is an attribute of a part. Locals and globals are not tracked.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _GONE: Any = object()
 
 
 class _Shadow:
-    """An object at one place in the state, with its contents as they were last seen."""
+    """A copy of an object's contents as they were last seen, for one place where the state refers to the object."""
 
     __slots__ = ("below", "contents", "key", "kind", "name", "parent", "value")
 
@@ -33,25 +33,25 @@ class _Shadow:
         self.contents: Any = [] if kind == SEQUENCE else {}
         self.below: dict[Any, _Shadow] = {}
         self.name = ""
-        """The part's name; "" if this object is inside a field."""
+        """The name of the part, or "" if this object is not a part but lies inside a field."""
 
 
 class Fields:
-    """The fields of one incarnation.
+    """Tracks the fields of one incarnation.
 
     Args:
-        changed: is called with a field's name, its new value as text (None: it is gone), and the items that changed.
+        changed: a callback that gets a field's name, its new value as text (None if deleted), and the changed items.
     """
 
     def __init__(self, values: PlainValues, changed: Callable[[str, str | None, str], None]) -> None:
         self._values, self._changed = values, changed
         self._shadows: dict[int, list[_Shadow]] = {}
-        """id of an object -> its places."""
+        """The shadows of each object by its `id`, one for each place where the state refers to the object."""
         self._parts: dict[str, _Shadow] = {}
         self._texts: dict[str, str] = {}
 
     def look_at(self, value: object) -> bool:
-        """Reports what has changed in `value`. Returns whether it is part of the state."""
+        """Reports the changes in `value` since it was last seen. Returns whether `value` is tracked at all."""
         shadows = self._shadows.get(id(value))
         for shadow in shadows[:] if shadows else ():
             items = self._compare(shadow)
@@ -64,7 +64,7 @@ class Fields:
         return bool(shadows)
 
     def adopt(self, value: object) -> None:
-        """Tracks `value` as a part. It replaces an earlier part of its class, unless another part holds that one."""
+        """Tracks `value` as a part. It replaces an earlier part of the same class, unless another part owns that."""
         if id(value) in self._shadows or self._values.kind(value) != OBJECT:
             return
         earlier = self._parts.get(type(value).__name__)
@@ -74,7 +74,7 @@ class Fields:
             self._replace(earlier, value)
 
     def _compare(self, shadow: _Shadow) -> list[str]:
-        """Brings `shadow` up to date. A part reports its fields; anything else returns its first changed items."""
+        """Updates `shadow`. For a part, reports the changed fields. Otherwise returns the first few changed items."""
         old, new = shadow.contents, self._values.contents(shadow.value)
         shadow.contents, items = new, list[str]()
         for key, before, value in _differences(old, new):
@@ -165,7 +165,7 @@ class Fields:
             self._changed(field, text, ", ".join(shown))
 
     def _is_data(self, value: Any) -> bool:
-        """Whether to show `value` as a field. Tools, lists of tools and parts are not shown."""
+        """Whether to show `value` as a field. Parts are not shown, nor are tools (such as locks) or lists of tools."""
         kind = self._values.kind(value)
         if kind == SEQUENCE and type(value) in (list, tuple) and value:
             return any(self._values.kind(each) != TOOL for each in islice(value, _DEEPEST))

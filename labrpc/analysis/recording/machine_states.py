@@ -23,7 +23,7 @@ __all__ = ["MachineState", "MachineStates", "MachineTap"]
 
 _METHODS = "do_op", "snapshot", "restore"
 _WORK_PER_COMMAND = 128
-"""A state with more mutable objects than this is copied only at every 2nd, 4th, 8th, … index."""
+"""A state with more mutable objects than this is copied only at every 2nd, 4th, 8th, … log index, to bound the cost."""
 
 
 class MachineState(NamedTuple):
@@ -35,26 +35,26 @@ class MachineState(NamedTuple):
 
 
 class MachineStates:
-    """What the state machines of a cluster have shown."""
+    """The recorded states of all state machines in a cluster."""
 
     def __init__(self) -> None:
         self.written: dict[str, Origin] = {}
-        """A field that `do_op` changes -> where it last did so."""
+        """The fields that `do_op` changes, each with the origin of its last change."""
         self.snapshots: dict[tuple[str, bytes], list[MachineState]] = {}
-        """(group, a snapshot) -> the states that it was taken of."""
+        """The states from which each snapshot was taken, by (group, snapshot)."""
         self.restores: list[tuple[MachineState, MachineState]] = []
-        """The state at a snapshot, and that after restoring it."""
+        """Pairs of the state when a snapshot was taken and the state after it was restored."""
         self.replicas: dict[tuple[str, int, int], list[MachineState]] = {}
-        """(group, index, place within the command) -> each replica's state after that request."""
+        """Each replica's state after a request, by (group, log index, the request's position within the command)."""
         self.held: dict[tuple[str, bytes], int] = {}
-        """(host, a snapshot) -> the index at which the host last took or restored it."""
+        """The log index at which a host last took or restored a snapshot, by (host, snapshot)."""
 
 
 class MachineTap:
-    """Wraps the methods of the state machines on one host.
+    """Wraps the methods of one host's state machines, to record their state after each call.
 
     Args:
-        origin: returns where the running thread is.
+        origin: returns the running thread's position in the code.
         is_over: returns whether the recording has ended.
     """
 
@@ -69,16 +69,16 @@ class MachineTap:
         self._host, self._states, self._copier, self._origin, self._is_over = host, states, copier, origin, is_over
         self._group = group_of(host.name)
         self._inside: dict[object, str] = {}
-        """A thread -> the outermost method that it is in. A state machine may contain another one."""
+        """The outermost wrapped method that each thread is in. A state machine may contain another one."""
         self._requests: dict[int, tuple[object, int, int]] = {}
-        """id of a part of an applied command -> that part, the index (0 if it has several), and its place."""
+        """(object, log index, position) for each object in an applied command, by `id`. The index is 0 if ambiguous."""
         self._offered: list[tuple[int, bytes]] = []
         """The snapshots that were put into `apply_ch`, with their indices."""
         self._index, self._stride, self._has_machines = 0, 1, False
         self.copies_commands = False
 
     def wrap_classes(self) -> None:
-        """Call it once, when the program is imported."""
+        """Wraps the methods of all loaded state machine classes. Call it once, after the program is imported."""
         bundled = self._host.bundle.modules
         modules = [it for name, it in self._host.loader.modules.items() if name in bundled and bundled[name].is_server]
         classes = {id(it): it for module in modules for it in vars(module).values() if issubclass(type(it), type)}
@@ -94,7 +94,7 @@ class MachineTap:
             self._states.written[change.field] = change.origin
 
     def on_apply(self, message: object) -> None:
-        """Notes the index of all that may be a request in `message`."""
+        """Records the log index of each object in an applied command that may be a request, or that of a snapshot."""
         if not self._has_machines or self._copier.values.kind(message) != OBJECT:
             return
         fields = self._copier.values.contents(message)

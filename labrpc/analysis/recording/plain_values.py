@@ -1,4 +1,4 @@
-"""Reads and shows values of the code under test without running any of it: no property, no `__repr__`, no `__eq__`."""
+"""Reads and formats values of the code under test without running that code: no property, `__repr__` or `__eq__`."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ _LONGEST_STRING = 60
 
 
 class PlainValues:
-    """The values of one host. `modules` are the names of the modules under test."""
+    """Classifies, copies and formats the values of one host. `modules` names the modules under test."""
 
     def __init__(self, modules: Collection[str]) -> None:
         self._modules = modules
         self._classes: dict[type, tuple[int, Any]] = {}
-        """Class -> (kind, the builtin class whose methods read it, or the slots of an object)."""
+        """A cache of each class's kind, paired with its builtin base class or, for an `OBJECT`, with its slots."""
 
     def kind(self, value: object) -> int:
         return (self._classes.get(type(value)) or self._learn(type(value)))[0]
@@ -45,7 +45,7 @@ class PlainValues:
         return known
 
     def contents(self, value: Any) -> Any:
-        """A shallow copy: a list of a sequence, else a dict. A set's members are the keys."""
+        """Returns a shallow copy: a list for a sequence, and otherwise a dict. A set's members become the keys."""
         kind, base = self._classes.get(type(value)) or self._learn(type(value))
         if kind == SEQUENCE:
             return list(base.__iter__(value))
@@ -68,9 +68,9 @@ class PlainValues:
         return attributes
 
     def brief(self, value: Any, *, is_inner: bool = False) -> str:
-        """Returns a short text in constant time: a container has its items only if they are few and plain.
+        """Formats `value` briefly, in constant time. A container's items are shown only if they are few and plain.
 
-        Returns "" for a tool.
+        Returns "" for a value that is not data, such as a lock.
         """
         kind, base = self._classes.get(type(value)) or self._learn(type(value))
         if kind == PLAIN:
@@ -89,7 +89,7 @@ class PlainValues:
         return f"<{count} item{'s' * (count != 1)}>"
 
     def text(self, value: Any, room: int = 200) -> str:
-        """`value` as Python would write it, in about `room` characters. A long list shows only its end."""
+        """Formats `value` like `repr`, in about `room` characters. Only the end of a long list is shown."""
         kind, base = self._classes.get(type(value)) or self._learn(type(value))
         if kind == PLAIN:
             return _scalar(value, base)
@@ -125,7 +125,7 @@ _KINDS: dict[type, int] = {
 
 
 def _within(parts: Iterable[str], count: int, room: int) -> list[str]:
-    """Returns as many of the `count` parts as fit into `room`, then the number of the others."""
+    """Returns as many of the `count` parts as fit into `room` characters, followed by "… N more" for the rest."""
     shown = []
     for part in islice(parts, _MOST_ITEMS):
         shown.append(part)

@@ -1,4 +1,4 @@
-"""What is recorded of a run. Times are ns of the run, and a site is `file:line` of the code under test."""
+"""The recorded data of a run. Times are ns since the run began. A site is a `file:line` in the code under test."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ class Origin(Struct, array_like=True, gc=False):
 
 
 class Change(Struct, array_like=True, gc=False):
-    """A field has got a new value.
+    """A change of one field.
 
     Attributes:
-        field: such as `Raft.current_term`; "": the host has stopped, and all its fields are gone.
-        value: as text, which may be shortened; None: the field is gone.
-        items: what has changed within the value, such as `next_index[1] = 4`; "" if it is new as a whole.
+        field: a name such as `Raft.current_term`. "" means that the host has stopped, and all its fields are gone.
+        value: the new value as text, possibly shortened. None means that the field was deleted.
+        items: the changes within the value, such as `next_index[1] = 4`; "" if the whole value was replaced.
     """
 
     origin: Origin
@@ -41,19 +41,19 @@ class Change(Struct, array_like=True, gc=False):
 
     @property
     def text(self) -> str:
-        """What it did, such as `voted_for = 2`."""
+        """The change as text, such as `voted_for = 2`."""
         name = self.field.rpartition(".")[2]
         return self.items or (f"{name} is gone" if self.value is None else f"{name} = {self.value}")
 
 
 class Recording(Struct):
-    """One cluster's run.
+    """The recording of one cluster's run.
 
     Attributes:
         changes: the changes of all fields, in order for each host.
-        origins: the number of an event in the journal -> where its message or value was made, or its save was called.
-        sources: short path -> text, of the files under test.
-        begin: nothing is recorded before this time. Fields that are older begin with the value that they had then.
+        origins: for each event number in the journal, where its message or value was created, or its save was called.
+        sources: the text of each file under test, by its short path.
+        begin: the time at which recording starts. Older fields start with the value that they had at that time.
     """
 
     changes: list[Change] = []

@@ -1,4 +1,4 @@
-"""Records the fields of a Raft at its saves, and pairs them with its fields after a start from one of those saves."""
+"""Records a Raft's fields at each save, and pairs them with its fields after a restart from that save."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ from labrpc.analysis.recording.state_copies import State
 __all__ = ["Restart", "SavedState", "SavedStates"]
 
 _MOST_SAVES = 32
-"""A server starts from one of its latest saves."""
+"""The number of saves kept for each host. A server always restarts from a recent save."""
 
 
 class SavedState(NamedTuple):
-    """A save of `data`. `fields` is a shallow copy.
+    """The state of a Raft at the moment when it saved `data`.
 
     Attributes:
-        changed: a field -> where it was last changed.
+        fields: a shallow copy of its fields.
+        changed: where each field was last changed.
     """
 
     origin: Origin
@@ -28,14 +29,14 @@ class SavedState(NamedTuple):
 
 
 class Restart(NamedTuple):
-    """A Raft that has been built from `saved`, and has handled no request yet.
+    """The state of a Raft that has just restarted from `saved`, and has handled no request yet.
 
     Attributes:
-        fields: a deep copy.
+        fields: a deep copy of its fields.
         read: where it read the disk.
-        changed: a field -> where the constructor last changed it.
-        event: the number of the start in the journal; 0 for a throwaway server of the judge.
-        is_last_save: whether the server had begun no later save.
+        changed: where the constructor last changed each field.
+        event: the journal number of the start; 0 for a throwaway server of the judge.
+        is_last_save: whether `saved` was the last save that the server had begun.
     """
 
     saved: SavedState
@@ -52,13 +53,13 @@ class SavedStates:
     def __init__(self) -> None:
         self.saves: dict[str, deque[SavedState]] = defaultdict(lambda: deque(maxlen=_MOST_SAVES))
         self.reads: dict[str, Origin] = {}
-        """A host -> where its constructor has last read Raft's state."""
+        """For each host, where its constructor last read Raft's state from the disk."""
         self.restarts: list[Restart] = []
         self.probes: dict[str, Restart] = {}
-        """A host -> the latest start of a throwaway server from its disk."""
+        """For each host, the latest start of a throwaway server from that host's disk."""
 
     def note_start(self, host: str, data: bytes, fields: State, changed: dict[str, Origin], event: int) -> None:
-        """Pairs `fields` with the latest save of `data`, if that is known."""
+        """Records a restart from `data`, paired with the latest save of that data. Does nothing if none is known."""
         saved = next((each for each in reversed(self.saves[host]) if each.data == data), None)
         if saved is None or host not in self.reads:
             return

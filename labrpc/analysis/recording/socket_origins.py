@@ -1,4 +1,4 @@
-"""Finds where the bytes that a host reads from a TCP connection were written."""
+"""Finds the line that wrote the bytes that a host reads from a TCP connection."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ __all__ = ["SocketOrigins"]
 
 
 class SocketOrigins:
-    """Those of one run. It must see all writes and reads, also before the recording begins."""
+    """Matches the socket reads of one run to their writes. It must see all of both, even before recording begins."""
 
     def __init__(self) -> None:
         self._clients: dict[str, str] = {}
         self._unread: dict[tuple[str, bool], deque[tuple[int, Origin | None]]] = defaultdict(deque)
-        """(connection, whether from its client) -> the size and origin of each write."""
+        """The size and origin of each unread write, by (connection, whether the client wrote it)."""
 
     def sent(self, host: str, packet: Packet, origin: Origin | None) -> None:
         if packet.kind in ("connect", "data"):

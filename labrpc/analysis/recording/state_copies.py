@@ -1,4 +1,4 @@
-"""Copies the fields of an object as plain data, which compares equal across hosts. It runs no code under test."""
+"""Copies an object's fields as plain data that can be compared across hosts. No code under test is run."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUE
 __all__ = ["Instance", "State", "StateCopier", "is_a"]
 
 State = dict[str, Any]
-"""A field's name, as `Fields` has it -> its value."""
+"""Field values by field name, such as `Raft.current_term`; see `Fields`."""
 
 _EXACT = frozenset({bool, int, str, bytes, type(None)})
 _DEEPEST = 10
@@ -22,7 +22,7 @@ _MOST_CONSTANTS = 20_000
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """The copy of an object. A member of an enum has only a name."""
+    """A copy of an object. For an enum member, only `name` is set."""
 
     name: str
     attributes: tuple[tuple[str, Any], ...] = ()
@@ -33,7 +33,10 @@ class Instance:
 
 
 class _NotCompared:
-    """Equals everything. A throwaway server, for one, has a service's commands without their classes."""
+    """A placeholder that equals everything, for values that cannot be compared.
+
+    For example, a throwaway server holds a service's commands without having their classes.
+    """
 
     def __eq__(self, other: object) -> bool:
         return True
@@ -49,24 +52,24 @@ _NOT_COMPARED = _NotCompared()
 
 
 def is_a(value: object, *names: str) -> bool:
-    """Whether `value` is of a class with one of `names`. Each host has its own copy of that class."""
+    """Whether `value` is an instance of a class in `names`. Names are compared since each host has its own classes."""
     return any(each.__name__ in names for each in type(value).__mro__)
 
 
 class StateCopier:
-    """Copies the values of one host. Sequences become tuples. Tools and floats, which are times, are left out."""
+    """Copies values for comparison. Sequences become tuples. Floats (usually times), locks and the like are ignored."""
 
     def __init__(self, values: PlainValues) -> None:
         self.values = values
         self.work = 0
-        """How many mutable values it has copied."""
+        """The number of mutable values copied so far."""
         self._constants: dict[int, Any] = {}
-        """id of a value that cannot change -> its copy."""
+        """A cache of the copies of immutable values, by the original's `id`."""
         self._alive: list[object] = []
         self._open: set[int] = set()
 
     def fields(self, root: object) -> State:
-        """The fields of `root` and of its parts, not copied. The layers below a service are not its parts."""
+        """Returns the fields of `root` and its nested objects, uncopied. A nested `Raft` or `RSM` is skipped."""
         found: State = {}
         parts, seen, kind_of = [(type(root).__name__, root)], {id(root)}, self.values.kind
         for name, part in parts:
@@ -81,17 +84,16 @@ class StateCopier:
         return found
 
     def shallow(self, root: object) -> State:
-        """The fields with their outermost containers copied, which is cheap even for a long log."""
+        """Returns the fields of `root`, copying only the outermost containers. This is cheap even for a long log."""
         return {name: it.copy() if type(it) in (list, dict, deque) else it for name, it in self.fields(root).items()}
 
     def deep(self, root: object) -> State:
-        """The fields, each as a `copy`."""
         if len(self._alive) > _MOST_CONSTANTS:
             self._alive, self._constants = [], {}
         return {name: self.copy(value) for name, value in self.fields(root).items()}
 
     def copy(self, value: Any) -> Any:
-        """`value` as scalars, tuples, dicts, frozensets and `Instance`s."""
+        """Returns a deep copy of `value` that consists of scalars, tuples, dicts, frozensets and `Instance`s."""
         cls = type(value)
         if cls in _EXACT:
             return value

@@ -17,14 +17,14 @@ __all__ = ["ThreadWaits", "Wait"]
 
 
 class Wait(NamedTuple):
-    """A thread or a task at the end of the recording.
+    """The state of a thread or a task at the end of the recording.
 
     Attributes:
         origin: its stack, and when it last ran. For a task, that is when its event loop last ran.
-        state: such as "waits for an Event".
-        holder: the thread that holds the lock for which it waits.
-        has_ended: if so, the stack is that of its first wait.
-        peer: the host that it has called last.
+        state: a description, such as "waits for an Event".
+        holder: the thread that holds the lock for which this one waits.
+        has_ended: whether the thread has ended. If so, `origin` has the stack of its first wait.
+        peer: the host that it called last.
     """
 
     origin: Origin
@@ -35,7 +35,7 @@ class Wait(NamedTuple):
 
 
 class ThreadWaits:
-    """The threads of one host. `moment` returns the run's time, the number of the host's trail, and its length."""
+    """Tracks where one host's threads wait. `moment` returns (the run's time, trail number, trail length)."""
 
     def __init__(self, host: Host, moment: Callable[[], tuple[int, int, int]]) -> None:
         self._host, self._moment = host, moment
@@ -43,7 +43,10 @@ class ThreadWaits:
         self._ended: list[Wait] = []
         self.peers: dict[int, str] = {}
         self.founders: set[int] = set()
-        """The threads that the constructor has started, until their first wait. Only their ends are recorded."""
+        """The threads that the constructor started and that have not waited yet.
+
+        Only such threads' exits are recorded.
+        """
 
     def on_pause(self, thread: GreenThread) -> None:
         self._last_ran[thread.ident] = self._moment()
@@ -56,7 +59,7 @@ class ThreadWaits:
         self._ended.append(Wait(Origin(at, first.host, first.thread, first.stack, trail, step), "", has_ended=True))
 
     def now(self) -> list[Wait]:
-        """All that are in the code under test, the oldest first; then those that have ended."""
+        """Returns the threads and tasks that are in the code under test, the oldest first, then the ended threads."""
         host, waits, loop = self._host, [], 0
         for thread in host.threads.values():
             owner = getattr(thread.wanted_lock, "owner", None)

@@ -1,4 +1,4 @@
-"""What one incarnation did, in order. It is only appended to, and is not read unless a report asks for it."""
+"""The trail: an append-only list of what one incarnation did. It is read only if a report needs it."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ MADE = "<made>"
 
 
 class Received(NamedTuple):
-    """The thread has got a message or a saved state that was made at `origin`.
+    """A trail entry: the thread received a message or a saved state that was created at `origin`.
 
     Attributes:
-        value: the `id` of its copy, or 0 for bytes from a socket.
-        is_applied: whether a request has come out of Raft's log, and not from the network.
+        value: the `id` of the received copy, or 0 for bytes from a socket.
+        is_applied: whether it is a request that came from Raft's log, and not from the network.
     """
 
     value: int
@@ -28,10 +28,10 @@ class Received(NamedTuple):
 
 
 class Seen(Struct, gc=False):
-    """The statement at `site` has read or computed a value; see `labrpc.hosts.code.recorded_values`.
+    """A trail entry: the statement at `site` read or computed a value; see `labrpc.hosts.code.recorded_values`.
 
     Attributes:
-        value: a number, a bool or None as it is; anything else as text, or "" if it is no data.
+        value: a number, a bool or None is stored unchanged, other data as text, and non-data (such as a lock) as "".
     """
 
     site: str
@@ -40,7 +40,7 @@ class Seen(Struct, gc=False):
 
 
 class Turn(NamedTuple):
-    """From entry `step` on, `thread` runs. Tasks of `asyncio` count as threads, with negative numbers."""
+    """A thread switch: `thread` runs from trail entry `step` on. `asyncio` tasks get negative thread numbers."""
 
     step: int
     at: int
@@ -48,14 +48,14 @@ class Turn(NamedTuple):
 
 
 class Trail(list[Any]):
-    """Its entries are:
+    """Everything that one incarnation did, in order. Each entry is one of:
 
     - the site of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.hosts.code.recorded_lines`;
     - an access, as a plain tuple; see `Observer.list_accesses`;
     - a `Change`, a `Received` or a `Seen`.
 
     Attributes:
-        parents: thread -> the trail's length when another thread started it.
+        parents: for each thread, the length of the trail when another thread started it.
     """
 
     def __init__(self, host: str) -> None:

@@ -1,4 +1,4 @@
-"""The kit from which all HTML pages are built. It knows nothing of what they show, and needs only the standard library.
+"""The toolkit from which all HTML pages are built. It is independent of their content, and needs no other package.
 
     texts --markup: tag, filled--> body --+--document: static_page--> base.css, the page's styles ------> one file
                                           +--document: chart_page---> also chart.css, scripts, data ----> one file

@@ -1,6 +1,6 @@
 // Draws shapes and texts on a canvas, in the colours of the style sheets. `c` is a 2D context, and lengths are CSS px.
 
-/** Clears a canvas, and gives it one pixel for each of the screen's. Returns its context. */
+/** Clears a canvas, and matches its resolution to the screen's. Returns its context. */
 function context(canvas, wide = canvas.clientWidth, high = canvas.clientHeight) {
   const enlarged = canvas.clientWidth ? canvas.getBoundingClientRect().width / canvas.clientWidth : 1; // by a transform
   const ratio = (window.devicePixelRatio || 1) * (enlarged > 1.05 ? enlarged : 1);
@@ -15,7 +15,7 @@ function context(canvas, wide = canvas.clientWidth, high = canvas.clientHeight) 
 
 // -------------------------------------------------------------- colours
 
-/** `colours.bad` is the style sheets' `--bad`. Each is read once for a theme. */
+/** `colours.bad` is the style sheets' `--bad`. Each colour is cached until the theme changes. */
 const themeColours = () => new Proxy({}, {
   get: (known, name) => (known[name] ??= getComputedStyle(document.body).getPropertyValue(`--${name}`).trim()),
 });
@@ -25,7 +25,7 @@ const systemIsDark = window.matchMedia("(prefers-color-scheme: dark)");
 const darkRules = [...document.styleSheets].flatMap((sheet) => [...sheet.cssRules])
   .filter((rule) => rule instanceof CSSMediaRule && rule.media.mediaText.includes("prefers-color-scheme"));
 
-/** The dark colours are in a media query. To choose the other theme, this changes when the query holds. */
+/** Switches between light and dark, by rewriting the media query that holds the dark colours. */
 function toggleTheme() {
   const { style } = document.documentElement;
   const wasDark = style.colorScheme ? style.colorScheme === "dark" : systemIsDark.matches;
@@ -36,9 +36,9 @@ function toggleTheme() {
 
 // -------------------------------------------------------------- shapes
 
-let clipBox = null; // [left, top, right, bottom] of the `within` that is running
+let clipBox = null; // [left, top, right, bottom] of the innermost running call of `within`
 
-/** Runs `drawing`, of which only what is inside a box is seen. */
+/** Runs `drawing` with its output clipped to a box. */
 function within(c, left, top, wide, high, drawing) {
   c.save();
   c.beginPath();
@@ -101,7 +101,7 @@ function drawLines(c, colour, thick, lines, dash = []) {
   stroke(c, colour, thick, dash);
 }
 
-/** The two lines of a ✗. */
+/** Returns the two lines of a ✗, for `drawLines`. */
 const cross = (px, py, arm) => [[px - arm, py - arm, px + arm, py + arm], [px + arm, py - arm, px - arm, py + arm]];
 
 // -------------------------------------------------------------- text
@@ -109,7 +109,7 @@ const cross = (px, py, arm) => [[px - arm, py - arm, px + arm, py + arm], [px + 
 const FONT = getComputedStyle(document.body).fontFamily;
 let textSize = 0; // px
 
-/** Chooses how the next texts are written and measured. */
+/** Sets the style in which later texts are drawn and measured. */
 function setText(c, colour, size, weight = 400, align = "left") {
   c.fillStyle = colour;
   c.font = `${weight} ${size}px ${FONT}`;
@@ -117,7 +117,7 @@ function setText(c, colour, size, weight = 400, align = "left") {
   textSize = size;
 }
 
-const widths = new Map(); // font and text -> width, because measuring is slow
+const widths = new Map(); // a cache by font and text, because measuring is slow
 function textWidth(c, text) {
   const key = c.font + text;
   let found = widths.get(key);
@@ -128,7 +128,7 @@ function textWidth(c, text) {
   return found;
 }
 
-/** `text` as one line that fits into `room` px. An ellipsis marks a cut. */
+/** Returns `text` as one line that fits into `room` px. An ellipsis marks a cut. */
 function clipped(c, text, room) {
   const line = text.slice(0, 300).replace(/\s*\n\s*/g, " ⏎ ");
   if (textWidth(c, line) <= room) return line;

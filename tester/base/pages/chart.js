@@ -1,4 +1,4 @@
-// A chart of lanes over a time axis, on the page's canvases #chart and #overview. The page says what is in the lanes.
+// A chart of lanes over a time axis, on the page's canvases #chart and #overview. The page draws the lanes' content.
 //
 //             gutter
 //            +-------+--------------------------+
@@ -18,12 +18,12 @@ const tip = element("tip");
 const AXIS = 28; // px
 
 const view = {
-  span: [0, 1], // all that there is to see, in the page's unit of time
+  span: [0, 1], // the whole time range, in the page's unit of time
   least: 0, // the shortest time that the user can zoom to
   from: 0, // the start and the end of the visible time
   to: 1,
   top: 0, // px that the lanes are scrolled
-  knots: null, // of an axis that is not spaced by time: { times, places }, both ascending; see `placeOfTime`
+  knots: null, // for an axis that is not linear in time: { times, places }, both ascending; see `placeOfTime`
   box: null, // px, while the user draws a box to zoom to: [left, right]
 };
 
@@ -32,7 +32,7 @@ let height = 0; // px, of the chart
 let gutter = 114; // px
 let lanes = []; // from the top down: { number, top, height }, and what the page adds; `top` is without scrolling
 
-/** What the page gives to `startChart`. The first three are required. */
+/** The callbacks and options that the page passes to `startChart`. The first three are required. */
 const page = {
   layOut: null, // (): sets `lanes` for the current `height`, before each frame
   draw: null, // (c, the lanes in view): draws over the lanes' backgrounds, with `drawAxis`, `inLanes` and `drawNames`
@@ -66,11 +66,11 @@ function layOutChart() {
 
 // -------------------------------------------------------------- places
 
-/** Where a time lies along the axis. Zooming and moving are even in this measure. */
+/** Converts a time to a place, which is a coordinate along the axis. Zooming and panning are linear in places. */
 const placeOfTime = (time) => (view.knots ? along(view.knots.times, view.knots.places, time) : time);
 const timeOfPlace = (place) => (view.knots ? along(view.knots.places, view.knots.times, place) : place);
 
-/** What corresponds in `to` to `value` in `from`, on straight lines between their members. */
+/** Maps `value` from the scale `from` to the scale `to`, by linear interpolation between their entries. */
 function along(from, to, value) {
   const i = clamp(lastUpTo(from, value), 0, from.length - 2);
   return to[i] + ((value - from[i]) / (from[i + 1] - from[i])) * (to[i + 1] - to[i]);
@@ -93,10 +93,10 @@ const isInView = (time) => time !== null && time >= view.from && time <= view.to
 const wholeTime = () => view.span[1] - view.span[0];
 const overviewX = (time) => gutter + ((time - view.span[0]) / wholeTime()) * (width - gutter);
 
-/** The px of two times, cut off at the edges of the view. If nothing between them is in view, left is beyond right. */
+/** Returns [left, right] in px for a time range, clipped to the view. If the range is out of view, left > right. */
 const visibleEnds = (start, end) => [Math.max(x(start), gutter), Math.min(x(end), width)];
 
-/** The px of a bar's ends. It is at least 2 px long, and an end that is out of view lies just beyond the edge. */
+/** Returns [left, right] in px for a bar, at least 2 px apart. An end out of view is put just beyond the edge. */
 function barEnds(start, end) {
   const left = Math.max(x(start), gutter - 12);
   return [left, Math.max(Math.min(x(end), width + 12), left + 2)];
@@ -112,7 +112,7 @@ const laneColour = (lane) => (lane.number % 2 ? colours.page : colours.lane);
 const allowedSize = (size) =>
   clamp(size, view.knots ? 2 : view.least, placeOfTime(view.span[1]) - placeOfTime(view.span[0]));
 
-/** The times of a view between two places that is moved into `view.span`. */
+/** Shifts and resizes a range of places to fit into `view.span`, and returns it as [start time, end time]. */
 function keptInSpan(from, to) {
   const size = allowedSize(to - from);
   const start = clamp(from, placeOfTime(view.span[0]), placeOfTime(view.span[1]) - size);
@@ -181,10 +181,10 @@ function recolour() {
   draw();
 }
 
-/** Runs `drawing`, which then reaches neither the names nor the axis. */
+/** Runs `drawing` clipped to the lanes, so that it cannot cover the names or the axis. */
 const inLanes = (c, drawing) => within(c, gutter, AXIS, width - gutter, height - AXIS, drawing);
 
-/** Draws the axis and its grid, and returns their step. `label(time, step)` is a tick's text; "": it has no tick. */
+/** Draws the axis and grid, and returns the tick step. `label(time, step)` returns a tick's text, or "" to omit it. */
 function drawAxis(c, label, leastStep = 0) {
   const [ticks, step] = view.knots ? ticksAtKnots() : roundTicks(leastStep);
   fillBox(c, colours.page, 0, 0, width, AXIS);
@@ -234,7 +234,7 @@ function drawNames(c, visible, title, drawName) {
   drawLines(c, colours.line, 1, [[gutter + 0.5, 0, gutter + 0.5, height], [0, AXIS + 0.5, width, AXIS + 0.5]]);
 }
 
-/** Draws a scroll bar for the lanes, and says how many are further down. */
+/** Draws a scroll bar for the lanes, and the number of lanes that are further down. */
 function drawMoreLanes(c) {
   const whole = lanesHeight();
   const room = height - AXIS;
@@ -267,7 +267,7 @@ const markOverview = (c, colour, thick, time) =>
 
 let tipSubject = null;
 
-/** Shows the tooltip beside a point of the chart. `parts()` makes its elements, unless it shows `subject` already. */
+/** Shows the tooltip beside a point of the chart. `parts()` builds its content, unless it already shows `subject`. */
 function showTip(subject, parts, px, py) {
   if (tip.hidden || subject !== tipSubject) tip.replaceChildren(...parts());
   tipSubject = subject;

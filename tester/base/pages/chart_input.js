@@ -20,8 +20,8 @@ function listenToChart() {
   onClicks({ "zoom-in": zoomIn, "zoom-out": zoomOut, whole: fit });
 }
 
-const pointers = new Map(); // each pointer that is down -> its latest px; two of them make a pinch
-let drag = null; // while one is down: where it was, whether it has moved, and whether it draws a box
+const pointers = new Map(); // the latest px of each pressed pointer, by its id; two pointers make a pinch
+let drag = null; // while one pointer is down: where it was, whether it has moved, and whether it draws a box
 
 function press(event) {
   if (event.button !== 0) return;
@@ -51,7 +51,7 @@ function dragTo(px, py) {
   }
 }
 
-/** One finger has gone from `before` to `px`, while the other one is at `other`. */
+/** Zooms and pans for a pinch, in which one finger has moved from `before` to `px` and the other is at `other`. */
 function pinch(before, px, other) {
   const apart = (finger) => Math.max(20, Math.abs(finger - other));
   zoom(apart(before) / apart(px), timeAt(Math.max((px + other) / 2, gutter)));

@@ -2,7 +2,7 @@
 
 const element = (id) => document.getElementById(id);
 
-/** The `data` that `chart_page` was given. */
+/** Decodes and returns the `data` that was passed to `chart_page`. */
 async function pageData() {
   const letters = atob(element("data").textContent);
   const bytes = new Uint8Array(letters.length);
@@ -18,35 +18,35 @@ function node(name, text = "", className = "") {
   return made;
 }
 
-/** An element around other elements and texts. */
+/** Creates an element that contains other elements and texts. */
 function around(name, ...children) {
   const made = node(name);
   made.append(...children);
   return made;
 }
 
-/** A description list of rows [term, text, the text's class]. */
+/** Creates a <dl> from rows of [term, text, the text's class]. */
 const list = (rows) => around("dl", ...rows.flatMap(([term, ...text]) => [node("dt", term), node("dd", ...text)]));
 
 let listening = new AbortController();
 
-/** As `addEventListener`, until `stopListening`. */
+/** Adds an event listener that `stopListening` can remove. */
 function listen(target, type, action, options = {}) {
   target.addEventListener(type, action, { ...options, signal: listening.signal });
 }
 
-/** For a page that builds itself anew. */
+/** Removes all listeners that `listen` has added, so that a page can rebuild itself. */
 function stopListening() {
   listening.abort();
   listening = new AbortController();
 }
 
-/** Takes { a button's id: what a click on it does }. */
+/** Registers click handlers, given as { button id: handler }. */
 function onClicks(actions) {
   for (const [id, action] of Object.entries(actions)) listen(element(id), "click", () => action());
 }
 
-/** Takes { key: what it does }. Keys are left to the browser in a field, in a dialog, and with Ctrl, Alt or Meta. */
+/** Registers shortcuts, given as { key: handler }. They are off in fields and dialogs, and with Ctrl, Alt or Meta. */
 function onKeys(actions) {
   listen(document, "keydown", (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey || !actions[event.key]) return;
@@ -56,7 +56,7 @@ function onKeys(actions) {
   });
 }
 
-/** A function that has `act` run before the next frame: once, however often it is called until then. */
+/** Returns a function that schedules `act` for the next frame. Several calls before that frame run it only once. */
 function oncePerFrame(act) {
   let waiting = false;
   return () => {

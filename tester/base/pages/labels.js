@@ -1,8 +1,8 @@
 // Places all texts of the chart, so that no two overlap.
 //
-// While a frame is drawn, `labelAt` and `labelBetween` only note a text, in the style of the last `setText`, and where
-// it may stand. Then `drawLabels` gives each its first free place, by rank, and writes it over the shapes. A text that
-// finds no place is left out. Both functions take these options:
+// While a frame is drawn, `labelAt` and `labelBetween` only queue a text with its possible positions, in the style of
+// the last `setText`. Then `drawLabels` gives each text its first free position, by rank, and draws it over the shapes.
+// A text that fits nowhere is left out. Both functions take these options:
 //
 //   rank     one of RANK; among equals the earlier label wins
 //   rim      a colour around the letters, so that they can be read over lines
@@ -12,7 +12,7 @@
 
 const RANK = { frame: 0, callout: 1, strong: 2, sign: 3, plain: 4, aside: 5 };
 const PLATE = [5, 3]; // px beside, and above and below, the text on a plate
-const LEAST_CUT = 14; // px of a text that is cut
+const LEAST_CUT = 14; // the least width in px of a text that is cut
 
 let wantedLabels = [];
 let placedLabels = []; // each has its `box`: [left, top, right, bottom]
@@ -21,13 +21,13 @@ const overlap = (a, b) => a[0] < b[2] && b[0] < a[2] && a[1] < b[3] && b[1] < a[
 const isFree = (box) => !placedLabels.some((other) => overlap(box, other.box));
 const labelledAt = (px, py) => placedLabels.find(({ box }) => overlap(box, [px, py, px, py]))?.subject;
 
-/** `place(bounds, half)` returns { text, box } or null. `half` is half of the text's height. */
+/** Queues a label. `place(bounds, half)` returns its { text, box } or null; `half` is half of the text's height. */
 function wantLabel(c, options, place) {
   const bounds = clipBox ?? [0, 0, width, height];
   wantedLabels.push({ rank: RANK.plain, ...options, font: c.font, size: textSize, colour: c.fillStyle, bounds, place });
 }
 
-/** A whole text at one of `spots`, each [px, py] as for `fillText`. */
+/** Queues an uncut text for the first free one of `spots`, each [px, py] as for `fillText`. */
 function labelAt(c, text, spots, options = {}) {
   const wide = textWidth(c, text);
   const before = { center: wide / 2, right: wide }[c.textAlign] ?? 0;
@@ -43,7 +43,7 @@ function labelAt(c, text, spots, options = {}) {
   });
 }
 
-/** A text in the first gap between `from` and `to` that holds it. Else one of `options.shorter`, or the text is cut. */
+/** Queues a text for the first gap between `from` and `to` that fits. If none does, uses `options.shorter` or cuts. */
 function labelBetween(c, whole, from, to, py, options = {}) {
   wantLabel(c, options, ([left, top, right, bottom], half) => {
     if (py < top || py > bottom) return null;
@@ -56,10 +56,10 @@ function labelBetween(c, whole, from, to, py, options = {}) {
   });
 }
 
-/** Takes a box as a label of `rank` would, so that less important texts do not cover a shape. */
+/** Reserves a box as if it were a label of `rank`, so that less important texts do not cover a shape. */
 const reserve = (c, box, rank) => wantLabel(c, { rank }, () => ({ text: "", box }));
 
-/** The free parts of a row, each [its left end, its width]. */
+/** Returns the free parts of a row, each as [left, width]. */
 function gapsIn(row) {
   const gaps = [];
   let start = row[0];

@@ -1,4 +1,4 @@
-"""HTML in which text stays text: whatever is not `Markup` is escaped when it is put into an element or a template."""
+"""Builds HTML safely: any string that is not `Markup` is escaped when it is put into an element or a template."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class Markup(str):
 
 
 def tag(name: str, /, *content: str, **attributes: str | int | float | bool | None) -> Markup:
-    """An HTML element. Attributes are escaped, and so is content that is not `Markup`.
+    """Returns an HTML element. Attributes are escaped, and so is content that is not `Markup`.
 
     Args:
         attributes: `class_` becomes class, `aria_label` becomes aria-label. An attribute that is True is written
@@ -39,15 +39,15 @@ def tag(name: str, /, *content: str, **attributes: str | int | float | bool | No
 
 
 def join(content: Iterable[str], between: str = "") -> Markup:
-    """Joins pieces with `between`; all text is escaped."""
+    """Joins `content` with `between`, escaping each string that is not `Markup`."""
     return Markup(_piece(between).join(map(_piece, content)))
 
 
 def filled(template: str, /, **parts: str) -> Markup:
-    """`template` with each `{{name}}` replaced by that part. Text is escaped, and is never filled in turn.
+    """Replaces each `{{name}}` in `template` by `parts[name]`, escaped. Placeholders inside a part are not expanded.
 
     Raises:
-        ValueError: the parts are not those that the template names.
+        ValueError: the names of `parts` differ from the template's placeholders.
     """
     pieces = re.split(r"\{\{(\w+)\}\}", template)
     names = pieces[1::2]
@@ -58,7 +58,7 @@ def filled(template: str, /, **parts: str) -> Markup:
 
 
 def visible(text: str) -> str:
-    """Replaces control characters, lone surrogates, and invisible marks that change how the text around is shown."""
+    """Replaces control characters, lone surrogates and invisible formatting marks by U+FFFD."""
     return _NO_TEXT.sub("\N{REPLACEMENT CHARACTER}", text)
 
 

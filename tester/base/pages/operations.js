@@ -1,6 +1,6 @@
 // Operations of a history: their bars, and the dots where they take effect.
 
-/** By how an operation stands to a linearization: the names of its colours, and the sign before its text. */
+/** The colour names and the text prefix of an operation, by its role in a linearization. */
 const LOOKS = {
   placed: { fill: "placed", edge: "bar", text: "placed-text", dash: [], symbol: "" },
   rest: { fill: "rest", edge: "rest-edge", text: "rest-text", dash: [4, 3], symbol: "◦ " },
@@ -8,7 +8,7 @@ const LOOKS = {
   culprit: { fill: "bad-fill", edge: "bad", text: "bad-text", dash: [], symbol: "✗ ", isStrong: true },
 };
 
-/** Draws an operation's bar. It is `marked` while it is selected or under the pointer, and `never` returned. */
+/** Draws an operation's bar. `marked` means selected or under the pointer; `never` means that it never returned. */
 function drawOperation(c, { fill, edge, dash, isStrong }, [left, right], top, high, { marked, never }) {
   const wide = right - left > 5;
   const framed = wide || marked || isStrong;
@@ -28,12 +28,12 @@ function drawEffect(c, px, py, marked) {
 }
 
 /**
- * When each operation of a linearization takes effect, for drawing. The instants are in the order's sequence. Each lies
- * within its operation, and before the return of every operation that is not in the order. Operations with the same
- * deadline are spread evenly up to it.
+ * Returns, for drawing, an instant at which each operation of a linearization takes effect. The instants are ascending.
+ * Each lies within its operation, and before the return of every operation that is not in the linearization. Operations
+ * with the same deadline are spread evenly up to it.
  *
- * `placed` is the order, as positions in `begin` and `end`. These have the times of all operations of one partition.
- * One that never returned ends at `last` or later. No instant is after `last`.
+ * `placed` is the linearization, as indices into `begin` and `end`, which hold the times of a partition's operations.
+ * An operation that never returned ends at `last` or later. No instant is after `last`.
  */
 function linearizationPoints(placed, begin, end, last) {
   const inOrder = new Set(placed);
