@@ -142,8 +142,8 @@ class ClerkRules:
         kind = type(event)
         if kind is Reported:
             lock = self.releasing.get(event.host)
-            if event.kind == "died" and lock is not None and (told := self.who_wrote_over(event.host, lock)):
-                verdict = self.lock_taken(f"{told}, and its release failed: {event.text}", event.host, lock)
+            if event.kind == "died" and lock is not None and (clause := self.who_wrote_over(event.host, lock)):
+                verdict = self.lock_taken(f"{clause}, and its release failed: {event.text}", event.host, lock)
                 self._coordinator.rule_broken(verdict)
             return
         if kind is Sent:
@@ -208,9 +208,9 @@ class ClerkRules:
 
     def found_no_key(self, clerk: str, asked: KvInput) -> bool:
         """Whether `clerk` has sent its current put more than once, and has received NO_KEY but never OK or VERSION."""
-        mine = self._attempts_at(clerk, asked)
-        told = {err_of(attempt.reply) for attempt in _answered(mine)}
-        return len(mine) > 1 and told & {"OK", "VERSION", "NO_KEY"} == {"NO_KEY"}
+        attempts = self._attempts_at(clerk, asked)
+        errors = {err_of(attempt.reply) for attempt in _answered(attempts)}
+        return len(attempts) > 1 and errors & {"OK", "VERSION", "NO_KEY"} == {"NO_KEY"}
 
     def _attempts_at(self, clerk: str, asked: KvInput) -> list[_Attempt]:
         return [attempt for attempt in self._attempts[clerk] if is_about(attempt.method, attempt.args, asked)]
@@ -223,9 +223,9 @@ class ClerkRules:
         Raises:
             InvariantViolation: the replies that the clerk received do not allow this result.
         """
-        mine = self._attempts_at(clerk, asked)
+        attempts = self._attempts_at(clerk, asked)
         self.begin(clerk)
-        for rule, text in (_faults_of_get if asked.op == "get" else _faults_of_put)(asked, result, mine):
+        for rule, text in (_get_violations if asked.op == "get" else _put_violations)(asked, result, attempts):
             if only not in (None, rule):
                 continue
             verdict = rule.broken(
@@ -238,23 +238,26 @@ class ClerkRules:
             self._coordinator.rule_broken(verdict)
 
 
-def _faults_of_get(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
+def _get_violations(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
     returned = f"get({asked.key!r}) returned {result.err}"
     if result.err not in ("OK", "NO_KEY"):
         yield KNOWN_RESULT, f"{returned}; a get ends in OK or NO_KEY"
-    told = [(err_of(a.reply), a.reply.fields.get("value"), a.reply.fields.get("version")) for a in _answered(attempts)]
-    if (result.err, result.value, result.version) not in told:
+    replies = [
+        (err_of(attempt.reply), attempt.reply.fields.get("value"), attempt.reply.fields.get("version"))
+        for attempt in _answered(attempts)
+    ]
+    if (result.err, result.value, result.version) not in replies:
         yield TOLD_RESULT, f"{returned}, value {result.value!r}, version {result.version}, but no server told it so"
 
 
-def _faults_of_put(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
+def _put_violations(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
     returned = f"put({asked.key!r}, version {asked.version}) returned {result.err}"
     if result.err not in ("OK", "NO_KEY", "VERSION", "MAYBE"):
         yield KNOWN_RESULT, f"{returned}; a put ends in OK, NO_KEY, VERSION or MAYBE"
-    told = [err_of(attempt.reply) for attempt in _answered(attempts)]
-    refusal = "NO_KEY" if "NO_KEY" in told else "VERSION"
+    errors = [err_of(attempt.reply) for attempt in _answered(attempts)]
+    refusal = "NO_KEY" if "NO_KEY" in errors else "VERSION"
     basis = refusal if result.err == "MAYBE" else result.err
-    if basis not in told:
+    if basis not in errors:
         yield TOLD_RESULT, f"{returned}, but no server answered {basis}"
     # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
     if result.err == "MAYBE" and len(attempts) == 1:

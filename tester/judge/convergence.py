@@ -46,8 +46,8 @@ class Convergence(Check):
         is_running = all(self._group.coordinator.is_up(prefix + name) for name in names)
         if self.size == 1 or not is_running:
             return None
-        term = max(self.servers[name].said for name in names)  # not the term of a pre-vote, or one lost in a crash
-        appends = [each for each in self._answered.values() if each.term == term and each.message.sent >= since]
+        term = max(self.servers[name].sent_term for name in names)  # not the term of a pre-vote, or one lost in a crash
+        appends = [append for append in self._answered.values() if append.term == term and append.message.sent >= since]
         group = self._group.name or None
         if self.trace.has_own_messages and len(appends) < self.size - 1:
             return None  # its heartbeats may be among those messages
@@ -55,8 +55,8 @@ class Convergence(Check):
             text = f"{(group and f'group {group}') or 'the cluster'} has no leader after {waited:g} s without any fault"
             return LEADER_IN_TIME.broken(text, *(prefix + name for name in names), group=group)
         leader = appends[0].message.source
-        index = max(self._applied.last_command(leader), *(each.commit for each in appends))
-        following = {leader, *(each.message.target for each in appends)}
+        index = max(self._applied.last_command(leader), *(append.commit for append in appends))
+        following = {leader, *(append.message.target for append in appends)}
         for name in names:
             if name not in following:
                 why = f"does not follow server {prefix}{leader}, the leader of term {term}"

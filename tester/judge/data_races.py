@@ -51,5 +51,5 @@ def _lines(access: Access, *, callers: bool = True) -> list[str]:
     if access.by_lab:
         return [f"read by the lab, to send a result of {place}; return a copy"]
     held = " and ".join(access.locks) or "no lock"
-    calls = (f"  called by {each.function} at {each.file}:{each.line}" for each in access.callers if callers)
+    calls = (f"  called by {caller.function} at {caller.file}:{caller.line}" for caller in access.callers if callers)
     return [f"{'write' if access.writes else 'read'} in {place}, holding {held}", *calls]

@@ -30,7 +30,7 @@ class ExpectedOutput:
     def __init__(self, job: str, inputs: Mapping[str, str], reduces: int) -> None:
         map_file, reduce_key = JOBS[job]
         grouped: dict[str, list[str]] = {}
-        for pair in (pair for each in inputs.items() for pair in map_file(*each)):
+        for pair in (pair for file in inputs.items() for pair in map_file(*file)):
             grouped.setdefault(pair[0], []).append(pair[1])
         self._lines = {key: f"{key} {reduce_key(key, found)}" for key, found in grouped.items()}
         self._files = [f"out-{number}" for number in range(reduces)]

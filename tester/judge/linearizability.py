@@ -67,7 +67,7 @@ class Refutation(NamedTuple):
         self, reading: Reading, more: str = "", *servers: str, rule: Rule = LINEARIZABLE, **facts: Any
     ) -> Verdict:
         """Builds the verdict for the run `reading`. `more` is appended to its text, and `servers` to its hosts."""
-        named = sorted(self.named, key=lambda each: each is not self.culprit)
+        named = sorted(self.named, key=lambda operation: operation is not self.culprit)
         if self.culprit is not None:
             returned = self.culprit.return_time
             if returned is not None:  # the journal has the exact time; see `returned_at`
@@ -99,8 +99,8 @@ def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float 
     if result is CheckResult.UNKNOWN:
         raise _undecided(history, f"its limit of {timeout:g} s", "timeout=")
     originals = dict(zip(map(id, shown), history, strict=True))
-    named = [originals[each] for each in dict.fromkeys(map(id, named_in(why)))]
-    in_order = [each for each in history if any(each is other for other in named)]
+    named = [originals[key] for key in dict.fromkeys(map(id, named_in(why)))]
+    in_order = [operation for operation in history if any(operation is other for other in named)]
     return Refutation(str(why), in_order, named[0] if named else None, model.property)
 
 
@@ -131,7 +131,7 @@ def events_of(operations: Sequence[Operation], reading: Reading) -> list[int]:
 
 def _calls_of(operations: Sequence[Operation], reading: Reading) -> list[Call]:
     calls = {(call.host, call.start): call for call in reading.calls}
-    found = (calls.get((host_of(each), round(each.call_time))) for each in operations)
+    found = (calls.get((host_of(operation), round(operation.call_time))) for operation in operations)
     return [call for call in found if call is not None]
 
 

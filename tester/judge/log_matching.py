@@ -34,7 +34,7 @@ class LogMatching(Check):
             first_term, event = self._sent.setdefault((append.term, index), (term, append.message.order))
             if term < before:
                 text = f"server {server} sent an entry of term {term} at index {index}, behind one of term {before}"
-                is_reached = any(each.said >= before for each in self.servers.values())
+                is_reached = any(peer.sent_term >= before for peer in self.servers.values())
                 why = (
                     "but terms never fall along a log (§5.3)"
                     if is_reached

@@ -57,16 +57,16 @@ class OperationStory:
         result, end = operation.output, operation.return_time
         if result is None or end is None:
             return Answerer()
-        told = [
+        replies = [
             exchange.reply
             for exchange in self._sent_for(operation)
             if exchange.reply is not None
             and exchange.reply.arrivals[0] <= end
             and _explains(exchange, result, operation.input.op)
         ]
-        if len({reply.source for reply in told}) != 1:
+        if len({reply.source for reply in replies}) != 1:
             return Answerer()
-        server, at = told[-1].source, told[-1].sent
+        server, at = replies[-1].source, replies[-1].sent
         restored, index = ("", None) if since is None else self._restored(server, since, at)
         clause = " and ".join(filter(None, (self._run.who_led_instead(server, at), restored)))
         return Answerer(server, f"server {server}, which {clause}" if clause else f"server {server}", index)
@@ -123,14 +123,14 @@ class OperationStory:
 
     def what_it_did(self, clerk: str, since: int, until: int) -> str:
         """Describes the requests that `clerk` sent in this period, or its longest silence if that fills half of it."""
-        exchanges = [each for each in self._clerks.exchanges[clerk] if each.request.sent <= until]
-        sent = [each.request for each in exchanges if each.request.sent >= since]
+        exchanges = [exchange for exchange in self._clerks.exchanges[clerk] if exchange.request.sent <= until]
+        sent = [exchange.request for exchange in exchanges if exchange.request.sent >= since]
         moments = [since, *(request.sent for request in sent), until]
         silence, begin = max((after - before, before) for before, after in pairwise(moments))
         if silence < (until - since) / 2:
             return f"meanwhile it sent {_requests_to([request.target for request in sent])}"
         text = f"it sent nothing for {silence / 1e9:.1f} s"
-        pending = next((each for each in reversed(exchanges) if each.request.sent <= begin), None)
+        pending = next((exchange for exchange in reversed(exchanges) if exchange.request.sent <= begin), None)
         if pending is not None and pending.reply is not None and pending.reply.arrivals[0] - begin > silence / 2:
             text += f", while server {pending.request.target} had not answered its last request"
         return text
@@ -145,9 +145,9 @@ def _explains(exchange: ClerkRequest, result: KvOutput, op: str) -> bool:
 
 def _requests_to(servers: list[str]) -> str:
     counts = Counter(sorted(servers, key=host_order))
-    each = ", ".join(f"{count} to server {server}" for server, count in counts.items())
+    parts = ", ".join(f"{count} to server {server}" for server, count in counts.items())
     return (
-        f"{len(servers)} requests: {each}"
+        f"{len(servers)} requests: {parts}"
         if len(counts) > 1
         else f"{len(servers)} requests, all to server {servers[0]}"
     )

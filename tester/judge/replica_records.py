@@ -47,7 +47,7 @@ class ReplicaRecord:
             record = cls(
                 _count(last),
                 _count(done),
-                [(_count(index), _count(before), _count(before + each) - before) for index, before, each in runs],
+                [(_count(index), _count(before), _count(before + step) - before) for index, before, step in runs],
                 {_count(index): _count(replica) for index, replica in restores},
             )
         except (TypeError, ValueError, OverflowError):
@@ -65,8 +65,8 @@ class ReplicaRecord:
         """
         if index > self.last:
             return self.done
-        start, before, each = next(run for run in reversed(self.runs) if run[0] <= index)
-        return before + each * (index - start)
+        start, before, step = next(run for run in reversed(self.runs) if run[0] <= index)
+        return before + step * (index - start)
 
 
 def _count(value: Any) -> int:
@@ -101,7 +101,7 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
         return None
     *_, (odd, *_), most = sorted(groups.values(), key=len)
     one, other = records[odd], records[most[0]]
-    since = _last_change(one, other)
+    since = _divergence_index(one, other)
     for record, peer in ((one, most[0]), (other, odd)):
         if since in record.restores:
             replica = record.restores[since]
@@ -115,7 +115,7 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
 
     began = since > max(one.first, other.first)
     counts = [record.done - (record.done_before(since - 1) if began else 0) for record in (one, other)]
-    told = (
+    summary = (
         f"{f'from index {since - 1} on, ' if began else ''}server {odd} has done "
         f"{'more' if one.done > other.done else 'fewer'} inc and dec ({counts[0]}) than {_servers(most)} ({counts[1]})"
     )
@@ -123,13 +123,13 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
         rule = "every server does each committed command, whether a submit waits for it or not"
         if min(record.done_before(since) - record.done_before(since - 1) for record in (one, other)):
             rule = "each command is done once"
-        return RIGHT_COUNT.broken(f"{told}: {rule}", odd, *most, index=since - 1)
+        return RIGHT_COUNT.broken(f"{summary}: {rule}", odd, *most, index=since - 1)
     early = [server for server, record in records.items() if record.first == 1 and record.done_before(1)]
-    told += f"; server {early[0]} did some before any command came out of apply_ch" if early else ""
-    return RIGHT_COUNT.broken(told, odd, *most)
+    summary += f"; server {early[0]} did some before any command came out of apply_ch" if early else ""
+    return RIGHT_COUNT.broken(summary, odd, *most)
 
 
-def _last_change(one: ReplicaRecord, other: ReplicaRecord) -> int:
+def _divergence_index(one: ReplicaRecord, other: ReplicaRecord) -> int:
     """Returns the index from which on the two replicas' numbers of changes always differ."""
     first = max(one.first, other.first)
     turns = {one.last, *(index for record in (one, other) for index, *_ in record.runs if index > first), first}

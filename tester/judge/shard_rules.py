@@ -140,7 +140,7 @@ class ShardRules:
         self._deleted: set[tuple[int, int]] = set()
         self._versions: dict[str, _Version] = {}
         """key -> its highest version."""
-        self._asked: dict[str, tuple[str, Any]] = {}
+        self._calls: dict[str, tuple[str, Any]] = {}
         """clerk -> the method and the key of its current operation."""
         self._current: dict[str, _Operation] = {}
         self._recognisable: dict[tuple[str, bytes], _Operation] = {}
@@ -155,7 +155,7 @@ class ShardRules:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
         if isinstance(event, Controlled):
             if self._judges_answers and event.name in ("get", "put"):
-                self._asked[event.host] = f"KV.{event.name}", value_of(event.payload)[0]
+                self._calls[event.host] = f"KV.{event.name}", value_of(event.payload)[0]
                 self._current.pop(event.host, None)
         elif event.reply_to in self._moves:
             self._move_answered(*self._moves[event.reply_to], event)
@@ -164,12 +164,12 @@ class ShardRules:
         elif is_clerk(event.source) and group_of(event.target) and (body := message_body(event.payload)) is not None:
             if (move := move_of(event.method, event.target, body)) is not None:
                 self._move_sent(move, body, event)
-            elif self._asked.get(event.source) == (event.method, body.fields.get("key")):
+            elif self._calls.get(event.source) == (event.method, body.fields.get("key")):
                 self._operation_sent(body, event)
 
     def has_frozen_for(self, number: int) -> bool:
         """Whether a group has frozen a shard for the configuration with this number."""
-        return any(each == number for _, each in self._states)
+        return any(frozen_number == number for _, frozen_number in self._states)
 
     def has_moved(self) -> bool:
         """Whether a group has installed a shard."""
@@ -274,7 +274,7 @@ class ShardRules:
             return
         known = operation.version
         if (name == "get" or err == "NO_KEY") and known is not None and version < known.version:
-            since = [each for each in self._answers.get(shard, ()) if each.at >= known.at and each.move.group == group]
+            since = [step for step in self._answers.get(shard, ()) if step.at >= known.at and step.move.group == group]
             between = f"; in between, group {group} last answered {since[-1]}" if since else ""
             text = (
                 f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered "

@@ -71,7 +71,7 @@ class ClerkRun:
     def during(self, call: Call) -> Iterator[ClerkRequest]:
         """Yields the requests that a clerk sent during the operation `call`. Clerks do one operation at a time."""
         exchanges = self.exchanges[call.host]
-        start = bisect_right(exchanges, call.order, key=lambda each: each.request.order)
+        start = bisect_right(exchanges, call.order, key=lambda exchange: exchange.request.order)
         for exchange in exchanges[start:]:
             if call.end is not None and exchange.request.order > call.end_order:
                 return
@@ -81,7 +81,7 @@ class ClerkRun:
 def _exchange(request: Message, replies: list[Message]) -> ClerkRequest:
     fields = request.body.fields
     arrived = [reply for reply in replies if reply.arrival_orders]
-    reply = min(arrived, key=lambda each: each.arrival_orders[0], default=None)
+    reply = min(arrived, key=lambda reply: reply.arrival_orders[0], default=None)
     answer = reply.body.fields if reply is not None and isinstance(reply.body, Record) else {}
     source = fields if request.method == "KV.put" else answer
     version = source.get("version")

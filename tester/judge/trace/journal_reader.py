@@ -124,17 +124,17 @@ class Reader:
         """Drops everything that ended before the latest `last` events."""
         reading = self._reading
         reading.left_out = first = reading.events - last
-        reading.messages = {each.number: each for each in reading.messages.values() if each.order > first}
+        reading.messages = {message.number: message for message in reading.messages.values() if message.order > first}
         reading.notes = [note for note in reading.notes if note.order > first]
         reading.intervals = [interval for interval in reading.intervals if interval.end_order > first]
-        reading.begin = min((each.at for each in reading.notes), default=now)
-        reading.begin = min([reading.begin, *(each.sent for each in reading.messages.values())])
+        reading.begin = min((note.at for note in reading.notes), default=now)
+        reading.begin = min([reading.begin, *(message.sent for message in reading.messages.values())])
         reading.calls = [call for call in reading.calls if call.end is None or call.end_order > first]
         reading.bands = [band for band in reading.bands if band.end_order is None or band.end_order > first]
         self._end_roles()
         reading.roles = [span for span in reading.roles if span.end >= min(reading.begin, reading.end)]
-        before = {each.lane: each for each in reading.progress if each.order <= first}
-        reading.progress = [*before.values(), *(each for each in reading.progress if each.order > first)]
+        before = {point.lane: point for point in reading.progress if point.order <= first}
+        reading.progress = [*before.values(), *(point for point in reading.progress if point.order > first)]
 
     def so_far(self, end: int) -> Reading:
         """Like `finish`, but more events may follow. The returned trace is valid until the next event."""
@@ -142,7 +142,7 @@ class Reader:
         own = replace(reading, roles=[*map(replace, reading.roles)], holdings=[*map(replace, reading.holdings)])
         own.intervals = [*reading.intervals]
         shared = self._take, self._open_bands, self._open_calls, self._traces
-        return copy.deepcopy(self, {id(reading): own, **{id(each): each for each in shared}}).finish(end)
+        return copy.deepcopy(self, {id(reading): own, **{id(table): table for table in shared}}).finish(end)
 
     def finish(self, end: int = 0) -> Reading:
         """Completes and returns the trace. The run ends with its last event, or at `end` ns if that is later."""
@@ -155,8 +155,8 @@ class Reader:
         for span in reading.roles:
             if span.role != "-" and span.lane in without_raft:
                 span.role = ""
-        without_log = without_raft - {each.lane for each in reading.progress if each.last_index}
-        reading.progress = [each for each in reading.progress if each.lane not in without_log]
+        without_log = without_raft - {point.lane for point in reading.progress if point.last_index}
+        reading.progress = [point for point in reading.progress if point.lane not in without_log]
         last = {span.lane: span for span in reading.roles}
         reading.roles = [span for span in reading.roles if span.end > span.start or span is last[span.lane]]
         self._holdings.finish()

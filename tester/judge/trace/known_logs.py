@@ -227,14 +227,14 @@ class KnownLogs:
         return self.terms[leaders_term].term_at(index) if leaders_term in self.terms else 0
 
     def unanswered_by(self, server: str) -> Iterator[Append]:
-        return (each for each in self.unanswered.values() if each.message.target == server)
+        return (append for append in self.unanswered.values() if append.message.target == server)
 
     def may_be_cut(self, server: str, until: float = math.inf) -> bool:
         """Whether an unanswered append may have truncated the known log of `server`.
 
         An append counts if its term is below `until`, and above the term of the leader that the known log came from.
         """
-        return any(self.ends[server].leaders_term < each.term < until for each in self.unanswered_by(server))
+        return any(self.ends[server].leaders_term < append.term < until for append in self.unanswered_by(server))
 
     def contradicts(self, server: str, index: int, term: int, append: Append) -> bool:
         """Whether `server` surely lacks the entry of `term` at `index`, because it has another entry there.
@@ -247,8 +247,8 @@ class KnownLogs:
         if self.term_at(end.leaders_term, index) in (0, term) or self.may_be_cut(server, append.term):
             return False
         # The server may have accepted this entry in an earlier message of the same leader, and not have answered yet.
-        others = (each for each in self.unanswered_by(server) if each.message.body is not append.message.body)
-        return not any(each.term == append.term and each.last >= index for each in others)
+        others = (other for other in self.unanswered_by(server) if other.message.body is not append.message.body)
+        return not any(other.term == append.term and other.last >= index for other in others)
 
     def best_log(self, servers: Sequence[int]) -> int | None:
         """Returns the server among `servers` whose known log is more up to date than all others, or None."""
@@ -268,7 +268,7 @@ class KnownLogs:
         leadership = self.terms.get(append.term)
         if leadership is None:
             leadership = self.terms[append.term] = Leadership()
-        self._extends(leader, append, append.last)
+        self._extend_whole_log(leader, append, append.last)
         if append.is_snapshot:
             self.may_compact(append.message.target, append.last)
             return True
@@ -315,13 +315,13 @@ class KnownLogs:
         self.outdated.discard(append.message.number)
         if append.accepted and append.reply_term == append.term:
             self.terms[append.term].reaches(server, append.last)
-            said = append.said_besides()
-            self._extends(server, append, append.previous if said else append.last)
-            if not said:
+            extras = append.extra_values()
+            self._extend_whole_log(server, append, append.previous if extras else append.last)
+            if not extras:
                 follower.acknowledged = max(follower.acknowledged, (append.term, append.last))
                 if not append.is_snapshot:
                     self._has_log(server, append)
-            if not said or any(self._names_an_entry(value, append.last) for value in said):
+            if not extras or any(self._names_an_entry(value, append.last) for value in extras):
                 self._acknowledges(server, append)
             else:
                 self.has_own_fields = True
@@ -338,9 +338,9 @@ class KnownLogs:
         if index > self.compacted[server]:
             self.compacted[server] = index
 
-    def _extends(self, name: str, append: Append, last: int) -> None:
+    def _extend_whole_log(self, name: str, append: Append, last: int) -> None:
         """Copies `append`, up to index `last`, into the `whole` log of server `name`, unless it is in a newer term."""
-        if not self.whole or self._servers[name].said > append.term:
+        if not self.whole or self._servers[name].sent_term > append.term:
             return
         server, log, leader = self._servers[name], self.whole[name], append.message.source
         key = append.term, append.first, last
@@ -356,7 +356,7 @@ class KnownLogs:
 
     def _names_an_entry(self, value: Any, index: int) -> bool:
         """Whether `value` is the (term, index) of an entry at `index` or later."""
-        if not isinstance(value, tuple | list) or [type(each) for each in value] != [int, int]:
+        if not isinstance(value, tuple | list) or [type(part) for part in value] != [int, int]:
             return False
         return (value[1], value[0]) in self.entries and value[1] >= index
 

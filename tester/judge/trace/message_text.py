@@ -67,14 +67,14 @@ def kind_of(message: Message, request: Message | None) -> str:
 def label_of(message: Message, kind: str) -> str:
     """Returns a label for `message` that is short enough to stand on its arrow. `kind` comes from `kind_of`."""
     if not message.is_of_the_lab:
-        return words(message.body, _MOST_OF_A_LABEL) if message.reply_to else _plain(message, _MOST_OF_A_LABEL)
+        return words(message.body, _MOST_OF_A_LABEL) if message.reply_to else _as_call(message, _MOST_OF_A_LABEL)
     fields = message.body.fields if isinstance(message.body, Record) else {}
     name = message.method.rpartition(".")[2]
-    said = _replied(fields, name, kind) if message.reply_to else _asked(fields, name, kind)
-    return shortened(said, _MOST_OF_A_LABEL)
+    label = _reply_label(fields, name, kind) if message.reply_to else _request_label(fields, name, kind)
+    return shortened(label, _MOST_OF_A_LABEL)
 
 
-def _asked(fields: dict[str, Any], name: str, kind: str) -> str:
+def _request_label(fields: dict[str, Any], name: str, kind: str) -> str:
     term = f", term {fields['term']}" if "term" in fields else ""
     if kind == "vote":
         return f"vote?{term}"
@@ -91,7 +91,7 @@ def _asked(fields: dict[str, Any], name: str, kind: str) -> str:
     return f"{kind}{term}"
 
 
-def _replied(fields: dict[str, Any], name: str, kind: str) -> str:
+def _reply_label(fields: dict[str, Any], name: str, kind: str) -> str:
     for field, yes, no in (("vote_granted", "vote yes", "vote no"), ("success", "ok", "refused")):
         if type(fields.get(field)) is bool:
             return f"{yes if fields[field] else no}, term {fields.get('term', '?')}"
@@ -104,18 +104,18 @@ def _replied(fields: dict[str, Any], name: str, kind: str) -> str:
 
 def call_text(name: str, args: Sequence[Any], most: int = _MOST_OF_A_CALL) -> str:
     """Formats a call in Python syntax, such as `put('k', '7', 3)`, in at most `most` characters."""
-    return _fitted(lambda longest: f"{name}({', '.join(_outer(each, longest) for each in args)})", most)
+    return _fitted(lambda longest: f"{name}({', '.join(_top_level(arg, longest) for arg in args)})", most)
 
 
 def request_text(message: Message) -> str:
     """Formats a request as a call with its essential arguments, such as `put('k', '7', 3)`."""
     if not message.is_of_the_lab:
-        return _plain(message, _MOST_OF_A_CALL)
+        return _as_call(message, _MOST_OF_A_CALL)
     fields = message.body.fields if isinstance(message.body, Record) else {}
     return _request(message.method.rpartition(".")[2], fields, _MOST_OF_A_CALL)
 
 
-def _plain(request: Message, most: int) -> str:
+def _as_call(request: Message, most: int) -> str:
     """Formats a request to a service that is not the lab's, as a call or as a socket's packet."""
     body = request.body
     if packet := packet_of(request.method, body):
@@ -138,7 +138,7 @@ def result_text(fields: dict[str, Any], most: int = _MOST_OF_A_CALL) -> str:
         if text != "OK" or "value" not in fields:
             return text
         version = f", version {words(fields['version'])}" if "version" in fields else ""
-        return _fitted(lambda longest: _outer(fields["value"], longest) + version, most)
+        return _fitted(lambda longest: _top_level(fields["value"], longest) + version, most)
     return words(next(iter(fields.values()), None), most)
 
 
@@ -189,7 +189,7 @@ def words(value: Any, most: int = _MOST_CHARACTERS) -> str:
     """Formats `value` in Python syntax, in at most `most` characters. Long strings are shortened in the middle."""
     if isinstance(value, str):
         return _fitted(lambda longest: _quoted(value, longest), most)
-    return _fitted(lambda longest: _outer(value, longest), most)
+    return _fitted(lambda longest: _top_level(value, longest), most)
 
 
 def _fitted(write: Callable[[int], str], most: int) -> str:
@@ -202,15 +202,15 @@ def _fitted(write: Callable[[int], str], most: int) -> str:
     return shortened(text, most)
 
 
-def _outer(value: Any, longest: int) -> str:
+def _top_level(value: Any, longest: int) -> str:
     """Formats a top-level value. An int is shown in full here, unlike one nested in another value."""
     try:
-        return repr(value) if type(value) is int else _words(value, longest)
+        return repr(value) if type(value) is int else _nested(value, longest)
     except RecursionError:  # a server's process may send a value nested more deeply than `encode` allows
         return f"a {type(value).__name__} of many levels"
 
 
-def _words(value: Any, longest: int) -> str:
+def _nested(value: Any, longest: int) -> str:
     """Formats `value` recursively, and shortens each string in it to about `longest` characters."""
     if isinstance(value, bytes):
         return repr(value) if len(value) <= 24 else f"{len(value)} bytes: {value[:16]!r}…"
@@ -219,17 +219,17 @@ def _words(value: Any, longest: int) -> str:
     if type(value) is int:
         return repr(value) if abs(value) < _LONG_NUMBER else f"{str(value)[: 4 + (value < 0)]}…"
 
-    def inner(each: Any) -> str:
-        return _words(each, longest)
+    def inner(part: Any) -> str:
+        return _nested(part, longest)
 
     if isinstance(value, Record):
         fields = value.fields.items()
         named = not value.fields.keys() <= {*_STORED, "err"}
         return (
-            f"{value.type_name}({_joined(f'{name}={inner(each)}' if named else inner(each) for name, each in fields)})"
+            f"{value.type_name}({_joined(f'{name}={inner(part)}' if named else inner(part) for name, part in fields)})"
         )
     if isinstance(value, dict):
-        items = (f"{inner(key)}: {inner(each)}" for key, each in _few(value.items()))
+        items = (f"{inner(key)}: {inner(part)}" for key, part in _first_items(value.items()))
         return f"{{{_joined(items, len(value))}}}"
     if isinstance(value, list):
         return f"[{_joined(map(inner, value[:_MOST_ITEMS]), len(value))}]"
@@ -245,7 +245,7 @@ def _quoted(text: str, longest: int) -> str:
     return repr(text if len(text) <= longest else f"{text[:half]}…{text[half + 1 - longest :]}")
 
 
-def _few(items: Any) -> list[Any]:
+def _first_items(items: Any) -> list[Any]:
     return list(items)[:_MOST_ITEMS]
 
 

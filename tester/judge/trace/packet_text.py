@@ -59,7 +59,7 @@ def _shown(data: bytes, most: int) -> str:
     """Formats printable data as quoted text, and other data as its size plus its text if mostly readable."""
     head = data[:_MOST_READ]
     text = head.decode("utf-8", "replace")[: -1 if len(head) < len(data) else None]
-    if "\ufffd" not in text and all(each.isprintable() or each in "\t\r\n" for each in text):
+    if "\ufffd" not in text and all(char.isprintable() or char in "\t\r\n" for char in text):
         return shortened(repr(text), most)
     readable = b" ".join(_WORD.findall(head)).decode()
     return shortened(f"{len(data)} bytes{f' with {readable!r}' if 2 * len(readable) > len(head) else ''}", most)

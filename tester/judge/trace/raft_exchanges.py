@@ -70,7 +70,7 @@ class Vote(Exchange):
         self.offers_log = type(index) is int and type(last_term) is int
         self.knows_pre_votes = "pre_vote" in fields
         self.is_pre_vote = bool(fields.get("pre_vote"))
-        self.says_more = any(map(fields.get, fields.keys() - _VOTE_FIELDS))
+        self.has_extra_values = any(map(fields.get, fields.keys() - _VOTE_FIELDS))
         """Whether a field that the student has added is set to a true value."""
 
     def _read_reply(self, fields: dict[str, Any]) -> None:
@@ -128,7 +128,7 @@ class Append(Exchange):
         """Whether the request has other fields than the paper's AppendEntries."""
         return not self.message.body.fields.keys() <= _APPEND_FIELDS
 
-    def said_besides(self) -> list[Any]:
+    def extra_values(self) -> list[Any]:
         """Returns the values of the reply's fields that the student has added, if they carry information.
 
         0, -1 and empty values are left out: they are placeholders in fields meant for refusals. So is the index `last`.

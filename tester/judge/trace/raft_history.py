@@ -28,13 +28,13 @@ class RaftHistory(TraceListener):
             return
         state, log = self.trace.servers[server], self.trace.logs.whole[server]
         spans = self._spans.setdefault(server, [])
-        while len(spans) > 1 and state.term == state.said < (spans[-1].term or 0):
+        while len(spans) > 1 and state.term == state.sent_term < (spans[-1].term or 0):
             ignored = spans.pop()
-            reading.roles = [each for each in reading.roles if each is not ignored]
+            reading.roles = [span for span in reading.roles if span is not ignored]
         if not spans or (spans[-1].role, spans[-1].term) != (state.role, state.term):
             spans.append(RoleSpan(host, at, at, state.role, state.term, reading.events))
             reading.roles.append(spans[-1])
-        if state.heard <= max(state.said, 0) or not state.is_up:
+        if state.received_term <= max(state.sent_term, 0) or not state.is_up:
             del spans[:-1]
         spans[-1].last_append = state.led[1]
         while log.edits:

@@ -56,7 +56,7 @@ class RaftRun:
     def answers(self) -> list[tuple[Message, Message]]:
         """The (request, reply) pairs of the run. A reply whose request is not in the trace is left out."""
         messages = self.reading.messages
-        return [(messages[each.reply_to], each) for each in messages.values() if each.reply_to in messages]
+        return [(messages[reply.reply_to], reply) for reply in messages.values() if reply.reply_to in messages]
 
     @cached_property
     def _replies(self) -> dict[int, Message]:
@@ -64,7 +64,7 @@ class RaftRun:
         return {request.number: reply for request, reply in reversed(self.answers)}
 
     def sent_by(self, server: str) -> list[Message]:
-        return [each for each in self.reading.messages.values() if each.source == server]
+        return [message for message in self.reading.messages.values() if message.source == server]
 
     def arrivals_at(self, server: str) -> list[MessageArrival]:
         """Returns the arrivals of messages at `server`. A message that the network duplicated arrives twice."""
@@ -74,7 +74,7 @@ class RaftRun:
             if message.target == server
             for order, at in zip(message.arrival_orders, message.arrivals, strict=True)
         )
-        return sorted(arrivals, key=lambda each: each.order)
+        return sorted(arrivals, key=lambda arrival: arrival.order)
 
     @cached_property
     def knows_all_starts(self) -> bool:
@@ -94,17 +94,17 @@ class RaftRun:
     @cached_property
     def appends(self) -> list[Append]:
         """All AppendEntries and InstallSnapshot requests."""
-        return [each for each in self._exchanges if isinstance(each, Append) and each.is_snapshot == (each.size >= 0)]
+        return [rpc for rpc in self._exchanges if isinstance(rpc, Append) and rpc.is_snapshot == (rpc.size >= 0)]
 
     @cached_property
     def votes(self) -> list[Vote]:
-        return [each for each in self._exchanges if isinstance(each, Vote)]
+        return [vote for vote in self._exchanges if isinstance(vote, Vote)]
 
     def appends_to(self, server: str) -> list[Append]:
-        return [each for each in self.appends if each.message.target == server]
+        return [append for append in self.appends if append.message.target == server]
 
     def votes_asked_by(self, server: str) -> list[Vote]:
-        return [each for each in self.votes if each.message.source == server]
+        return [vote for vote in self.votes if vote.message.source == server]
 
     def candidacy(self, server: str, term: int) -> Message | None:
         """Returns the first vote request that `server` sent in `term`, or None."""
@@ -123,10 +123,10 @@ class RaftRun:
 
     def time_in_term(self, server: str, term: int) -> int:
         """Returns the time, in ns, at which `server` left `term` or stopped, or else the end of the run."""
-        return self._left.get((server, term), self.reading.end)
+        return self._term_ends.get((server, term), self.reading.end)
 
     @cached_property
-    def _left(self) -> dict[tuple[str, int | None], int]:
+    def _term_ends(self) -> dict[tuple[str, int | None], int]:
         changes = [pair for server in self.servers for pair in pairwise(self.roles_of(server))]
         return {(old.lane, old.term): old.end for old, new in changes[::-1] if new.term != old.term or new.role == "-"}
 
@@ -174,7 +174,7 @@ class RaftRun:
         Returns None if there is no such request, or if its reply had arrived before that event.
         """
         requests = [
-            each for each in self.sent_by(server) if each.target == peer and not each.reply_to and each.order < order
+            sent for sent in self.sent_by(server) if sent.target == peer and not sent.reply_to and sent.order < order
         ]
         if not requests:
             return None
@@ -236,8 +236,8 @@ class RaftRun:
 
     def incarnation_at(self, server: str, order: int) -> Incarnation | None:
         """Returns the incarnation of `server` at event `order`, or None if the server was down."""
-        own = (each for each in self.incarnations if each.server == server)
-        return next((each for each in own if each.order <= order <= each.end_order), None)
+        own = (life for life in self.incarnations if life.server == server)
+        return next((life for life in own if life.order <= order <= life.end_order), None)
 
     def highest_applied(self, server: str, order: int) -> int:
         """Returns the highest index that any incarnation of `server` had applied before event `order`."""
@@ -255,8 +255,8 @@ class RaftRun:
     @cached_property
     def _exchanges(self) -> list[Vote | Append]:
         """All vote requests and appends, each with its first reply."""
-        found = (exchange_of(each, self._replies.get(each.number)) for each in self.reading.messages.values())
-        return [each for each in found if each is not None and each.is_whole and not each.is_pre_vote]
+        found = (exchange_of(message, self._replies.get(message.number)) for message in self.reading.messages.values())
+        return [rpc for rpc in found if rpc is not None and rpc.is_whole and not rpc.is_pre_vote]
 
 
 def _incarnation(start: Note, end: int, end_order: int) -> Incarnation:

@@ -1,7 +1,7 @@
 """The state of one Raft server as the journal shows it: its term, its role and its indices.
 
-    said    the server has sent this term, so it has surely entered it
-    heard   the server has received this term, and is presumed to have entered it until a reply shows otherwise
+    sent_term       the server has sent this term, so it has surely entered it
+    received_term   the server has received this term, and is presumed to be in it until a reply shows otherwise
 
 Both fields belong to one incarnation, and pre-votes change neither. A crash may lose any term in which the server has
 not answered or led. The term is then unknown until the server shows one again.
@@ -35,17 +35,17 @@ class ServerTrace:
     resumed_at: int = 0
     """When its last pause ended. At that moment the server sends its pending messages and finds its timer overdue."""
     is_up: bool = False
-    said: int = -1
-    heard: int = 0
+    sent_term: int = -1
+    received_term: int = 0
     commit_index: int = 0
     applied_index: int = 0
     has_saved_since: bool = False
     """Whether the server has saved since it last showed its term. It may then have saved a higher term."""
-    _heard_at: int = 0
+    _received_at: int = 0
     _unread: int | None = None
     """The highest term that has reached the server during its current pause; None if it is not paused."""
     _roles: str = ""
-    """The roles that the server has shown in term `said`, in order. A repeated role is a late message."""
+    """The roles that the server has shown in term `sent_term`, in order. A repeated role is a late message."""
     _saved: int = 0
     """The highest term in which it has answered or led, and which it must therefore have saved (Fig. 2)."""
     _before_crash: int = 0
@@ -54,21 +54,23 @@ class ServerTrace:
     @property
     def term(self) -> int | None:
         """The server's current term, or None if it is unknown."""
-        if self.said >= 0:
-            return max(self.said, self.heard)
-        least = max(self.heard, self._saved)
+        if self.sent_term >= 0:
+            return max(self.sent_term, self.received_term)
+        least = max(self.received_term, self._saved)
         return least if least >= self._before_crash else None
 
     @property
     def role(self) -> str:
         """The server's role: "F" (follower), "C" (candidate), "L" (leader) or "-" (down)."""
-        return "-" if not self.is_up else self._roles[-1] if self._roles and self.heard <= self.said else "F"
+        return (
+            "-" if not self.is_up else self._roles[-1] if self._roles and self.received_term <= self.sent_term else "F"
+        )
 
     def boots(self, at: int, has_state: bool) -> None:
         """Begins an incarnation, with or without Raft state on its disk."""
         self._before_crash = (self.term or self._before_crash) + self.has_saved_since
-        self.booted_at, self.is_up, self.said, self._roles, self._unread = at, True, -1, "", None
-        self.heard = self.commit_index = self.applied_index = 0
+        self.booted_at, self.is_up, self.sent_term, self._roles, self._unread = at, True, -1, "", None
+        self.received_term = self.commit_index = self.applied_index = 0
         if not has_state:
             self._saved = 0
 
@@ -78,25 +80,24 @@ class ServerTrace:
     def resumes(self, at: int) -> None:
         unread, self._unread = self._unread, None
         self.resumed_at = at
-        self.hears(unread or 0, at)
+        self.record_arrival(unread or 0, at)
 
-    def hears(self, term: int, at: int) -> None:
-        """Records that a message of `term` has arrived."""
+    def record_arrival(self, term: int, at: int) -> None:
         if self._unread is not None:
             self._unread = max(term, self._unread)
-        elif term > self.heard:
-            self.heard, self._heard_at = term, at
+        elif term > self.received_term:
+            self.received_term, self._received_at = term, at
 
-    def says(self, term: int, role: str = "", *, asked_at: int = -1, is_saved: bool = False) -> None:
+    def record_term(self, term: int, role: str = "", *, asked_at: int = -1, is_saved: bool = False) -> None:
         """Records that the server was in `term`, with `role` if that is known, at some time since `asked_at`."""
-        if term < self.said or term < 0:
+        if term < self.sent_term or term < 0:
             return
-        if term > self.said:
-            self.said, self._roles = term, ""
+        if term > self.sent_term:
+            self.sent_term, self._roles = term, ""
         self.has_saved_since = False
         if is_saved:
             self._saved = term
-        if asked_at >= self._heard_at and term < self.heard:
-            self.heard = term
+        if asked_at >= self._received_at and term < self.received_term:
+            self.received_term = term
         if role not in self._roles and not (role == "C" and self._roles):
             self._roles += role

@@ -57,8 +57,8 @@ class SourceLines:
             return Statement(site)
         own = _own_lines(node)
         lines = self._sources[file].replace("\r\n", "\n").split("\n")[own.start - 1 : own.stop - 1]
-        text = " ".join(each.strip() for each in lines if not each.strip().startswith("#"))
-        parts = (part for each in expressions_of(node) for part in ast.walk(each) if isinstance(part, ast.Attribute))
+        text = " ".join(line.strip() for line in lines if not line.strip().startswith("#"))
+        parts = (part for expr in expressions_of(node) for part in ast.walk(expr) if isinstance(part, ast.Attribute))
         reads = frozenset(part.attr for part in parts if not isinstance(part.ctx, ast.Store))
         return Statement(f"{file}:{node.lineno}", function, re.sub(r"(?<=[(\[{]) |,? (?=[)\]}])", "", text), reads)
 
@@ -95,9 +95,9 @@ def _statements(node: ast.AST, function: str) -> Iterator[tuple[ast.stmt, str]]:
 
 
 def expressions_of(node: ast.stmt) -> list[ast.expr]:
-    own = (each.context_expr if isinstance(each, ast.withitem) else each for each in ast.iter_child_nodes(node))
-    return [each for each in own if isinstance(each, ast.expr)]
+    own = (child.context_expr if isinstance(child, ast.withitem) else child for child in ast.iter_child_nodes(node))
+    return [child for child in own if isinstance(child, ast.expr)]
 
 
 def _own_lines(node: ast.stmt) -> range:
-    return range(node.lineno, max([node.lineno, *(each.end_lineno or 0 for each in expressions_of(node))]) + 1)
+    return range(node.lineno, max([node.lineno, *(expr.end_lineno or 0 for expr in expressions_of(node))]) + 1)

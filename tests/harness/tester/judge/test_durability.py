@@ -148,7 +148,7 @@ def test_a_question_that_kept_modules_leave_unanswered_goes_to_a_new_host(tmp_pa
     run = Run(1, Options(solution=tmp_path, disturbance=FixedDisturbance()))
     cluster = RaftCluster(run, 1)
     server = ThrowawayServer(cluster.machines, cluster.coordinator, 1, "")
-    replies = [server.ask(0, "Raft.request_vote", [Record("Args", {"term": term})])[0] for term in range(6)]
+    replies = [server.send(0, "Raft.request_vote", [Record("Args", {"term": term})])[0] for term in range(6)]
     server.close()
     run.close()
     assert [reply and reply.term for reply in replies] == list(range(6))

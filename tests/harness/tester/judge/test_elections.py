@@ -366,7 +366,7 @@ def test_a_raft_that_calls_nobody_is_told_what_comes_next(tmp_path):
 def test_saving_synchronously_under_the_lock_is_as_good(tmp_path):
     solution = changed_reference(tmp_path, SAVE, "self.persister.save(encode(state), snapshot)")
     for seed in range(10):
-        with patch.object(ThrowawayServer, "ask", autospec=True, side_effect=ThrowawayServer.ask) as probe:
+        with patch.object(ThrowawayServer, "send", autospec=True, side_effect=ThrowawayServer.send) as probe:
             elect(solution, seed)
         assert probe.called
 

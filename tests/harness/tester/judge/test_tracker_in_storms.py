@@ -100,7 +100,7 @@ def compare(run: Run) -> Counter[str]:
             restored.pop(event.host, None)
         elif type(event) is Controlled and event.name == "get_state":
             server = trace.servers[event.host]
-            asked[event.control] = server.said, (server.term, server.role == "L")  # before it can read the result
+            asked[event.control] = server.sent_term, (server.term, server.role == "L")  # before it can read the result
         elif type(event) is Returned and event.control in asked:
             (said, tracked), state = asked[event.control], tuple(value_of(event.payload))
             assert said <= state[0], event
@@ -110,12 +110,12 @@ def compare(run: Run) -> Counter[str]:
             server, last_index = trace.servers[name], len(trace.logs.whole[name].terms) - 1
             truth.longest = max(truth.longest, truth.base + truth.length)
             where = name, event, server, vars(truth)
-            if server.is_up and server.said < 0 and name not in restored:
-                restored[name] = server.term if not server.heard else None, last_index
-            if not server.is_up or server.said < 0:  # it may still be reading its disk
+            if server.is_up and server.sent_term < 0 and name not in restored:
+                restored[name] = server.term if not server.received_term else None, last_index
+            if not server.is_up or server.sent_term < 0:  # it may still be reading its disk
                 continue
             first_term, first_length = restored.pop(name, (None, 0))
-            assert {server.said, first_term} <= {*truth.terms, None}, where
+            assert {server.sent_term, first_term} <= {*truth.terms, None}, where
             assert server.role != "L" or server.term in truth.led, where
             assert max(last_index, first_length) <= truth.longest, where
             is_exact = server.term == truth.term and (server.role == "L") == truth.leads
