@@ -7,7 +7,7 @@
     clusters/                 what a test controls; the code under test runs on labrpc's hosts
     judge/                    reads the journal, and checks the rules
 
-A layer imports only those below it. The tester never imports the code under test: it knows only the journal.
+Each layer imports only the layers below it. The tester never imports the code under test: it sees only the journal.
 """
 
 import os
@@ -17,5 +17,5 @@ from tester.base.old_paths import install as _install_old_paths
 
 _install_old_paths()
 
-# An older installation may have started this tree's tester. Its `raftlab` lacks modules that the tree's has.
+# This tree's tester may have been started by an older installation, whose `raftlab` lacks some of the tree's modules.
 raftlab.__path__[:] = dict.fromkeys([*raftlab.__path__, os.path.join(os.path.dirname(__path__[0]), "raftlab")])

@@ -4,7 +4,7 @@
     def test_initial_election(raft_cluster): ...          # pytest -m 2A
 
 A test earns its points if all its runs pass. Everything that depends on parts is derived from `LAB_PARTS`, and from the
-parts that a course adds (`tester.base.course_parts`). `TABLE`, `PARTS`, `ELECTIVE` and `PACKAGES` include those.
+parts that a course adds (`tester.base.course_parts`). `TABLE`, `PARTS`, `ELECTIVE` and `PACKAGES` cover both kinds.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Part:
         name: a digit and a capital letter. Parts are ordered by it.
         packages: the folders that a submission needs for it. The last is the one that the part is about.
         elective: whether it is graded only in courses that name it. A solution may lack its last package.
-        seed_s: about how many seconds of CPU time one run of all its tests takes on a correct submission, sandboxed.
+        seed_s: the rough CPU seconds that all its tests take for one seed, on a correct submission in the sandbox.
         folder: the folder of the course that declares it; None for a part of the lab.
     """
 
@@ -63,7 +63,7 @@ LAB_PARTS = (
 LAB_PACKAGES = tuple(
     dict.fromkeys(name for each in sorted(LAB_PARTS, key=lambda each: -len(each.packages)) for name in each.packages)
 )
-"""The packages of the lab's parts. Those that stand on each other come first, from the bottom."""
+"""The packages of the lab's parts. Those that depend on each other come first, in dependency order."""
 
 NAME = re.compile(r"\b[0-9][A-Z]\b")
 """The form of a part's name."""
@@ -71,20 +71,20 @@ NAME = re.compile(r"\b[0-9][A-Z]\b")
 _OF_A_PART = re.compile(r"(?:tests/labs/test_|docs/handouts/)([0-9][a-z])[_.-]")
 
 TABLE: dict[str, Part] = {}
-"""Name -> part, in order."""
+"""All parts by name, in order."""
 
 PARTS: dict[str, str] = {}
-"""Name -> title, in order."""
+"""The title of each part by name, in order."""
 
 ELECTIVE: dict[str, str] = {}
-"""The parts that are graded only in courses that name them, each with its package. A solution may lack these."""
+"""The parts that are graded only in courses that name them, each with its package, which a solution may lack."""
 
 PACKAGES: list[str] = []
 """The packages of a solution. Only their Python files are graded, and each host loads its own copy of them."""
 
 
 def set_course_parts(own: Iterable[Part]) -> None:
-    """Makes the parts of this process those of the lab and `own`. The tables change in place, for all importers."""
+    """Sets this process's parts to the lab's parts plus `own`. The tables change in place, so all importers see it."""
     parts = sorted((*LAB_PARTS, *own), key=lambda each: each.name)
     for table in (TABLE, PARTS, ELECTIVE):
         table.clear()
@@ -98,17 +98,17 @@ set_course_parts(())
 
 
 def course_folder() -> Path | None:
-    """The folder of the course that has added parts; None if none has."""
+    """Returns the folder of the course that has added parts, or None if no course has."""
     return next((each.folder for each in TABLE.values() if each.folder), None)
 
 
 def packages_of(name: str) -> tuple[str, ...]:
-    """The folders that a submission needs for a part; none for a course's part that only a stored grading names."""
+    """Returns the packages that a submission needs for a part, or () for an unknown part (from a stored grading)."""
     return TABLE[name].packages if name in TABLE else ()
 
 
 def part_of(path: str) -> str:
-    """The part that a file of graded tests or of a handout belongs to, by its path in a tree; "" for other files."""
+    """Returns the part of a graded test file or handout, or "" for other files. `path` is relative to the lab."""
     match = _OF_A_PART.match(path)
     return match[1].upper() if match else ""
 
@@ -117,9 +117,9 @@ def part(name: str, *, points: int) -> Callable[[Any], Any]:
     """Marks a graded test with the part that it belongs to and the points that it is worth.
 
     Raises:
-        UsageError: there is no part `name`, or `points` is no whole number.
+        UsageError: there is no part `name`, or `points` is not a whole number.
     """
-    import pytest  # not above: commands that run no test need the table too
+    import pytest  # imported here, because commands that run no test also need this module
 
     if name not in PARTS:
         raise UsageError(

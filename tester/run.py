@@ -1,4 +1,4 @@
-"""The old path of `tester.clusters.run`. It is a real file, because `raftlab` recognises a whole tree by it."""
+"""An alias of `tester.clusters.run`. It must be a real file, because `raftlab` recognises a complete tree by it."""
 
 import sys
 

@@ -41,11 +41,14 @@ RIGHT_RESULT = Rule(
     kind="safety",
     part="3A",
 )
-"""The hosts are the clerk and the servers that answered it. The events are the operation's call and return.
+"""The verdict's hosts are the clerk and the servers that answered it. Its events are the call and the return.
 
-Facts: `call`, "get" or "put"; `is_refused`, whether a put that is named ended in VERSION; `shard`, the key's;
-`sent_again_after`, the answer after which a put that ended in MAYBE was sent again; `nothing_failed`, if the run has no
-faults.
+Its facts are:
+    call: "get" or "put".
+    is_refused: whether the operation is a put that ended in VERSION.
+    shard: the shard of the key.
+    sent_again_after: for a put that ended in MAYBE, the answer after which the clerk retried it.
+    nothing_failed: set if the run has no faults.
 """
 
 PATIENCE = 30.0
@@ -61,7 +64,7 @@ class Clerk:
         self._busy = False
 
     def get(self, key: str) -> tuple[str, int, str]:
-        """Gets (value, version, err), where err is OK or NO_KEY.
+        """Returns the key's (value, version, err), where err is OK or NO_KEY.
 
         Raises:
             InvariantViolation: no server gave the clerk this result.
@@ -72,8 +75,8 @@ class Clerk:
     def put(self, key: str, value: str, version: int) -> str:
         """Puts `value` if the key is at `version`, and returns OK, NO_KEY, VERSION or MAYBE.
 
-        A retried put that found no key is NO_KEY to the test and in the history, also if the clerk returns MAYBE. So
-        tests judge the server's answer, and only the rule `certain-no-key` judges what the clerk makes of it.
+        If a retried put found no key, the test and the history see NO_KEY even if the clerk returned MAYBE. So tests
+        judge the server's answer, and only the rule `certain-no-key` judges what the clerk returns.
 
         Raises:
             InvariantViolation: the servers' replies do not allow this result.
@@ -84,51 +87,50 @@ class Clerk:
     # -------------------------------------------------------------- for error messages
 
     def demand(self, holds: object, why: str, **facts: Any) -> None:
-        """Checks a claim about its latest operation: `clerk.demand(clerk.put("k", "x", 0) == "OK", "but k is new")`.
+        """Asserts a claim about the latest operation: `clerk.demand(clerk.put("k", "x", 0) == "OK", "but k is new")`.
 
         Raises:
-            AssertionError: the claim does not hold. The text says how the operation ended, and `why` that is wrong.
+            AssertionError: the claim is false. The message gives the operation's result, followed by `why`.
         """
         __tracebackhide__ = True
         if not holds:
             raise self._clerks.blame(self.latest, why, place=callers_place(), **facts).error()
 
     def told(self, why: str) -> str:
-        """How its latest operation ended, and `why` that is wrong; see `Clerks.blame`."""
+        """Returns an error message with the result of the latest operation, followed by `why`; see `Clerks.blame`."""
         return self._clerks.told(self.latest, why)
 
     def source(self) -> str:
-        """Who answered its latest operation, as in ", says server 0"; "" if that is not known."""
+        """Returns a clause that names who answered the latest operation (", says server 0"), or "" if unknown."""
         who = self._clerks.who_answered(self.latest)
         return f", says {who}" if who else ""
 
     def what_it_did(self, since: float, until: float) -> str:
-        """How many requests it sent between two moments in seconds, or for how long it sent none."""
+        """Describes the requests that the client sent between two times (in seconds), or how long it was silent."""
         return self._clerks.story().what_it_did(self.name, round(since * 1e9), round(until * 1e9))
 
     @property
     def latest(self) -> Operation:
-        """Its latest operation, with times in ns."""
+        """The client's latest operation, with times in ns."""
         return next(each for each in reversed(self._clerks.history) if each.client_id == self.name)
 
-    # -------------------------------------------------------------- what it sent, and its locks
+    # -------------------------------------------------------------- requests and locks
 
     @property
     def requests(self) -> int:
-        """How many requests it has sent to servers so far."""
+        """How many requests the client has sent to servers so far."""
         return self._clerks.rules.requests.get(self.name, 0)
 
     def lock(self, name: str) -> Lock:
-        """A handle on the lock `name`, with which this client acquires and releases it."""
+        """Returns a handle with which this client acquires and releases the lock `name`."""
         return Lock(self, name)
 
     @property
     def rules(self) -> ClerkRules:
-        """What the judge knows of the clients."""
         return self._clerks.rules
 
     def who_wrote_over(self, key: str) -> str:
-        """For an error message: which other client has written to `key` since this one did; "" if none."""
+        """Returns an error message that names the client that overwrote this client's put to `key`, or ""."""
         return self._clerks.rules.who_wrote_over(self.name, key)
 
     def leave(self) -> None:
@@ -176,11 +178,10 @@ class Lock:
         self._clerk.call("acquire", self._name)
 
     def acquire_with_another(self) -> None:
-        """Waits until another `Lock` object of this client holds the lock."""
+        """Acquires the same lock through a second `Lock` object of this client."""
         self._clerk.call("acquire_with_another", self._name)
 
     def release(self) -> None:
-        """Releases the lock."""
         releasing = self._clerk.rules.releasing
         releasing[self._clerk.name] = self._name
         self._clerk.call("release", self._name)
@@ -191,15 +192,15 @@ class Clerks:
     """The clients of one cluster, and the history of their operations.
 
     Args:
-        cluster: whose servers the clients call.
-        program, config: what runs on a client's host.
-        patience: seconds that an operation may take.
+        cluster: the cluster whose servers the clients call.
+        program, config: the program module that runs on each client's host, and its `host.config`.
+        patience: the timeout of an operation, in seconds.
         unjudged: see `ClerkRules`.
     """
 
     handle: type[Clerk] = Clerk
     model_name = "kv"
-    """The model of `history`, as files of histories call it."""
+    """The name of the model in saved history files."""
 
     def __init__(
         self,
@@ -216,7 +217,7 @@ class Clerks:
         self.history: list[Operation] = []
         """Operations in the order of their calls; times in ns of the run's clock."""
         self._retried: list[tuple[Operation, str]] = []
-        """Puts of which an attempt may outlive them, each with the result that its clerk returned."""
+        """Retried puts that may still take effect after they returned, each with the result that its clerk gave."""
         self.rules = ClerkRules(cluster.coordinator, unjudged)
         self._applied: AppliedLogs | None = getattr(cluster, "applied", None)
         self._servers = cluster.names
@@ -224,14 +225,14 @@ class Clerks:
         cluster.journal.listeners.append(self.rules.observe)
 
     def boot(self, servers: list[str] | None = None) -> Clerk:
-        """Starts one more client, on a host of its own, with ends to `servers` or to all."""
+        """Starts a new client on its own host. The client can call `servers`, or by default all servers."""
         name = f"c{self._count}"
         self._count += 1
         self.coordinator.boot(name, self._program, servers or self._servers, self._config)
         return self.handle(self, name)
 
     def conclude(self, position: int, asked: KvInput, output: KvOutput, at: int, only: Rule | None = None) -> KvOutput:
-        """Judges the end of the get or put at `position` of the history. Returns the output that it records there."""
+        """Checks the result of the get or put at `history[position]`, and records it. Returns the recorded output."""
         begun, recorded = self.history[position], output
         clerk = host_of(begun)
         if output.err == "MAYBE" and self.rules.found_no_key(clerk, asked):
@@ -245,11 +246,14 @@ class Clerks:
 
     @property
     def checked_history(self) -> list[Operation]:
-        """`history` as it is checked and saved: with the attempts that may take effect after their put has returned."""
+        """`history` plus the put attempts that may take effect after their put returned. This is what is checked."""
         return with_late_puts(self.history, (put for put, _ in self._retried))
 
     def _refutation(self, model: Model) -> Refutation | None:
-        """Why `checked_history` does not fit `model`. Warns if it fits only because a clerk's NO_KEY was not final."""
+        """Returns the reason why `checked_history` does not fit `model`, or None if it fits.
+
+        Reports `CERTAIN_NO_KEY` as broken if the history fits only because a put took effect after it returned NO_KEY.
+        """
         promised = with_late_puts(self.history, (put for put, err in self._retried if err == "MAYBE"))
         broken = refutation_of(model, promised)
         if broken is None or len(checked := self.checked_history) == len(promised):
@@ -264,11 +268,11 @@ class Clerks:
         return found
 
     def story(self) -> OperationStory:
-        """The trace of the run so far. It reads the whole journal, so use it only for error messages."""
+        """Returns the trace of the run so far. This reads the whole journal, so use it only for error messages."""
         return OperationStory(read(self.coordinator.journal))
 
     def who_answered(self, operation: Operation) -> str:
-        """The server whose answer `operation` rests on, and why it may be wrong; "" if there is but one server."""
+        """Names the server that answered `operation`, with hints why it may be wrong. Returns "" if unknown."""
         return self._answerer(operation, self.story()).told
 
     def _answerer(self, operation: Operation, story: OperationStory) -> Answerer:
@@ -282,11 +286,10 @@ class Clerks:
         return story.answerer(operation, since=since)
 
     def told(self, operation: Operation, why: str) -> str:
-        """For an error message: the text of `blame`."""
         return self.blame(operation, why).text
 
     def blame(self, operation: Operation, why: str, **fields: Any) -> Verdict:
-        """A verdict that says how `operation` ended, `why` that is wrong, and what led to it.
+        """Returns a verdict that gives the result of `operation`, `why` it is wrong, and what led to it.
 
         clerk 3's put('k', 'a', version 0) ended in OK, though the key had version 1; it was answered by server 0
         """
@@ -311,7 +314,7 @@ class Clerks:
         return RIGHT_RESULT.broken(text, *hosts, events=events_of([operation], story.reading), **fields)
 
     def _read_before(self, put: Operation) -> Operation | None:
-        """The get from which a client has the version of a refused `put`, if it read the key right before."""
+        """Returns the get from which a refused `put` took its version, if that was the client's previous operation."""
         if put.input.op != "put" or put.output is None or put.output.err == "OK":
             return None
         mine = [each for each in self.history if each.client_id == put.client_id and each.call_time < put.call_time]
@@ -320,14 +323,14 @@ class Clerks:
         return read if is_it and read.output.version == put.input.version else None
 
     def first_in_doubt(self) -> Operation | None:
-        """The first put that ended in MAYBE."""
+        """Returns the first put that ended in MAYBE, if any."""
         return next((each for each in self.history if _ended_in(each, "MAYBE")), None)
 
     def assert_linearizable(self) -> None:
         """Checks that the history so far is linearizable.
 
         Raises:
-            NotLinearizable: it is not. The text names the operation that has no place in any order, and says why.
+            NotLinearizable: it is not. The message names an operation that fits into no order, and explains why.
         """
         found = self._refutation(kv_model())
         if found is not None:
@@ -343,7 +346,7 @@ class Clerks:
             raise verdict.error(NotLinearizable)
 
     def _refused_writer(self, get: Operation | None) -> Operation | None:
-        """The put whose value `get` has read, if every put of that value was said to be refused."""
+        """Returns the first put of the value that `get` read, if all puts of that value were reported as refused."""
         if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
             return None
         value = get.input.key, get.output.value
@@ -353,7 +356,10 @@ class Clerks:
         return puts[0]
 
     def _accounts(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
-        """Where in the log each operation took effect, and who answered it: words, servers, the first index."""
+        """Describes where in the log each of the `named` operations took effect, and who answered it.
+
+        Returns the text, the servers that answered, and the first log index that the text mentions.
+        """
         applied, text, servers, index = self._applied, "", [], None
         if applied is None:
             return "", [], None
@@ -372,7 +378,7 @@ class Clerks:
 
 
 def _ending(operation: Operation, expected: object = None) -> str:
-    """An operation and its result, as a clause. A long value shows where it is not `expected`."""
+    """Describes an operation and its result. A long value is cut to the part that differs from `expected`."""
     asked, result = operation.input, operation.output
     if asked.op == "put":
         title = f"put({asked.key!r}, {short_repr(asked.value)}, version {asked.version})"

@@ -1,4 +1,4 @@
-"""The table of clusters: what a graded test can name as its argument. pytest's fixtures are made from it."""
+"""The kinds of clusters that a graded test can request as an argument. pytest's fixtures are generated from them."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ __all__ = ["CLUSTERS", "ClusterKind"]
 
 
 class ClusterKind(NamedTuple):
-    """One kind of cluster. A test gets `cls` with the run as its first argument.
+    """One kind of cluster. A test gets a factory that calls `cls` with the run as the first argument.
 
     Attributes:
-        builds, example: what it builds, and the arguments of a typical call, for `pytest --fixtures`.
-        elective: a package that a whole solution may lack. pytest then skips the test.
+        builds, example: a description of the cluster and the arguments of a typical call, for `pytest --fixtures`.
+        elective: a package that a complete solution may lack. If it is missing, pytest skips the test.
     """
 
     cls: type[Cluster]
@@ -45,4 +45,4 @@ CLUSTERS = {
     "txn_cluster": ClusterKind(TxnCluster, "the sharded store with transactions", "groups=2", "txnkv"),
     "solution_cluster": ClusterKind(SolutionCluster, "servers of any class of the solution", '"package:Server", 3'),
 }
-"""The name of the argument -> its kind. `raftlab.used_fixtures`, which may import no lab, repeats the names."""
+"""The kinds by fixture name. `raftlab.used_fixtures` repeats the names, because it must not import the lab."""

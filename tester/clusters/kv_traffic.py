@@ -34,7 +34,7 @@ for heartbeats."""
 
 
 class TrafficClient:
-    """One client of the traffic, which counts how its puts ended."""
+    """A client that puts and gets at random, and counts how many of its puts ended in OK and in MAYBE."""
 
     def __init__(self, cluster: Cluster, clerk: Clerk, keys: list[str], longest_pause: float) -> None:
         self._cluster = cluster
@@ -42,7 +42,7 @@ class TrafficClient:
         self._keys = keys
         self._longest_pause = longest_pause
         self._versions = dict.fromkeys(keys, 0)
-        """key -> the version that this client believes the key to have."""
+        """The version that this client believes each key to have."""
         self._count = 0
         self.ok = 0
         self.maybe = 0
@@ -169,20 +169,12 @@ def _demand_versions(observer: Clerk, workers: list[TrafficClient]) -> None:
 
 
 def put_alone(clerk: Clerk, key: str, value: str, version: int) -> None:
-    """Puts `value` at the version that the key has, while no other put can take effect.
-
-    Raises:
-        AssertionError: the put was refused.
-    """
+    """Puts `value` at the key's current `version`, and asserts success. No other client may write to the key."""
     clerk.demand(clerk.put(key, value, version) in ("OK", "MAYBE"), "though no other client can have changed the key")
 
 
 def demand_short_logs(cluster: ReplicatedKVCluster | RSMCluster, most: int) -> None:
-    """Checks that no running server has more than `most` bytes of Raft state.
-
-    Raises:
-        AssertionError: a server has more.
-    """
+    """Asserts that no running server has more than `most` bytes of Raft state."""
     for server in range(cluster.n):
         size = cluster.shrunk_state(server, most)
         assert size <= most, (
@@ -194,7 +186,7 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
     """Checks that `PUTS` puts in a row on a healthy cluster do not wait for heartbeats.
 
     Raises:
-        AssertionError: they do, or a put did not end in OK.
+        AssertionError: the puts are too slow, or one did not end in OK.
     """
     clerk = cluster.clerk()
     # On the real clock of a busy machine, an answer may arrive only after the clerk has sent its request again.

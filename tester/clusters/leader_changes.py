@@ -1,11 +1,11 @@
-"""Changes of leader at the worst moments for a store, above all one that answers gets without its log (thesis 6.4).
+"""Changes the leader at the worst moments for a store, especially one that serves gets without its log (thesis 6.4).
 
     leader     --heartbeat--| cut off, and a client still reads here ............ get: the old value?
     voter      -----reply---| may restart; its reply may be late      vote
     candidate  cut off, then paused until its timer is overdue ...... resumes, leads, commits a put
 
-All clocks are true, and only the history is judged, so a safe lease passes. No timeout of the solution is assumed:
-the scripts measure when a follower stands for election, and for how long a leader that is cut off still answers.
+All clocks are accurate and only the history is judged, so a safe lease passes. The scripts assume nothing about the
+solution's timeouts. They measure when a follower starts an election, and how long a cut-off leader keeps answering.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ _NEW_LEADER = "a leader that was just elected"
 
 _KEY = "k"
 _STEP = 0.002
-"""Seconds between two checks of a script that waits. A message takes a tenth of this."""
+"""The polling interval of the scripts, in seconds. The network latency is a tenth of this."""
 _ELECTION = 5 * ELECTION_TIMEOUT
 _LAGS = (0.045, 0.095, 0.19, 0.45)
-"""Seconds by which the last reply to a leader is late: a little less than the usual timeouts of calls."""
+"""Delays in seconds for the last reply to a leader. Each is a little shorter than a common RPC timeout."""
 _MARGINS = (0.006, 0.025, 0.07)
-"""Seconds before the end of a lease at which an election begins. A solution that polls needs longer for its put."""
+"""How many seconds before a lease ends an election starts. A solution that polls needs more time for its put."""
 
 
 @dataclass(frozen=True)
 class _Faults:
-    """What else happens when a leader is cut off."""
+    """The additional faults that happen when a leader is cut off."""
 
     lag: float = 0.0
     """Seconds by which the voters' last replies are late."""
@@ -48,9 +48,9 @@ class _Faults:
 
 
 class LeaderChanges:
-    """A cluster of its own, and scripts that replace its leader.
+    """Builds a cluster, and provides scripts that replace its leader.
 
-    Each script raises `NotLinearizable` after a stale get, and `AssertionError` if it never gets to try one.
+    A script raises `NotLinearizable` after a stale get, and `AssertionError` if it could never send the get.
 
     Args:
         make_cluster: the fixture `replicated_kv_cluster`.
@@ -62,18 +62,18 @@ class LeaderChanges:
         self._network = cluster.network
         self._readers = [cluster.clerk() for _ in range(2)]
         self._writers = [cluster.clerk() for _ in range(servers)]
-        """For each server a clerk that was served by it when it last led, and so is likely to ask it first."""
+        """One clerk for each server. It last used that server as leader, so it is likely to try that server first."""
         self._former_leader = 0
         self._version = 0
         self._sent_at: dict[tuple[str, str, bool], float] = {}
-        """(source, target, whether it is a reply) -> when the latest such message was sent."""
+        """When the latest message was sent, for each (source, target, is_reply)."""
         self._tried: set[str] = set()
-        """Where gets were sent so far: `_OLD_LEADER`, `_NEW_LEADER`."""
+        """Which kinds of leader have been sent a get so far: `_OLD_LEADER`, `_NEW_LEADER`."""
         cluster.journal.subscribe(self._on_sent, [Sent])
         self._put(self._readers[0])
 
     def read_at_old_and_new_leaders(self) -> None:
-        """Reads at a leader in the largest minority, and at a new one that lacks the latest commit index."""
+        """Reads at an old leader in the largest possible minority, and at a new leader with a stale commit index."""
         readers = [*self._readers, *(self._cluster.clerk() for _ in range(4))]
         for at_once in (False, True):
             self._replace_leader(_Faults())
@@ -97,9 +97,9 @@ class LeaderChanges:
         self._demand_a_get_at(_OLD_LEADER)
 
     def put_at_a_leader_that_is_deposed(self) -> None:
-        """A leader replicates a put, is deposed, and may refuse it. Its successor commits it all the same.
+        """Deposes a leader that has replicated a put. It may then refuse the put, which its successor commits anyway.
 
-        The clerk is paused meanwhile, so it gets the refusal however short its timeout is.
+        The clerk is paused meanwhile, so it receives the refusal no matter how short its timeout is.
         """
         cluster, network = self._cluster, self._network
         leader = self._settled_leader()
@@ -120,9 +120,10 @@ class LeaderChanges:
         cluster.assert_linearizable()
 
     def retry_at_a_leader_that_returns(self, max_raft_state: int) -> None:
-        """A leader takes a snapshot while it alone has a put and a get, and crashes. Their entries are replaced.
+        """Crashes a leader that took a snapshot while a put and a get were only in its own log.
 
-        When it leads again, their clerks ask again. Nothing that it has restored may stand for those lost attempts.
+        The next leader overwrites those two entries. When the first server leads again, the two clerks retry. It must
+        not answer them from anything that it restored about the lost attempts.
         """
         cluster, network, lag = self._cluster, self._network, 0.04
         leader = self._settled_leader()
@@ -162,9 +163,9 @@ class LeaderChanges:
                 self._replace_leader(faults, wait=lease - margin)
 
     def _replace_leader(self, faults: _Faults, *, wait: float = 0.0) -> float:
-        """Cuts the leader off right after a heartbeat, and lets a candidate stand `wait` seconds later.
+        """Cuts the leader off right after a heartbeat, and lets a candidate start an election `wait` seconds later.
 
-        Returns for how many seconds after the heartbeat the old leader still answered gets; 0 if it was not replaced.
+        Returns how many seconds after the heartbeat the old leader still answered gets, or 0 if it was not replaced.
         """
         cluster, network = self._cluster, self._network
         leader = self._settled_leader()
@@ -238,7 +239,7 @@ class LeaderChanges:
         """Pauses `server`, which was just disconnected, until its election timer has run out."""
         cluster = self._cluster
         began = cluster.now
-        # Once it has stood in vain its term is ahead, so a voter that stands too cannot split the vote.
+        # After one failed election its term is ahead, so a voter that also becomes a candidate cannot split the vote.
         self._wait_for_message([server], self._others(server))
         cluster.sleep(_STEP)
         self._network.pause(server)
@@ -247,7 +248,7 @@ class LeaderChanges:
     # -------------------------------------------------------------- the beginning of a lease
 
     def _read_at_new_leader(self, readers: list[Clerk], *, at_once: bool) -> None:
-        """Reads with each of the first replies that the new leader gets. If `at_once`, also before the first."""
+        """Sends gets to a new leader along with each of its first replies. With `at_once`, also sends one earlier."""
         cluster, network, lag = self._cluster, self._network, 0.015
         old = self._settled_leader()
         candidate, *voters = others = self._successors(old)
@@ -284,7 +285,7 @@ class LeaderChanges:
         network.heal()
         cluster.assert_linearizable()
 
-    # -------------------------------------------------------------- steps of both
+    # -------------------------------------------------------------- shared steps
 
     def _settled_leader(self) -> int:
         """Returns the leader, once it has committed a put and the others have had time to catch up."""
@@ -294,7 +295,7 @@ class LeaderChanges:
         return leader
 
     def _successors(self, leader: int) -> list[int]:
-        """Notes that `leader` is being replaced. Returns the other servers, its predecessor first."""
+        """Records that `leader` is being replaced. Returns the other servers, the previous leader first."""
         former, self._former_leader = self._former_leader, leader
         return sorted(self._others(leader), key=lambda server: server != former)
 

@@ -1,7 +1,7 @@
 """The cluster of part 1A: a coordinator, the storage, and workers w0, w1, … that the test starts.
 
-The output must be right whenever somebody says that the job is done: the coordinator by `done()`, or a worker by
-returning from `run()`.
+The output must be correct as soon as any host reports that the job is done: the coordinator through `done()`, or a
+worker by returning from `run()`.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ TASK_TIMEOUT = 10.0
 """Seconds after which a coordinator gives a task to another worker."""
 
 PATIENCE = 30.0
-"""Seconds within which a job ends once nothing fails any more, and within which its workers then leave."""
+"""The timeout in seconds for a job to end after the last fault, and again for its workers to exit after that."""
 
 _TIME_LIMIT = 300.0
 _SERVERS = {
@@ -40,10 +40,10 @@ _SERVERS = {
 
 
 class MapReduceCluster(ClassCluster):
-    """Starts the coordinator and the storage of one job. Methods know workers by their names.
+    """Starts the coordinator and the storage of one job. Methods identify workers by name.
 
     Args:
-        inputs: the name of each input file -> its contents.
+        inputs: the contents of each input file, by name.
         job: one of `tester.programs.mapreduce_jobs.JOBS`.
         reduces: the number of reduce tasks.
     """
@@ -62,11 +62,11 @@ class MapReduceCluster(ClassCluster):
         self._expected = ExpectedOutput(job, inputs, reduces)
         self._runs: dict[str, Task] = {}
         self.began: dict[str, dict[str, float]] = {"map": {}, "reduce": {}}
-        """function -> worker -> when it first called the function, in seconds."""
+        """When each worker first called "map" and "reduce", in seconds, as `began[function][worker]`."""
         self.journal.subscribe(self._annotated, [Annotated])
 
     def worker(self, *, map_takes: float = 0.0, reduce_takes: float = 0.0) -> str:
-        """Starts one more worker, whose first map and first reduce take these seconds. Returns its name."""
+        """Starts a new worker and returns its name. Its first map and first reduce call take the given seconds."""
         arguments = {"job": self._job, "takes": {"map": map_takes, "reduce": reduce_takes}}
         client = self.client("tester.programs.mapreduce_worker:WatchedWorker", arguments=arguments)
 
@@ -83,7 +83,7 @@ class MapReduceCluster(ClassCluster):
         return self.coordinator.is_up(worker) and not self._runs[worker].done
 
     def calls_of(self, worker: str) -> list[tuple[str, str]]:
-        """("map", file) or ("reduce", key) for each call that a worker has made."""
+        """Returns ("map", file) or ("reduce", key) for each call that a worker has made."""
         try:
             return [(str(function), str(subject)) for function, subject in self.control(worker, "calls")]
         except (TypeError, ValueError):
@@ -91,10 +91,10 @@ class MapReduceCluster(ClassCluster):
             raise RESULT_TYPES.broken(text, worker, call="calls").error(CodeFault) from None
 
     def is_done(self) -> bool:
-        """Whether the coordinator says that the job is done.
+        """Whether the coordinator reports that the job is done.
 
         Raises:
-            InvariantViolation: it does, but the output is not right.
+            InvariantViolation: the job is reported as done, but the output is wrong.
         """
         done = self.coordinator.control("coordinator", "done")
         if type(done) is not bool:
@@ -105,10 +105,10 @@ class MapReduceCluster(ClassCluster):
         return done
 
     def wait_for_call(self, worker: str, function: str) -> None:
-        """Waits until `worker`, which is the only one that can work, calls "map" or "reduce".
+        """Waits until `worker` calls `function` ("map" or "reduce"). It must be the only worker that can work.
 
         Raises:
-            AssertionError: it does not.
+            AssertionError: the job ends or the wait times out before the call.
         """
         deadline = self.now + PATIENCE
         while not self.wait_until(lambda: worker in self.began[function], within=1):
@@ -118,10 +118,10 @@ class MapReduceCluster(ClassCluster):
                 raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
 
     def wait_for_job(self) -> None:
-        """Waits until the coordinator says that the job is done.
+        """Waits until the coordinator reports that the job is done.
 
         Raises:
-            AssertionError: it does not, or the output is not right.
+            AssertionError: the wait times out, or the output is wrong.
         """
         if not (
             self.wait_until(self.is_done, within=0.3, every=0.1)
@@ -134,7 +134,7 @@ class MapReduceCluster(ClassCluster):
         """Waits until the job is done and all workers have left, and ends the run.
 
         Raises:
-            AssertionError: that does not happen, or the output is not right.
+            AssertionError: a wait times out, or the output is wrong.
         """
         self.wait_for_job()
         for worker, task in self._runs.items():

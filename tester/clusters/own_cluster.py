@@ -1,4 +1,4 @@
-"""A cluster of servers of one's own classes, with clients whose operations are checked against a model.
+"""A cluster that runs your own server classes, with clients whose operations are checked against a model.
 
     cluster = own_cluster(Replica, 3)        the fixture: starts three servers
     cluster.server(0).status()               a call from the test: any public method, without a network
@@ -39,7 +39,7 @@ __all__ = ["Asked", "ClassCluster", "OwnClient", "OwnCluster", "OwnServer", "Scr
 __tracebackhide__ = True
 
 Class = type | str | Script
-"""A class, its name as `module:Class`, or for a server a script."""
+"""A class, or its name as `module:Class`. A server may also be a `Script`."""
 
 
 class _Methods:
@@ -80,25 +80,25 @@ class OwnServer(_Methods, Server):
 
 
 class OwnClient(_Methods):
-    """A handle on one client. It has the public methods of the client's class, and does one of them at a time."""
+    """A handle on one client. It has the public methods of the client's class. Only one call may run at a time."""
 
     def __init__(self, cluster: ClassCluster, name: str) -> None:
         self.name = name
         self._cluster = cluster
         self._busy = False
         self._unfinished = 0
-        """How many of its operations never returned. To the checker it is a new client after each."""
+        """How many of this client's operations timed out. After each timeout the checker sees a new client id."""
 
     @property
     def is_up(self) -> bool:
         return self._cluster.coordinator.is_up(self.name)
 
     def call(self, control: str, *args: Any) -> Any:
-        """Calls the method with the name `control`, and adds that to the history. None if the client has crashed.
+        """Calls the method named `control`, and records the call in the history. Returns None if the client crashed.
 
         Raises:
-            TimeoutError: the method has raised it. The operation may take effect at any later time, or never.
-            NoEffect: the method has raised it. The operation is left out of the history.
+            TimeoutError: raised by the method. The operation may take effect at any later time, or never.
+            NoEffect: raised by the method. The operation is left out of the history.
         """
         if self._busy:
             raise UsageError(f"{host_title(self.name)} is in an operation; start one client for each task")
@@ -126,17 +126,17 @@ class OwnClient(_Methods):
 
 
 class ClassCluster(Cluster):
-    """Starts servers of classes of the run's code under test.
+    """Starts servers from classes in the code under test.
 
     Args:
         classes: one class for all servers, or a list with a class for each, or a dict from names to classes.
-        servers: how many servers of the one class there are, in each group.
+        servers: the number of servers in each group, if `classes` is a single class.
         groups: if not 0, there are groups 1 to `groups`, and server 0 of group 2 is called "2.0".
         arguments: values for constructors that have parameters of these names.
-        patience: seconds that a method may take which the test calls.
-        threads_may_die: whether an exception that ends a thread is only a warning, as for Python itself.
-        disks: keeps the hosts' files across crashes. Without it each start finds its folder empty.
-        options: those of `Cluster`.
+        patience: the timeout in seconds for a method that the test calls.
+        threads_may_die: whether an uncaught exception in a thread is only a warning, as it is in plain Python.
+        disks: keeps the hosts' files across crashes. Without it, a host starts with an empty folder each time.
+        options: passed on to `Cluster`.
 
     Raises:
         UsageError: the arguments do not fit each other, or hosts cannot import a class.
@@ -144,9 +144,9 @@ class ClassCluster(Cluster):
 
     server_class = OwnServer
     root = Path()
-    """The folder from which the paths of scripts count."""
+    """The folder to which the paths of scripts are relative."""
     clients_letter = "c"
-    """How the names of its clients begin; see `labrpc.base.host_names`."""
+    """The first letter of the clients' host names; see `labrpc.base.host_names`."""
     passes_timeouts = True
     """Whether a method's `TimeoutError` or `NoEffect` is raised in the test. Otherwise it fails the run."""
 
@@ -184,7 +184,7 @@ class ClassCluster(Cluster):
         """Starts a client of class `cls`, on a host of its own.
 
         Raises:
-            UsageError: its module is not under test.
+            UsageError: the class's module is not under test.
         """
         module, _, title = name_of(cls).partition(":")
         if self.run.options.project is not None and module not in self.run.options.bundle().modules:
@@ -197,10 +197,10 @@ class ClassCluster(Cluster):
         return OwnClient(self, name)
 
     def control(self, host: str, method: str, *args: Any) -> Any:
-        """Calls a method of the object on `host`, and returns a copy of its result; None if the host is down.
+        """Calls a method of the object on `host`. Returns a copy of the result, or None if the host is down.
 
         Raises:
-            TimeoutError, NoEffect: the method has raised it.
+            TimeoutError, NoEffect: raised by the method.
         """
         if not isinstance(method, str):
             raise UsageError(f"call takes the name of a method first, not {method!r:.40}")
@@ -215,16 +215,17 @@ class ClassCluster(Cluster):
     def assert_linearizable(
         self, model: Callable[[], Any] | Model, *, key: Callable[..., Hashable] | None = None, timeout: float = 30.0
     ) -> None:
-        """Checks that the clients' operations so far could have been done one after the other on `model`.
+        """Checks that the clients' operations so far are linearizable with respect to `model`.
 
         Args:
             model: a class with the clients' methods, or a `Model` of `Asked` and `Told`.
-            key: for a class: takes an operation's method and arguments. Different keys are checked apart.
+            key: computes a key from an operation's method and arguments, if `model` is a class. Each key is checked
+                separately.
             timeout: seconds of wall time that the check may take.
 
         Raises:
-            AssertionError: they could not. The text names an operation that has no place in any order.
-            Undecided: the time did not suffice to find out.
+            AssertionError: they are not linearizable. The message names an operation that fits into no order.
+            Undecided: the check timed out.
             UsageError: there are no operations, the class lacks a method, or `timeout` is not positive.
         """
         if not timeout > 0:
@@ -243,7 +244,7 @@ class ClassCluster(Cluster):
         return self._checked
 
     def _copy(self, value: Any) -> Any:
-        """A copy of `value` whose messages have the test's own classes, if it has imported them."""
+        """Returns a copy of `value` whose messages use the test's own classes, if the test has imported them."""
         if self._messages is not None:
             return self._messages.for_test(value)
         data = encode(value)
@@ -253,11 +254,7 @@ class ClassCluster(Cluster):
             return value
 
     def _encoded(self, arguments: Mapping[str, Any], classes: Sequence[Class]) -> bytes:
-        """Encodes the `arguments` of constructors.
-
-        Raises:
-            UsageError: none of the classes takes one of them, or it cannot be sent.
-        """
+        """Encodes `arguments` for the constructors of `classes`. Raises `UsageError` for one that no class takes."""
         built = [cls for cls in classes if not isinstance(cls, Script)]
         for name in arguments:
             if not any(isinstance(cls, str) or _takes(cls, name) for cls in built):
@@ -290,11 +287,11 @@ class ClassCluster(Cluster):
 
 
 class OwnCluster(ClassCluster):
-    """Starts servers of one's own classes. It puts their project under test, in place of a solution of the lab.
+    """Starts servers from your own classes. Their project becomes the code under test, instead of a lab solution.
 
     Args:
-        clients: classes of clients that lie in other packages than the servers' classes.
-        settings: the project's; the fixture reads them from pytest's configuration.
+        clients: the client classes that are not in the same packages as the server classes.
+        settings: the project's settings. The fixture reads them from pytest's configuration.
         power_loss, disk_size, files: see `labrpc.storage.file_system.disks.Disks`.
         classes, servers, groups, arguments, patience, options: see `ClassCluster`.
     """
@@ -325,11 +322,11 @@ class OwnCluster(ClassCluster):
         super().__init__(run, classes, servers, groups=groups, arguments=arguments, patience=patience, **options)
 
     def files(self, host: int | str) -> dict[str, bytes]:
-        """The contents of each file of a server or a client, by its absolute path. Also while the host is down."""
+        """Returns the contents of each file of a server or client, by absolute path. The host may be down."""
         return self._disks.of(self._host(host)).files()
 
     def output(self, host: int | str) -> list[str]:
-        """The lines that a server or a client has written to its standard output and error, in all its starts."""
+        """Returns the lines that a server or client has written to stdout and stderr, in all its incarnations."""
         name = self._host(host)
         return [event.text for event in self.journal if type(event) is Printed and event.host == name]
 
@@ -337,7 +334,7 @@ class OwnCluster(ClassCluster):
 def _by_name(
     classes: Class | Sequence[Class] | Mapping[str, Class], servers: int | None, groups: int
 ) -> dict[str, Class]:
-    """The name of each server -> its class."""
+    """Returns the class of each server, by server name."""
     if isinstance(classes, Mapping):
         if servers is not None or groups:
             raise UsageError("a dict names every server; leave out the numbers of servers and groups")
@@ -358,5 +355,5 @@ def _takes(cls: type, name: str) -> bool:
 
 
 def _place(operation: Operation, history: Sequence[Operation]) -> int:
-    """Where `operation` is now: earlier ones may have been left out since its call."""
+    """Finds `operation` in `history`. Its index may have changed, since earlier operations can be removed."""
     return next(place for place in reversed(range(len(history))) if history[place] is operation)

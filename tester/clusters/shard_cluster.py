@@ -1,7 +1,7 @@
 """The cluster of part 5: a store of configurations, groups of Raft servers, clerks and controllers.
 
 0               the store of configurations, a server of part 3A
-1.0 1.1 1.2     group 1, which has all shards at first. Other groups run from `start_group` on
+1.0 1.1 1.2     group 1, which has all shards at first. Other groups are down until `start_group`
 c0, k0          a clerk, a controller
 """
 
@@ -36,24 +36,24 @@ PATIENCE = 60.0
 
 
 class Steps:
-    """Counts the requests of a controller or a clerk, to cut it off at one of them."""
+    """Counts the requests ("steps") of a controller or clerk, so that a test can cut the host off at a chosen one."""
 
     def __init__(self, cluster: ShardCluster, name: str) -> None:
         self.name = name
         self._cluster = cluster
         cluster.steps[name] = self
         self._steps_left = 0
-        """At which of its next steps it is cut off; 0: at none."""
+        """How many more steps remain until the host is cut off; 0 if no cut is pending."""
         self._counts_answers = False
         self._requests: set[Hashable] = set()
 
     def cut_off_at(self, step: int, *, answers: bool = False) -> None:
-        """Disconnects it when it sends its `step`-th request from now on, which is lost.
+        """Disconnects the host when it sends its `step`-th request from now on. That request is lost.
 
-        A request that it repeats, as in search of the leader, is no new step.
+        A repeated request, such as a retry in search of the leader, does not count as a new step.
 
         Args:
-            answers: whether the store's answers to its puts are steps too. Losing one makes the put end in MAYBE.
+            answers: whether the store's answers to the host's puts count too. Losing one makes the put end in MAYBE.
         """
         self._steps_left, self._counts_answers = step, answers
 
@@ -63,11 +63,11 @@ class Steps:
 
     @property
     def has_reached_step(self) -> bool:
-        """Whether it has come to the step of `cut_off_at`. A shrunk run may leave out that it is cut off there."""
+        """Whether the host has reached the step given to `cut_off_at`, even if a shrunk run omitted the disconnect."""
         return not self._steps_left
 
     def observe(self, event: Sent) -> None:
-        """Takes a message from or to this host, before the network does."""
+        """Counts a message before the network gets it, and disconnects the host if this is the chosen step."""
         if not self._steps_left:
             return
         if event.reply_to:
@@ -81,7 +81,7 @@ class Steps:
             self._cluster.network.disconnect(self.name)
 
     def _identity(self, request: Sent) -> Hashable:
-        """What a request has in common with its repetitions."""
+        """Returns a key that is equal for a request and its retries."""
         return request.method, request.payload
 
 
@@ -89,15 +89,15 @@ class Controller(Steps):
     """A handle on one controller."""
 
     def _identity(self, request: Sent) -> Hashable:
-        """Each request to the store is a step of its own."""
+        """Identifies a shard request by its move. Every request to the store counts as a new step."""
         return move_of(request.method, request.target, message_body(request.payload)) or request.message
 
     def current(self) -> Configuration:
-        """The configuration that is published."""
+        """Returns the published configuration."""
         return self.parsed(self.call("current"))
 
     def parsed(self, text: str) -> Configuration:
-        """The configuration that its `current` has returned."""
+        """Parses a configuration that this controller's `current` has returned as text."""
         try:
             return Configuration.parse(text)
         except UsageError as error:
@@ -105,14 +105,14 @@ class Controller(Steps):
             raise verdict.error(CodeFault) from None
 
     def change_to(self, new: Configuration) -> bool:
-        """Whether it says that `new` was published; False if it dies first."""
+        """Asks the controller to publish `new`. Returns whether it reports success, or False if it crashes first."""
         return self.call("change_to", str(new)) is True
 
     def recover(self) -> None:
         self.call("recover")
 
     def send(self, group: int, kind: str, *fields: Any) -> tuple[str, Any]:
-        """Sends a group a freeze, install or delete of the test's own from this host. Returns (err, state)."""
+        """Sends the test's own freeze, install or delete request to `group` from this host. Returns (err, state)."""
         err, state = checked(self.name, "send", self.call("send", self._cluster.group(group), kind, *fields) or ())
         return err, state
 
@@ -122,11 +122,11 @@ class Controller(Steps):
 
 
 class ShardCluster(WithClerks, Cluster):
-    """Starts the store of configurations and group 1, and has a first controller store configuration 1.
+    """Starts the configuration store and group 1, and publishes configuration 1 through a first controller.
 
     Args:
         groups: how many groups the run may use.
-        max_raft_state: bytes of Raft state after which a server takes a snapshot; -1: never.
+        max_raft_state: bytes of Raft state after which a server takes a snapshot; -1 means never.
     """
 
     protocol = "shards"
@@ -149,7 +149,7 @@ class ShardCluster(WithClerks, Cluster):
         self.journal.subscribe(self._count_steps, [Sent])
         self.clerks = self._new_clerks()
         self.steps: dict[str, Steps] = {}
-        """A host -> what counts its requests."""
+        """The request counter of each host that has one, by host name."""
         self._controllers = 0
         self.configuration = Configuration(1, [1] * SHARDS, {1: self.group(1)})
         """The latest configuration that the test knows to be published."""
@@ -187,38 +187,38 @@ class ShardCluster(WithClerks, Cluster):
         self.start_group(*groups)
 
     def leaders(self, group: int) -> list[str]:
-        """The servers of a group that believe that they lead it."""
+        """Returns the servers of a group that believe that they are its leader."""
         return [name for name in self.group(group) if (self.server(name).ask("get_state") or (0, False))[1]]
 
     def snapshot(self, server: str) -> bytes:
-        """The snapshot on a server's disk."""
+        """Returns the snapshot on a server's disk."""
         return self.coordinator.disk(server).durable.snapshot
 
     def misled_clerk(self, group: int) -> Clerk:
-        """Starts a clerk that reaches `group`, whichever group it asks."""
+        """Starts a clerk whose requests all go to `group`, whichever group they are meant for."""
         return self.clerks.boot([STORE, *self.group(group) * (self.n // GROUP_SIZE)])
 
     # -------------------------------------------------------------- configurations
 
     def joined(self, *groups: int) -> Configuration:
-        """The successor of `configuration` in which these groups have joined."""
+        """Returns the successor of `configuration` in which these groups have joined."""
         return self.configuration.joined({group: self.group(group) for group in groups})
 
     def moved(self, shards: Iterable[int], group: int) -> Configuration:
-        """The successor of `configuration` in which `group` has these shards too. It joins if it has to."""
+        """Returns the successor of `configuration` in which `shards` have moved to `group`, which joins if needed."""
         old, moving = self.configuration, set(shards)
         owners = [group if shard in moving else owner for shard, owner in enumerate(old.shards)]
         return Configuration(old.number + 1, owners, {**old.groups, group: self.group(group)})
 
     def shards_of(self, group: int) -> list[int]:
-        """The shards that a group has in `configuration`."""
+        """Returns the shards that a group owns in `configuration`."""
         return [shard for shard, owner in enumerate(self.configuration.shards) if owner == group]
 
     def change_to(self, new: Configuration) -> None:
-        """Has `controller` change the configuration, while no other controller is at work.
+        """Changes the configuration through `controller`. No other controller may be active.
 
         Raises:
-            AssertionError: it says that it has not, or `new` is not published.
+            AssertionError: the controller reports failure, or `new` is not published.
         """
         if not self.controller.change_to(new):
             raise CHANGE_SUCCEEDS.failed(
@@ -257,10 +257,10 @@ class ShardCluster(WithClerks, Cluster):
         return controller
 
     def take_over(self, *wanted: Configuration) -> None:
-        """Starts a new `controller`, which recovers after others have tried to change to one of `wanted`.
+        """Starts a new `controller` and lets it recover, after earlier ones tried to change to one of `wanted`.
 
         Raises:
-            AssertionError: a change that was begun is not finished then.
+            AssertionError: the recovery leaves a change unfinished.
         """
         old = self.configuration
         self.controller = self.new_controller()
@@ -286,5 +286,5 @@ class ShardCluster(WithClerks, Cluster):
 
 
 def described(configuration: Configuration) -> str:
-    """A configuration in an error message."""
+    """Describes a configuration for an error message."""
     return f"configuration {configuration.number} (shards at groups {' '.join(map(str, configuration.shards))})"

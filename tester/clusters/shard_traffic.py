@@ -1,4 +1,4 @@
-"""What the tests of part 5 do again and again: keys that must keep their values, busy clerks, interrupted changes."""
+"""Helpers for the tests of part 5: keys with known values, busy clerks, and interrupted configuration changes."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ _MOST_PUTS = 60
 
 @functools.cache
 def key_in(shard: int, prefix: str = "k") -> str:
-    """A key of this shard."""
+    """Returns a key that starts with `prefix` and belongs to `shard`."""
     return next(key for number in itertools.count() if shard_of(key := f"{prefix}{number}") == shard)
 
 
 class Keys:
-    """One key in each of `shards`, which only this object puts. So it knows what every get must return."""
+    """One key in each of `shards`. Only this object writes to them, so it knows what every get must return."""
 
     def __init__(self, cluster: ShardCluster, shards: Iterable[int] = range(SHARDS)) -> None:
         self.clerk = cluster.clerk()
@@ -38,7 +38,7 @@ class Keys:
         self.put()
 
     def put(self, shards: Iterable[int] = range(SHARDS), *, clerk: Clerk | None = None) -> None:
-        """Gives its keys in these shards new values."""
+        """Puts a new value into the key of each of `shards`."""
         for shard in self._among(shards):
             version = self._entries[shard][1]
             value = f"{shard}-{version + 1}"
@@ -46,11 +46,7 @@ class Keys:
             self._entries[shard] = value, version + 1
 
     def check(self, shards: Iterable[int] = range(SHARDS), *, clerk: Clerk | None = None) -> None:
-        """Reads its keys in these shards.
-
-        Raises:
-            AssertionError: one has another value or version than was put last.
-        """
+        """Gets the key of each of `shards`, and asserts that it has the value and version of the latest put."""
         reader = clerk or self.clerk
         for shard in self._among(shards):
             value, version = self._entries[shard]
@@ -60,7 +56,7 @@ class Keys:
             )
 
     def check_aside(self, shard: int, clerk: Clerk | None = None) -> Task:
-        """Has another clerk check the key of `shard`, while the test goes on."""
+        """Checks the key of `shard` in a background task, with `clerk` or a new clerk."""
         reader = clerk or self._cluster.clerk()
         return self._cluster.spawn(lambda: self.check([shard], clerk=reader))
 
@@ -85,10 +81,12 @@ def busy_clerks(cluster: ShardCluster, count: int, shards: Sequence[int]) -> Ite
 def change_until_cut_off(
     cluster: ShardCluster, controller: Controller, new: Configuration, *, recovers: bool = False
 ) -> Task:
-    """Has `controller` change to `new`, and waits until it is cut off or done. The task returns what it says.
+    """Starts a change to configuration `new`, and waits until `controller` is cut off or done.
+
+    Returns the task of the change, whose result is that of `Controller.change_to`.
 
     Args:
-        recovers: whether it recovers first.
+        recovers: whether the controller calls `recover` first.
     """
 
     def change() -> bool:

@@ -3,8 +3,8 @@
     cluster = solution_cluster("twophase:Participant", 3)
     cluster.client("twophase:Client").commit()
 
-It offers what `tester.clusters.own_cluster.OwnCluster` does. Classes are named as text, since only hosts may import a
-solution.
+It offers the same features as `tester.clusters.own_cluster.OwnCluster`. Classes are named by strings, because only
+hosts may import a solution.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class SolutionCluster(ClassCluster):
     """Starts servers of classes in the solution's packages; the arguments are those of `ClassCluster`.
 
     Raises:
-        UsageError: a class is in no package of a part.
+        UsageError: a class is not in the packages of any part.
     """
 
     def control(self, host: str, method: str, *args: Any) -> Any:

@@ -1,6 +1,6 @@
-"""The cluster of part 6: that of part 5, whose servers and clerks have transactions.
+"""The cluster of part 6: the sharded store of part 5, with transactions in its servers and clerks.
 
-The messages of a transaction are the student's own, so clerks are judged by their history alone.
+Students design the messages of a transaction themselves, so clerks are judged by their history alone.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ class ClerkDied(Exception):
 
 
 class TxnClerk(Clerk):
-    """A handle on one client with transactions. Each operation raises `ClerkDied` if the clerk is crashed in it."""
+    """A handle on one client with transactions. An operation raises `ClerkDied` if the clerk crashes during it."""
 
     def commit(self, expected: Mapping[str, int], writes: Mapping[str, str]) -> str:
-        """Returns COMMITTED, STALE or CONFLICT."""
+        """Commits `writes` if the keys have the `expected` versions. Returns COMMITTED, STALE or CONFLICT."""
         asked = TxnInput("commit", expected=tuple(expected.items()), writes=tuple(writes.items()))
         outcome: str = self._do("commit", asked, dict(expected), dict(writes))
         return outcome
@@ -71,9 +71,9 @@ class _TxnClerks(Clerks):
         config = {"names": cluster.names}
         super().__init__(cluster, program=cluster.client_program, config=config, patience=PATIENCE, unjudged=STORE)
         self._sent_at: dict[int, int] = {}
-        """Message number of a clerk's request -> when it was sent."""
+        """When each request of a clerk was sent, by message number."""
         self._longest_ns = 0
-        """The longest time in which such a request was under way, or in its handler."""
+        """The longest time that any request of a clerk has spent in the network and in its handler."""
         cluster.journal.subscribe(self._time_request, [Sent, Delivered])
 
     def _time_request(self, event: Sent | Delivered) -> None:
@@ -92,7 +92,7 @@ class _TxnClerks(Clerks):
 
 
 class TxnCluster(ShardCluster):
-    """See `ShardCluster`. Its `assert_linearizable` checks that the history is strictly serializable."""
+    """A `ShardCluster` with transactions. `assert_linearizable` checks that the history is strictly serializable."""
 
     server_program = "tester.programs.txn_server"
     client_program = "tester.programs.txn_client"
@@ -105,7 +105,6 @@ class TxnCluster(ShardCluster):
         return clerk
 
     def operations(self) -> tuple[Model, Sequence[Operation]] | None:
-        """See `Cluster.operations`."""
         return (self.clerks.model(), self.clerks.checked_history) if self.clerks.history else None
 
     def _new_rules(self) -> ShardRules:

@@ -1,4 +1,4 @@
-"""What the tests of part 6 do again and again: transfers between accounts, and commits that are cut off halfway."""
+"""Helpers for the tests of part 6: transfers between accounts, and commits that are cut off halfway."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class _Random(Protocol):
 
 
 class Bank:
-    """An account in each of `shards`. A value is a balance and a mark that makes it unique, such as `95 #7`."""
+    """One account in each of `shards`. A stored value is a balance plus a unique serial number, such as `95 #7`."""
 
     def __init__(self, cluster: TxnCluster, shards: Sequence[int], name: str = "a") -> None:
         self.cluster, self.clerk = cluster, cluster.clerk()
@@ -39,27 +39,27 @@ class Bank:
         self.demand(self.clerk, dict.fromkeys(self.accounts, 0), opened, "COMMITTED")
 
     def value(self, balance: int) -> str:
-        """A value that no key has had."""
+        """Returns a new, unique value with this balance."""
         return f"{balance} #{next(self._marks)}"
 
     def read(self, clerk: TxnClerk, keys: Sequence[str] = ()) -> tuple[dict[str, int], dict[str, int]]:
-        """(key -> version, key -> balance) of these accounts or of all, by one get after the other."""
+        """Gets the accounts `keys` (by default all) one by one. Returns their versions and their balances, by key."""
         found = {key: clerk.get(key) for key in keys or self.accounts}
         if not all(value.partition(" #")[0].lstrip("-").isdecimal() for value, _, _ in found.values()):
-            self.cluster.assert_linearizable()  # which fails: nobody has written that
+            self.cluster.assert_linearizable()  # this fails, since no clerk has written such a value
         return {key: it[1] for key, it in found.items()}, {key: int(it[0].split()[0]) for key, it in found.items()}
 
     def plan(self, clerk: TxnClerk, keys: Sequence[str]) -> tuple[dict[str, int], dict[str, str]]:
-        """The arguments of a commit that moves money between the first two accounts, and only reads the others."""
+        """Reads `keys`, and returns the (expected, writes) of a commit that moves money between the first two."""
         versions, balances = self.read(clerk, keys)
         return versions, self.transferred(balances)
 
     def transferred(self, balances: Mapping[str, int]) -> dict[str, str]:
-        """New values for the first two of these accounts."""
+        """Returns new values for the first two accounts, with 5 moved from the first to the second."""
         return {key: self.value(balances[key] + more) for key, more in zip(balances, (-5, 5), strict=False)}
 
     def demand(self, clerk: TxnClerk, expected: Mapping[str, int], writes: Mapping[str, str], outcome: str) -> None:
-        """Commits while no other clerk is at work on these keys, so that only one outcome is right."""
+        """Commits, and asserts that the result is `outcome`. No other clerk may be using these keys."""
         found = clerk.commit(expected, writes)
         if found != outcome:
             self.cluster.assert_linearizable()
@@ -86,14 +86,17 @@ class Bank:
         return clerk.commit(self.read(clerk, self.accounts[start:] + self.accounts[:start])[0], {})
 
     def rewrite(self, random: _Random, clerk: TxnClerk) -> str:
-        """Gets an account, and puts the same balance."""
+        """Gets a random account, and puts the same balance back."""
         key = self.accounts[random.below(len(self.accounts))]
         versions, balances = self.read(clerk, [key])
         return clerk.put(key, self.value(balances[key]), versions[key])
 
     @contextlib.contextmanager
     def busy(self, transfers: int, *, audits: int = 1, puts: int = 0, pause: float = 0.1) -> Iterator[None]:
-        """While the block runs, so many clerks do each kind of work, with pauses up to `pause`. Then all is checked."""
+        """Runs clerks in the background during the `with` block, and calls `check` afterwards.
+
+        `transfers`, `audits` and `puts` are the numbers of clerks for each job. They pause for up to `pause` seconds.
+        """
         cluster, goes_on = self.cluster, True
         jobs = [self.transfer] * transfers + [self.audit] * audits + [self.rewrite] * puts
 
@@ -110,10 +113,10 @@ class Bank:
         self.check()
 
     def goes_on(self, kind: str) -> None:
-        """Has `clerk` do a "get", a "put" or a "commit" on a drawn account, while another clerk is away.
+        """Retries a "get", "put" or "commit" on random accounts until it succeeds, while another clerk is away.
 
         Raises:
-            AssertionError: that does not succeed in time.
+            AssertionError: it does not succeed within `GOES_ON_WITHIN` seconds.
         """
         cluster, clerk = self.cluster, self.clerk
         deadline = cluster.now + GOES_ON_WITHIN
@@ -131,9 +134,9 @@ class Bank:
             )
 
     def cut_off_commits(self, only: str = "") -> Iterator[CutOffCommit]:
-        """A commit that is cut off at its first request, then one at its second, and so on until one gets through.
+        """Yields commits that are cut off at their first request, at their second, and so on, until one gets through.
 
-        Each reads all accounts first, which shows what the one before has left. The history is checked as it grows.
+        Each commit first reads all accounts, which shows the effect of the previous one, and checks the history.
         """
         clerk = self.cluster.clerk()
         for step in range(1, _MOST_STEPS):
@@ -146,9 +149,9 @@ class Bank:
 
 
 class CutOffCommit:
-    """A commit that reads all accounts, whose clerk is cut off when it sends its `step`-th request.
+    """A commit that reads all accounts, and whose clerk is cut off when it sends its `step`-th request.
 
-    It is a transfer, or it rewrites the account `only`.
+    The commit is a transfer. If `only` names an account, it rewrites that account instead.
     """
 
     def __init__(self, bank: Bank, clerk: TxnClerk, step: int, only: str = "") -> None:
@@ -158,7 +161,7 @@ class CutOffCommit:
         cluster.assert_linearizable()
         self.writes = {only: bank.value(balances[only])} if only else bank.transferred(balances)
         self.rewritten = {key: bank.value(balance) for key, balance in balances.items()}
-        """An account -> a new value with the balance that it had before."""
+        """For each account, a new value with the balance that it had before the commit."""
         self.steps = Steps(cluster, clerk.name)
         self.steps.cut_off_at(step)
         self._task = cluster.spawn(self._commit)
@@ -170,12 +173,12 @@ class CutOffCommit:
             self._clerk.commit(self.expected, self.writes)
 
     def dies(self) -> None:
-        """Crashes its clerk. A shrunk run may leave that out; then the clerk returns."""
+        """Crashes the clerk. If a shrunk run omits the crash, the clerk is reconnected instead."""
         self._cluster.crash(self._clerk.name)
         self.returns()
 
     def returns(self) -> None:
-        """Connects its clerk again, and waits for the end of the commit."""
+        """Reconnects the clerk, and waits for the commit to end."""
         if self._cluster.coordinator.is_up(self._clerk.name):
             self._cluster.network.connect(self._clerk.name)
         self._task.join()

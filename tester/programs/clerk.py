@@ -29,7 +29,7 @@ class Controls:
         self._lock(name).release()
 
     def acquire_with_another(self, name: str) -> None:
-        """Acquires the lock with a new `Lock`, which shares the clerk with the one that `acquire` uses."""
+        """Acquires the lock through a new `Lock` object that uses the same clerk."""
         Lock(self._clerk, name).acquire()
 
     def _lock(self, name: str) -> Lock:

@@ -1,4 +1,4 @@
-"""The jobs of part 1A, each a map and a reduce function. Workers run them, and so does the tester, without machines."""
+"""The map and reduce functions of part 1A's jobs. Workers run them, and the tester does to get the expected output."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def _count(key: str, values: list[str]) -> str:
 
 
 def _places(name: str, contents: str) -> list[tuple[str, str]]:
-    """Each word and each pair of words, with its file and line. Keys have blanks, and values have line breaks."""
+    """Maps words and word pairs to their file and line. Some keys contain spaces, and all values contain newlines."""
     found = []
     for number, line in enumerate(contents.splitlines(), 1):
         words = line.split()

@@ -20,17 +20,17 @@ class _File:
     def __init__(self, text: str, writer: str = "") -> None:
         self.text = text
         self.writer = writer
-        """The worker that has written half of it; "" if it is whole."""
+        """The worker whose write to this file is half done, or "" if the file is complete."""
 
 
 class Storage:
-    """The server. `inputs` are the files that it has at first."""
+    """The file server. `inputs` are its initial files."""
 
     def __init__(self, inputs: dict[str, str]) -> None:
         self._mu = threading.Lock()
         self._files = {name: _File(text) for name, text in inputs.items()}
         self._written: list[_File] = []
-        """A write goes on in the file that it began, even if that has been renamed or replaced since."""
+        """The file in which each write began. The write ends there even if the file was renamed or replaced."""
 
     @rpc
     def read(self, name: str) -> str | None:
@@ -66,14 +66,14 @@ class Storage:
             return sorted(self._files)
 
     def outputs(self) -> dict[str, tuple[str, str]]:
-        """For the test: the name of each output file -> its text, and the worker that has left it half written."""
+        """Returns (text, the worker that left it half written or "") for each output file, by name. For the test."""
         with self._mu:
             found = (each for each in self._files.items() if each[0][:4] == "out-" and each[0][4:].isdecimal())
             return {name: (file.text, file.writer) for name, file in found}
 
 
 class StorageClient:
-    """What worker `worker` is given as its `storage`."""
+    """The `storage` object that a worker uses to read and write files on the storage server."""
 
     def __init__(self, server: ClientEnd, worker: str) -> None:
         self._server = server

@@ -1,7 +1,7 @@
 """Runs one `Worker` of part 1A, with a map and a reduce that the test can watch and slow down.
 
-The lab does not know the student's messages. To it, a task begins with a call of map or with the first call of reduce,
-and ends when the same thread next calls the coordinator. That time is a bar on the worker's lane.
+The lab does not know the student's messages, so it infers tasks. A task begins with a call of map or the first call of
+reduce, and ends when the same thread next calls the coordinator. The timeline shows it as a bar on the worker's lane.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ __all__ = ["WatchedWorker"]
 
 
 class WatchedWorker:
-    """A worker, and its end to the coordinator.
+    """Wraps a `Worker` and records its calls. It also acts as the worker's `ClientEnd` to the coordinator.
 
     Args:
         job: one of `JOBS`.
-        takes: "map" or "reduce" -> the seconds that the worker's first call of that function takes.
+        takes: how many seconds the worker's first call of "map" and of "reduce" takes.
     """
 
     def __init__(self, name: str, connect: Callable[[str], AsyncClientEnd], job: str, takes: dict[str, float]) -> None:
@@ -33,14 +33,14 @@ class WatchedWorker:
         self._takes = takes
         self._calls: list[tuple[str, str]] = []
         self._bars: dict[int, tuple[str, Annotation]] = {}
-        """thread -> the function of its task, and the task's bar."""
+        """The current task of each thread: "map" or "reduce", and its bar in the timeline."""
         self._worker = Worker(self, self._map, self._reduce, StorageClient(connect("storage"), name))
 
     def run(self) -> None:
         self._worker.run()
 
     def calls(self) -> list[tuple[str, str]]:
-        """Each call of map with its file, and each call of reduce with its key."""
+        """Returns ("map", file) or ("reduce", key) for each call so far."""
         return self._calls
 
     def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:

@@ -18,30 +18,30 @@ from typing import Any
 
 __all__ = ["kept_bytes", "largest_field"]
 
-# Bytes of an object without its content, of a number, of a reference, and of a place in a dict or a set.
+# Sizes in bytes of an empty object, a number, a reference, and a slot in a dict or a set.
 _OBJECT, _NUMBER, _REFERENCE, _TABLE_PLACE = 48, 32, 8, 32
 
 _SHORT = 32
-"""Texts up to this length count once for each value, as numbers do. Whether equal ones are one object is chance."""
+"""Strings up to this length count once per value, like numbers, since Python may or may not share equal ones."""
 
 _NO_DATA = (type, type(None), bool, BuiltinFunctionType, Enum, FunctionType, ModuleType)
 
 
 def kept_bytes(server: object) -> int:
-    """The bytes of all objects reachable from `server` and from the classes and globals of its package.
+    """Returns the bytes of all objects reachable from `server` and from the classes and globals of its package.
 
-    Objects of the lab do not count, nor what only they refer to. Neither do the items of a deque with a `maxlen`.
+    This excludes the lab's objects, objects that only they refer to, and the items of a deque with a `maxlen`.
     """
     return _sizes(server).total()
 
 
 def largest_field(server: object) -> str:
-    """The attribute or global that holds most of `kept_bytes`, such as `RSM.results`."""
+    """Returns the name of the attribute or global that holds most of `kept_bytes`, such as `RSM.results`."""
     return _sizes(server).most_common(1)[0][0]
 
 
 def _sizes(server: object) -> Counter[str]:
-    """The bytes by field. What a container holds, at any depth, counts for the field that holds the container.
+    """Returns the bytes held by each field. A container's items, at any depth, count for the field that holds it.
 
     The objects of one type are measured together, since a server that leaks has very many of a few types.
     """
@@ -75,7 +75,7 @@ def _by_type(values: list[Any]) -> dict[type, list[Any]]:
 
 
 def _unseen(kind: type, values: list[Any], seen: set[object]) -> list[Any]:
-    """Returns those of `values` that are not in `seen`, and adds them. Numbers and short texts go by their value."""
+    """Returns the `values` not yet in `seen`, and adds them to it. Numbers and short strings are compared by value."""
     if kind is int or kind is float:
         keys = values
     elif kind is str or kind is bytes:
@@ -90,7 +90,7 @@ def _unseen(kind: type, values: list[Any], seen: set[object]) -> list[Any]:
 
 
 def _globals(package: str) -> Iterator[tuple[str, Any]]:
-    """What the modules of `package` and their classes hold, except under names of Python's such as `__spec__`."""
+    """Yields (name, value) for the globals and class attributes in `package`, except dunders such as `__spec__`."""
     for module in [module for name, module in sys.modules.items() if name.partition(".")[0] == package]:
         classes = [each for each in vars(module).values() if isinstance(each, type) and not issubclass(each, Enum)]
         owners: list[Any] = [module, *(each for each in classes if each.__module__ == module.__name__)]
@@ -100,7 +100,7 @@ def _globals(package: str) -> Iterator[tuple[str, Any]]:
 
 
 def _content(kind: type, values: list[Any]) -> tuple[int, list[Any]]:
-    """The bytes of `values` themselves, which are all of type `kind`, and the objects that they contain."""
+    """Returns the total shallow size of `values`, which all have type `kind`, and the objects that they contain."""
     if issubclass(kind, (int, float)):
         return _NUMBER * len(values), []
     size = _OBJECT * len(values)
@@ -122,24 +122,24 @@ def _content(kind: type, values: list[Any]) -> tuple[int, list[Any]]:
 
 
 def _attributes(kind: Any, values: list[Any]) -> list[dict[str, Any]]:
-    """The attributes of `values`, which are all of type `kind`. An object has one table, and one for each slot."""
+    """Returns the attributes of `values`, which all have type `kind`: each `__dict__`, and a dict for each slot."""
     tables: list[dict[str, Any]] = list(map(vars, values)) if kind.__dictoffset__ else []
     spaces = [vars(base) for base in kind.__mro__ if "__slots__" in vars(base)]
     for slot in (slot for space in spaces for slot in space.values() if isinstance(slot, MemberDescriptorType)):
         for value in values:
             try:
                 tables.append({slot.__name__: slot.__get__(value)})
-            except AttributeError:  # it is empty
+            except AttributeError:  # the slot is empty
                 continue
     return tables
 
 
 def _is_data(kind: Any) -> bool:
-    if issubclass(kind, (set, frozenset)):  # the sets of server code are of the lab's classes
+    if issubclass(kind, (set, frozenset)):  # server code gets the lab's own subclasses of sets
         return True
     return not (issubclass(kind, _NO_DATA) or kind.__module__ in ("__future__", "typing") or _is_the_labs(kind))
 
 
 def _is_the_labs(kind: type) -> bool:
-    """Whether instances belong to the lab: a persister, a `ClientEnd`, a virtual lock, which refers to its host."""
+    """Whether `kind` is a lab class, such as a persister, a `ClientEnd` or a virtual lock, which refers to its host."""
     return any(base.__module__.startswith("labrpc.") for base in kind.__mro__)

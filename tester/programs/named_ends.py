@@ -11,7 +11,7 @@ __all__ = ["connector"]
 
 
 def connector(host: ProgramHost) -> Callable[[str], AsyncClientEnd]:
-    """`connect` for a host whose configuration has the `names` of its `AsyncClientEnd`s."""
+    """Returns the function `connect` for `host`. `host.config["names"]` must list the server of each of `host.ends`."""
     ends: dict[str, AsyncClientEnd] = dict(zip(host.config["names"], host.ends, strict=True))
 
     def connect(name: str) -> AsyncClientEnd:

@@ -63,7 +63,7 @@ def boot(host: ProgramHost) -> Controls:
     config = host.config
     host.threads_may_die = config.get("threads_may_die", False)
     if "env" in config:
-        import os  # not above: a host that has imported it cannot be reused
+        import os  # imported here, because a host that has imported os cannot be reused
 
         os.environ.update(config["env"])
     module, _, path = config["class"].partition(":")
@@ -86,7 +86,7 @@ def boot(host: ProgramHost) -> Controls:
 
 
 def _offered(host: ProgramHost) -> dict[str, Any]:
-    """What a constructor gets if it has a parameter of that name."""
+    """Returns the arguments that a constructor can ask for by parameter name."""
     connect = connector(host)
     offered = {"name": host.name, "me": host.config["me"], "servers": list(host.ends), "connect": connect}
     if "peers" in host.config:

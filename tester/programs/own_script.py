@@ -11,17 +11,17 @@ __all__ = ["boot"]
 
 
 class Keyboard:
-    """The script's standard input. A pipe that never ends, and has only the lines that the test types."""
+    """The script's standard input: a pipe that is never closed, and carries only the lines that the test types."""
 
     def __init__(self) -> None:
-        os.close(0)  # the pipe takes its place
+        os.close(0)  # so that the pipe gets descriptor 0
         _, self._write = os.pipe()
 
     def type(self, line: str) -> None:
         os.write(self._write, f"{line}\n".encode())
 
     def kill(self) -> None:
-        """A script has nothing that a shutdown could call."""
+        """Does nothing: a script has no method that a shutdown could call."""
 
 
 def boot(host: Any) -> None:

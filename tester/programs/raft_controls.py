@@ -14,11 +14,7 @@ __all__ = ["RaftControls", "parts_of"]
 
 
 def parts_of(parts: str, method: Callable[..., Any], *arguments: Any) -> tuple[Any, ...]:
-    """Calls a method of the code under test, which must return a tuple of `parts`, such as "term, is_leader".
-
-    Raises:
-        UsageError: it returns something else.
-    """
+    """Calls `method`, and raises `UsageError` unless it returns a tuple of `parts`, such as "term, is_leader"."""
     value = method(*arguments)
     if isinstance(value, tuple) and len(value) == parts.count(",") + 1:
         return value
@@ -49,7 +45,7 @@ class RaftControls:
         return self._raft.persist_bytes()
 
     def slow_down(self, each: float, seconds: float) -> None:
-        """For `seconds`, a thread that takes a message of Raft out of `apply_ch` then stalls for `each` seconds."""
+        """For the next `seconds`, stalls any thread for `each` seconds after it takes an `ApplyMsg` from `apply_ch`."""
         if self._apply_ch is None:
             raise UsageError("this server has no service that could be slow")
         get, end = self._apply_ch.get, time.monotonic() + seconds

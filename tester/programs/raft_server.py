@@ -20,7 +20,7 @@ __all__ = ["boot"]
 
 
 class StartControls(RaftControls):
-    """What a test may call on a server that takes commands for its Raft."""
+    """Adds `start` to the methods that a test may call on a server."""
 
     def __init__(self, raft: Raft, apply_ch: queue.Queue[Any] | None = None) -> None:
         super().__init__(raft, raft.kill, apply_ch)
@@ -38,7 +38,7 @@ class Controls(StartControls):
         self._service = service
 
     def be_busy(self, seconds: float) -> None:
-        """For so long, the service takes nothing more out of `apply_ch`."""
+        """Stops the service from reading `apply_ch` for `seconds`."""
         self._service.busy_until = time.monotonic() + seconds
 
 
@@ -54,7 +54,7 @@ class Service:
         saved = host.persister.read_snapshot()
         if saved:
             index, self._commands = decode(saved)
-            # This tells the judge from which index this incarnation starts.
+            # Report to the judge at which index this incarnation starts.
             host.apply(ApplyMsg(snapshot_valid=True, snapshot=saved, snapshot_index=index))
 
     def apply(self, message: Any) -> None:
@@ -85,7 +85,7 @@ def boot(host: ProgramHost) -> Controls:
                 time.sleep(max(service.busy_until - time.monotonic(), 0))
                 service.busy_until = 0.0
 
-    # It goes on after kill(), so that a thread that puts one last message into apply_ch is not stuck.
+    # The thread keeps running after kill(), so that Raft cannot block on putting one last message into apply_ch.
     threading.Thread(target=drain, name="lab apply", daemon=True).start()
     service.raft = raft = Raft(host.ends, host.config["me"], host.persister, apply_ch)
     ready.set()

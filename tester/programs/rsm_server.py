@@ -1,7 +1,7 @@
 """Runs one replica of a counter on `RSM`. Each request changes the counter and returns its new value.
 
-The counter also records how often it had been changed whenever the service took a command out of `apply_ch`. The record
-is part of its snapshots. A failing test compares the records of the replicas; see `tester.clusters.service_cluster`.
+For each command taken from `apply_ch`, the counter also records how many changes it had made by then. The record is
+part of its snapshots. A failing test compares the records of the replicas; see `tester.clusters.service_cluster`.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Null:
 @message
 @dataclass(frozen=True)
 class State:
-    """What a snapshot contains. A long series of "null" leaves it as it is."""
+    """The contents of a snapshot. It does not grow during a long series of "null" requests."""
 
     incs: int
     decs: int
@@ -58,7 +58,7 @@ the snapshot contains a later state."""
 
 
 MOST_RUNS, MOST_RESTORES = 100, 20
-"""How much of its record a counter keeps: all of it, unless commands keep changing the counter by different numbers."""
+"""Limits on a counter's record. It needs many runs only if the number of changes per command keeps varying."""
 
 
 class Counter:
@@ -68,9 +68,9 @@ class Counter:
         self.me = me
         self.incs = self.decs = 0
         self.runs: list[tuple[int, int, int]] = []
-        """(index, changes done when the service took this command, changes for it and for each one of the same run)."""
+        """The record, as runs of similar commands: (first index, changes made before it, changes per command)."""
         self.restores: list[tuple[int, int]] = []
-        """(index of the next command, replica) of each `restore` that led to this state."""
+        """For each `restore` that led to this state: (the index of the next command, the replica that restored)."""
         self.last = 0
         """The index of the last command that the service took; 0 if it has taken none since the start."""
         self._is_restored = False
@@ -97,7 +97,7 @@ class Counter:
         self._is_restored = True
 
     def on_taken(self, message: Any) -> None:
-        """Takes note of a command that the service takes out of `apply_ch`."""
+        """Records a command that the service takes out of `apply_ch`."""
         if not getattr(message, "command_valid", False):
             return
         self.last = index = message.command_index
@@ -133,11 +133,10 @@ class Controls(RaftControls):
         return self._counter.value
 
     def decs(self) -> int:
-        """How many "dec" this replica has done."""
         return self._counter.decs
 
     def record(self) -> tuple[int, int, list[tuple[int, int, int]], list[tuple[int, int]]]:
-        """(index of the last command that the service took, changes done, `runs`, `restores`)."""
+        """Returns (index of the last command that the service took, changes made, `runs`, `restores`)."""
         counter = self._counter
         return counter.last, counter.incs + counter.decs, counter.runs, counter.restores
 

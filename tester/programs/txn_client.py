@@ -1,4 +1,4 @@
-"""Runs a `TxnClerk`, or a controller. That needs the classes of `txnkv` too: they are in the states of shards."""
+"""Runs a `TxnClerk` or a controller. A controller also needs `txnkv`, whose classes appear in the states of shards."""
 
 from __future__ import annotations
 
@@ -13,8 +13,6 @@ __all__ = ["boot"]
 
 
 class TxnControls(ClerkControls):
-    """What the test may call on this clerk."""
-
     _clerk: TxnClerk
 
     def commit(self, expected: dict[str, int], writes: dict[str, str]) -> str:

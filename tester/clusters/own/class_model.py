@@ -1,4 +1,4 @@
-"""Makes a model for the checker from an ordinary class, which does what the service does, on one thread."""
+"""Builds a model for the linearizability checker from a plain, single-threaded class that behaves like the service."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Told(NamedTuple):
 
 
 class _State:
-    """An object of the model's class that is not changed any more, so that its contents are worked out only once."""
+    """A model state: wraps an object that is never changed again, so its contents and hash are computed only once."""
 
     __slots__ = ("_contents", "_hash", "held")
 
@@ -54,10 +54,10 @@ class _State:
 
 
 def class_model(make: Callable[[], Any], key: Callable[..., Hashable] | None = None) -> Model:
-    """A model whose states are objects that `make` returns. An operation calls the method of its name on a copy.
+    """Returns a model whose states are objects built by `make`. An operation calls its method on a copy of the state.
 
     Args:
-        key: takes an operation's method and arguments. Operations with different keys are checked apart.
+        key: computes a key from an operation's method and arguments. Each key is checked separately.
     """
 
     def partition(history: Sequence[Operation]) -> list[list[Operation]]:
@@ -89,10 +89,10 @@ def _step(state: _State, asked: Asked, told: Told | None) -> tuple[bool, _State]
 
 
 def _contents(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
-    """All that a copy of `value` is made of. Unlike `==`, it tells types and the order of a dict's keys apart.
+    """Returns a hashable form of the whole state of `value`. Unlike `==`, it distinguishes types and dict key order.
 
     Args:
-        seen: id -> (a number, the object), of the mutable objects met so far.
+        seen: the mutable objects visited so far, as (serial number, object) by `id`.
     """
     if isinstance(value, float):
         return float, repr(value)

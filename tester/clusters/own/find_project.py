@@ -18,17 +18,17 @@ from labrpc.hosts.code.project import Project, is_installed, is_within, modules_
 __all__ = ["ProjectSettings", "find_project", "name_of"]
 
 _OF_TESTS = ("pytest", "tester")
-"""What a file of tests imports. Hosts execute such a file if a server's class is in it."""
+"""The packages that test files import. Hosts need them if a server's class is defined in a test file."""
 
 
 @dataclass(frozen=True)
 class ProjectSettings:
-    """What a project says about its code.
+    """The settings that determine which code of a project is under test.
 
     Attributes:
-        root: its folder. Modules in it are under test if a server imports them.
+        root: the project's folder. Modules in it are under test if a server imports them.
         packages: the setting `raftlab_packages`: further packages to put under test.
-        imports: the setting `raftlab_imports`: modules that servers may import as they are.
+        imports: the setting `raftlab_imports`: modules that servers may import without simulation.
         test_module: the module of the running test.
     """
 
@@ -39,10 +39,10 @@ class ProjectSettings:
 
 
 def name_of(cls: type | str) -> str:
-    """`module:Class`, by which a host finds its own copy of `cls`.
+    """Returns the name `module:Class`, by which a host finds its own copy of `cls`.
 
     Raises:
-        UsageError: it is no class, or cannot be imported.
+        UsageError: `cls` is not a class, or cannot be imported.
     """
     if isinstance(cls, str) and ":" in cls:
         return cls
@@ -57,7 +57,7 @@ def name_of(cls: type | str) -> str:
 def find_project(
     modules: tuple[str, ...], settings: ProjectSettings, scripts: tuple[tuple[str, Path], ...] = ()
 ) -> Project:
-    """What hosts must load to run these `modules` and `scripts`, which are results of `Script.place`.
+    """Finds the code that hosts must load to run `modules` and `scripts`. Each script is a result of `Script.place`.
 
     Raises:
         UsageError: a module does not exist or has no Python source, or a setting names one that the lab simulates.
@@ -85,7 +85,7 @@ def find_project(
 def _reached(
     names: tuple[str, ...], first: tuple[Path, ...], roots: tuple[Path, ...], imports: tuple[str, ...]
 ) -> dict[str, Path]:
-    """The places of the modules `names`, and of all that they import from the folders `roots`."""
+    """Returns the paths of the modules `names`, and of all modules under `roots` that they import, even indirectly."""
     sources: dict[str, Path] = {}
     for name in names:
         place = _place_of(name, first) or _place_of(name, roots[1:])
@@ -116,7 +116,7 @@ def _check_imports(names: tuple[str, ...]) -> None:
 
 
 def _place_of(name: str, folders: tuple[Path, ...]) -> Path | None:
-    """The file of module `name`, or the folder of the package; None if it has no Python source."""
+    """Returns the file of module `name`, or the folder if it is a package. Returns None if it has no Python source."""
     try:
         spec = ("." not in name and PathFinder.find_spec(name, list(map(str, folders)))) or importlib.util.find_spec(
             name
@@ -129,5 +129,5 @@ def _place_of(name: str, folders: tuple[Path, ...]) -> Path | None:
 
 
 def _imported(file: Path) -> Iterator[str]:
-    """The top-level packages that a module imports anywhere in its `file`."""
+    """Yields the top-level packages that are imported anywhere in `file`."""
     return (each.module.partition(".")[0] for each in outline_of(file.read_bytes()).imports if not each.level)

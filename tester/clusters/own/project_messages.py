@@ -18,25 +18,25 @@ __all__ = ["ProjectMessages"]
 
 
 class ProjectMessages:
-    """The classes of the project in `bundle`, as the test has imported them.
+    """Converts values for the project in `bundle`, using the project's classes as the test has imported them.
 
     Args:
-        is_sandboxed: whether the hosts are not trusted. Their values then get only classes that are marked `@message`,
-            since decoding calls whatever a value names.
+        is_sandboxed: whether the hosts are untrusted. If so, their values are decoded only into classes marked
+            `@message`, because decoding calls whatever class a value names.
     """
 
     def __init__(self, bundle: CodeBundle, *, is_sandboxed: bool) -> None:
         self._bundle = bundle
         self._registry = Registry(None if is_sandboxed else _imported)
         self._renamed: dict[WireType, str] = {}
-        """A class that has another name in this process than on the hosts -> that on the hosts."""
+        """The hosts' name for each class that has a different name in this process."""
         self._marked = 0
 
     def for_hosts(self, value: Any) -> Any:
-        """`value`, or records in its place that are encoded under the hosts' names.
+        """Returns `value` in a form that is encoded with the hosts' class names: unchanged, or converted to records.
 
         Raises:
-            CodecError: it cannot be sent.
+            CodecError: the value cannot be encoded.
         """
         self._learn_classes()
         if not self._renamed:
@@ -51,7 +51,7 @@ class ProjectMessages:
                 wire.name = name
 
     def for_test(self, value: Any) -> Any:
-        """A copy of `value` with the test's own classes. If the test has not imported one of them: `value` itself."""
+        """Returns a copy of `value` that uses the test's own classes, or `value` itself if one is not imported."""
         data = encode(self.for_hosts(value))
         try:
             return self._registry.decode(data)

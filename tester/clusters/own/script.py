@@ -1,4 +1,4 @@
-"""A server that is a program with a command line."""
+"""Describes a server that runs as a Python script or module with command-line arguments."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ class Script:
     """What follows `python` on a command line: `Script("node.py", "--port", 5001)` or `Script("-m", "store.node", 1)`.
 
     Args:
-        folder: where the command is typed; by default the root of pytest's project.
-        files: files that the program reads, such as its configuration. A name is copied from `folder`; a dict maps
-            names to contents. A start puts those into the server's own folder that it lacks.
-        env: further environment variables.
+        folder: the folder in which you would type the command; by default pytest's root folder.
+        files: files that the program reads, such as its configuration. Give names to copy from `folder`, or a dict
+            from names to contents. At each start, files that the server's own folder lacks are copied into it.
+        env: additional environment variables.
 
     Raises:
         UsageError: there is no command.
@@ -43,7 +43,7 @@ class Script:
         self._files = files if isinstance(files, Mapping) else [files] if isinstance(files, str) else list(files)
 
     def place(self, root: Path) -> tuple[str, Path]:
-        """(its module, the folder that Python searches first).
+        """Returns the script's module name, and the folder that Python searches first for imports.
 
         Raises:
             UsageError: there is no such file.
@@ -56,10 +56,10 @@ class Script:
         return (folder / name).stem, (folder / name).parent
 
     def config(self, root: Path, modules: Iterable[str]) -> dict[str, Any]:
-        """What `tester.programs.own_script` needs, if these `modules` are under test.
+        """Returns the host config for `tester.programs.own_script`. `modules` are the names of the modules under test.
 
         Raises:
-            UsageError: its module or one of its files is missing.
+            UsageError: the script's module or one of its files is missing.
         """
         name = self.place(root)[0]
         module = next((each for each in (f"{name}.__main__", name) if each in modules), None)

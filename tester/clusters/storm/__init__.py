@@ -9,8 +9,8 @@
     storm.rage(cluster, {write: [cluster.client(Client) for _ in range(3)]})
     storm.settle()
 
-While it rages only safety is judged. Each step is one decision of the ledger, and its own random choices do not depend
-on other steps. So a shrunk run can leave out any of them.
+During the storm only safety is judged. Each step is one recorded decision, and its random choices do not depend on
+other steps. So a shrunk run can omit any step.
 """
 
 from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm

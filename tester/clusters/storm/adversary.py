@@ -1,4 +1,4 @@
-"""Draws a storm's steps, and takes them: each is a fault or some work, now or at the next moment of a kind."""
+"""Draws and runs the steps of a storm. Each is a fault or some work, which starts at once or waits for a moment."""
 
 from __future__ import annotations
 
@@ -31,20 +31,20 @@ __tracebackhide__ = True
 
 
 CLIENTS_BEAR = frozenset({"disconnect", "cut", "lag", "lose", "pause", "stall"})
-"""The faults of clients, unless a test says otherwise. A request that arrives twice would be done twice."""
+"""The default faults for clients. `echo` is not among them, since a duplicated request would be executed twice."""
 
 _FIRST_THEME_ACT = 1 << 16
-"""Above the numbers of the mix's acts."""
+"""The number of a theme's first act. It is higher than the number of any act of the mix."""
 
 
 class Storm:
-    """The storm of one run. Make it before the cluster, whose size the test draws with `random`.
+    """The storm of one run. Create it before the cluster, so that the test can draw the cluster's size with `random`.
 
     On the real clock the test is skipped.
 
     Args:
-        name: storms of different names take different steps under one seed. Without names, two tests with similar
-            clusters and work may make the same run.
+        name: storms with different names take different steps under the same seed. Without names, two tests with
+            similar clusters and work may produce the same run.
     """
 
     def __init__(self, run: Run, *, name: str = "") -> None:
@@ -56,7 +56,7 @@ class Storm:
         draws = SmallDraws if self._is_small else Draws
         self.random = draws(Streams(run.seed).sub(f"storm-{len(run.clusters)}").stream("test"))
         self._jobs: dict[tuple[Job, int], Task] = {}
-        """(job, the place of an actor in its list) -> the task that it has done last."""
+        """The latest task of each (job, index of the actor)."""
         self._is_over = False
         self._end = 0.0
         self._theme = ""
@@ -75,24 +75,24 @@ class Storm:
         themes: Sequence[str] = (),
         theme_work: Mapping[Job, Sequence[Any]] | None = None,
     ) -> None:
-        """Disturbs `cluster` for a few seconds, now and then for a minute. At the end no fault is in force.
+        """Disturbs `cluster` for a few seconds, or occasionally for a minute. All faults have ended when it returns.
 
-        Clients get only the faults in `CLIENTS_BEAR`, unless `faults` is a function. Half of all storms also hold
-        single messages of hosts that bear `lag`, and copy single requests of hosts that bear `echo`.
+        Clients get only the faults in `CLIENTS_BEAR`, unless `faults` is a function. Half of all storms also delay
+        single messages of hosts that tolerate `lag`, and duplicate single requests of hosts that tolerate `echo`.
 
         Args:
-            work: job -> its actors, such as clients. The storm calls `job(random, actor)` in a task, for one or more
-                actors that are not busy with this job.
-            faults: the names in `FAULTS` that the servers must bear; or a function that gives them for any host.
-            pace: by how much the protocol's timeouts are longer than Raft's. The storm is as much slower.
-            until: whether the storm may end early.
-            late_at: hosts to and from which single messages are held for up to 2 s, even without the fault `lag`.
+            work: maps each job to its actors, such as clients. The storm calls `job(random, actor)` in a task, for one
+                or more actors that are not busy with this job.
+            faults: the names in `FAULTS` that the servers must tolerate, or a function that returns them for a host.
+            pace: the ratio of the protocol's timeouts to Raft's. The storm slows down by this factor.
+            until: a condition that ends the storm early.
+            late_at: hosts to and from which single messages are delayed for up to 2 s, even without the fault `lag`.
             themes: names in `THEMES`. Each takes over one storm in eight, or more if it is named several times.
-                All but `streaks` need the lab's own clusters with a Raft.
-            theme_work: further work, which only themes use, and which they prefer.
+                All but `streaks` need one of the lab's own Raft clusters.
+            theme_work: extra jobs that only themes use. Themes prefer them to the jobs in `work`.
 
         Raises:
-            UsageError: there is no such fault, theme or pace, the cluster is older than the storm, or that is over.
+            UsageError: a fault, theme or pace is invalid, the cluster was built before the storm, or the storm is over.
         """
         if not cluster.coordinator.disturbance.is_stormy:
             raise UsageError("make the Storm before its cluster")
@@ -129,17 +129,17 @@ class Storm:
         cluster.coordinator.calls_wait_until_ns = cluster.coordinator.now
 
     def wait_for(self, *jobs: Job) -> None:
-        """Waits until these jobs are done; without arguments, all."""
+        """Waits until the tasks of these jobs are done, or of all jobs if none is given."""
         for (job, _), task in list(self._jobs.items()):
             if job in jobs or not jobs:
                 task.join()
 
     def settle(self, then: Callable[[], object] = lambda: None, *, handlers_return: bool = True) -> None:
-        """Demands progress of the calm cluster; see `tester.clusters.storm.calm`.
+        """Checks that the cluster makes progress after the storm; see `tester.clusters.storm.calm`.
 
         Args:
-            then: gives the cluster new work, once its Rafts have converged without any.
-            handlers_return: False for servers whose handlers may wait for good.
+            then: a callback that gives the cluster new work, after its Raft groups have converged without any.
+            handlers_return: False for servers whose handlers may block forever.
         """
         if not self._is_over:
             raise UsageError("call rage before settle")
@@ -152,9 +152,9 @@ class Storm:
             calm.demand_answers(cluster, messages)
 
     def without_a_minority(self, work: Callable[[], object]) -> None:
-        """In half of all storms, cuts off a minority of the calm servers, mostly with the leader, for `work`.
+        """In half of all storms, runs `work` in the calm while a minority is cut off, usually including the leader.
 
-        Without this every fault would end, and code that only waits for that would seem to make progress.
+        Otherwise every fault would end, and code that merely waits for faults to end would seem to make progress.
         """
         cluster, random = self._cluster, Draws(self._streams.sub("storm").stream("minority"))
         first = [] if random.one_in(4) else [self._moments.busiest("")]
@@ -170,10 +170,10 @@ class Storm:
             cluster.network.connect(server)
 
     def with_late_requests(self, *jobs: LateJob) -> None:
-        """In the calm, runs each job up to ten times. Each time another of its requests is held or copied.
+        """Runs each job up to ten times in the calm. Each time, a different request of it is delayed or duplicated.
 
-        The storm calls `job(random, late)`. The job does one operation `with late:`, and then those that the request
-        shall come after. It may return a check, which is called when all late requests have arrived.
+        The storm calls `job(random, late)`. The job does one operation inside `with late:`, and then the operations
+        that should overtake the late request. It may return a check, which is called after all late requests arrive.
 
         Raises:
             UsageError: the storm is not over.
@@ -188,11 +188,13 @@ class Storm:
             check()
 
     def with_streaks(self, *operations: Operation, total: int, check: Operation = lambda: None) -> bool:
-        """If the storm's theme is `streaks`, repeats each of a few `operations` in the calm. Returns whether it is.
+        """If the storm's theme is `streaks`, repeats a few of `operations` many times each, in the calm.
+
+        Returns whether the storm has that theme.
 
         Args:
-            total: about how many calls all streaks have together.
-            check: is called after each streak, when all servers have applied it and before any other work.
+            total: the approximate number of calls in all streaks together.
+            check: called after each streak, once all servers have applied it and before any other work.
 
         Raises:
             UsageError: the storm is not over.
@@ -207,7 +209,7 @@ class Storm:
 
     def _take_steps(self, cluster: Cluster, until: Callable[[], object], themes: Sequence[str]) -> None:
         course = self._streams.sub("storm")
-        # This is an event, so a shrunk run that was stored before its storm had a name keeps its steps.
+        # Using the name is an event, so a shrunk run that was stored without this event keeps its steps.
         if self._name and self._happens("name/work", 0, f"the test begins the {self._name} storm"):
             course = course.sub(f"name {self._name}")
         mix = self._draw_mix(course)
@@ -243,7 +245,7 @@ class Storm:
             cluster.sleep(act.gap)
 
     def _roles(self, random: Draws) -> list[str]:
-        """Draws one of the cluster's Rafts, and returns its servers, the leader first; none if there is no Raft."""
+        """Draws one Raft group, and returns its servers, the leader first. Returns [] if the cluster has no Raft."""
         if not self._cluster.rafts:
             return []
         group = random.choice(*self._cluster.rafts).group
@@ -304,16 +306,16 @@ class Storm:
                 self._end = self._cluster.now + act.seconds
 
     def _victims(self, act: Act, random: Draws, moment: Moment | None) -> tuple[list[str], list[str]]:
-        """(the hosts that a fault strikes, the other servers that they talk to).
+        """Returns the hosts that a fault strikes, and the other servers that those hosts talk to.
 
-        They are drawn by their roles, so that a step means the same when a shrunk run has another leader.
+        Victims are drawn by role, so a step keeps its meaning when a shrunk run has a different leader.
         """
         cluster, is_up = self._cluster, self._cluster.coordinator.is_up
         able = [host for host in cluster.coordinator.hosts if act.what in self._bears(host)]
         client = random.shuffled([host for host in able if is_clerk(host) and is_up(host)])[:1]
         groups = {group_of(host) for host in able if not is_clerk(host)}
         if len(groups) > 1 and not random.one_in(4):
-            groups.discard("")  # the servers beside the groups
+            groups.discard("")  # the servers that belong to no group
         group = next(iter(random.shuffled(sorted(groups))), None)
         servers = [] if group is None else cluster.group(group)
         leader = "" if group is None else self._moments.busiest(group)

@@ -1,4 +1,4 @@
-"""What is due when a storm is over: Rafts converge without a further command, handlers return, and traffic ebbs."""
+"""The checks after a storm: Raft groups converge without a new command, handlers return, and traffic dies down."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ COMES_TO_REST = Rule(
 )
 
 PATIENCE = 30.0
-"""Seconds. A leader that goes back by one entry a heartbeat repairs every log of a storm in less time."""
+"""The timeout in seconds. It lets a leader that backs up one entry per heartbeat repair any log after a storm."""
 
 _MOST_REQUESTS = 50
 _WINDOW = 0.25
@@ -28,7 +28,7 @@ def converge(cluster: Cluster) -> None:
     """Waits until each Raft has a leader, and all its servers have applied what that leader has committed.
 
     Raises:
-        AssertionError: that does not happen.
+        AssertionError: that takes longer than `PATIENCE`.
     """
     since = cluster.coordinator.now
     for judge in cluster.rafts:
@@ -39,10 +39,10 @@ def converge(cluster: Cluster) -> None:
 
 
 def demand_answers(cluster: Cluster, messages: int) -> None:
-    """Waits until every handler has returned whose request is among the run's first `messages`.
+    """Waits until the handlers have returned for all requests among the run's first `messages` messages.
 
     Raises:
-        CodeFault: one does not.
+        CodeFault: a handler does not return in time.
     """
     if not cluster.wait_until(lambda: not cluster.coordinator.unanswered(messages), within=PATIENCE, every=0.25):
         cluster.coordinator.blame_handler(messages, PATIENCE)
@@ -52,7 +52,7 @@ def demand_rest(cluster: Cluster) -> None:
     """Waits until no server calls another one much more often than heartbeats need.
 
     Raises:
-        AssertionError: one goes on.
+        AssertionError: a server still does so after 5 s.
     """
     sent: Counter[tuple[str, str, str]] = Counter()
 

@@ -13,29 +13,27 @@ T = TypeVar("T")
 
 
 class Draws:
-    """The choices of one stream."""
+    """Random choices that are drawn from one stream."""
 
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
 
     def below(self, bound: int) -> int:
-        """A number in [0, bound)."""
         return self._stream.draw(bound)
 
     def one_in(self, cases: int) -> bool:
-        """True in one of so many cases."""
+        """Returns True with probability 1 / `cases`."""
         return not self.below(cases)
 
     def choice(self, *options: T) -> T:
-        """One of `options`."""
         return options[self.below(len(options))]
 
     def weighted(self, weights: Mapping[T, int]) -> T:
-        """A key of `weights`, with a chance in proportion to its value."""
+        """Returns a key of `weights`, with a probability proportional to its value."""
         return self.choice(*(key for key, weight in weights.items() for _ in range(weight)))
 
     def shuffled(self, items: Sequence[T]) -> list[T]:
-        """`items` in a drawn order. It takes one draw, so later choices do not depend on how many there are."""
+        """Returns `items` in random order. It uses a single draw, so later choices do not depend on their number."""
         rest, number, order = list(items), self.below(1 << 62), []
         while rest:
             number, place = divmod(number, len(rest))
@@ -43,10 +41,10 @@ class Draws:
         return order
 
     def spread(self, low: int, high: int) -> int:
-        """A number in [low, high], from 1 on, where each order of magnitude is as likely as any other."""
+        """Returns an integer in [low, high], with each order of magnitude equally likely. `low` must be at least 1."""
         start = low << self.below((high // low).bit_length())
         return start + self.below(min(start, high - start + 1))
 
     def seconds(self, low: float, high: float) -> float:
-        """As `spread`, for a time of at least a microsecond."""
+        """Like `spread`, but for a time in seconds. `low` must be at least a microsecond."""
         return self.spread(round(low * 1e6), round(high * 1e6)) / 1e6

@@ -1,4 +1,4 @@
-"""Work for `Storm.with_late_requests`: puts that are refused now, and would succeed when a late attempt arrives."""
+"""Jobs for `Storm.with_late_requests`: puts that are refused now, but would succeed if a late copy arrived."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ __tracebackhide__ = True
 
 
 def early_puts(clerk: Clerk, new_clerk: Callable[[], Clerk], beside: str) -> list[LateJob]:
-    """Jobs of `clerk`, on new keys in the shard of the key `beside`. The history shows whether they went wrong."""
+    """Returns jobs in which `clerk` puts to new keys in the shard of key `beside`. Check the history afterwards."""
     keys = (key_in(shard_of(beside), f"early{number}-") for number in itertools.count())
 
     def put_ahead(key: str, version: int, late: Late, sender: Clerk = clerk) -> Callable[[], object]:
@@ -37,7 +37,7 @@ def early_puts(clerk: Clerk, new_clerk: Callable[[], Clerk], beside: str) -> lis
         return put_ahead(key, 1, late)
 
     def put_ahead_of_another_clerk(_: Draws, late: Late) -> Callable[[], object]:
-        """The refused put stays the last one of its clerk."""
+        """Sends the refused put from a new clerk, so that it remains that clerk's latest request."""
         sender = new_clerk()
         sender.put(key := next(keys), "first", 0)
         return put_ahead(key, 1, late, sender)

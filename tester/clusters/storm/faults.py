@@ -1,8 +1,8 @@
 """The faults of a storm. Each begins on some hosts, lasts for a while, and ends by itself or with the storm.
 
-    FAULTS[name](blow) --> its sentence, and what begins it
+    FAULTS[name](blow) --> (a description of the fault, a callback that begins it)
 
-A function here makes all its random choices before the fault begins, and changes nothing itself.
+Each fault function makes all its random choices up front. It changes nothing until its callback is called.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Action = Callable[[], object]
 
 
 class Lasting:
-    """The faults that are in force in `cluster`. If two are the same, the later end counts."""
+    """Tracks the active faults of `cluster`. Overlapping faults with the same key last until the later one ends."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -35,15 +35,14 @@ class Lasting:
         return len(self._ends)
 
     def add(self, key: Hashable, begin: Action, end: Action, seconds: float) -> None:
-        """Begins a fault, and has it end after `seconds`."""
+        """Calls `begin` now, and schedules `end` for `seconds` later."""
         begin()
         self._counts[key] += 1
         self._ends[key] = end
         self._cluster.coordinator.spawn_after(round(seconds * 1e9), partial(self._end, key, self._counts))
 
     def end_all(self) -> None:
-        """Ends them now."""
-        self._counts = Counter()  # their timers keep the old one, and so end no later fault
+        self._counts = Counter()  # pending timers keep the old counter, so they cannot end a later fault
         while self._ends:
             self._ends.pop(next(iter(self._ends)))()
 
@@ -72,21 +71,21 @@ class Blow:
 
     @property
     def is_long(self) -> bool:
-        """Whether it lasts so long that it must be mild, or nothing would happen in the storm."""
+        """Whether the fault lasts long. A long fault must be mild, or the cluster would do nothing in the storm."""
         return self.seconds > 5
 
     def on_each(self, name: str, begin: Callable[[str], object], end: Callable[[str], object]) -> Action:
-        """What makes a fault last on each of the hosts."""
+        """Returns a callback that calls `begin` for each host, and schedules `end` for when the fault is over."""
         return self.for_each(
             lambda host: self.lasting.add((name, host), partial(begin, host), partial(end, host), self.seconds)
         )
 
     def for_each(self, act: Callable[[str], object]) -> Action:
-        """What calls `act` for each of the hosts."""
+        """Returns a callback that calls `act` for each host."""
         return lambda: [act(host) for host in self.hosts]
 
     def told(self, sentence: str) -> str:
-        """`sentence` with the hosts in place of {}, and how long the fault lasts."""
+        """Returns `sentence` with the hosts in place of {}, followed by the fault's duration."""
         return f"{sentence.format(listed(map(host_title, self.hosts)))} for {span(self.seconds)}"
 
 
@@ -99,7 +98,7 @@ def _disconnect(blow: Blow) -> Fault:
 
 
 def _partition(blow: Blow) -> Fault:
-    """Clients reach both sides."""
+    """Separates the hosts from the other servers. Clients still reach both sides."""
     network = blow.cluster.network
     begin = partial(network.partition, blow.hosts, blow.others)
     action = partial(blow.lasting.add, "partition", begin, network.partition, blow.seconds)
@@ -107,7 +106,7 @@ def _partition(blow: Blow) -> Fault:
 
 
 def _cut(blow: Blow) -> Fault:
-    """One way, or both ways to some servers only."""
+    """Cuts the links between the hosts and some or all of the other servers, in one direction or in both."""
     network, way = blow.cluster.network, blow.random.choice("to", "from", "to and from")
     others = sorted(blow.random.shuffled(blow.others)[: blow.random.choice(1, 2, None)])
     links = [(host, other) for host in blow.hosts for other in others if way != "from"]
@@ -152,7 +151,7 @@ def _resume(cluster: Cluster, host: str) -> None:
 
 
 def _crash(blow: Blow) -> Fault:
-    """A server restarts when the fault ends, and a client never does."""
+    """Crashes the hosts, now or a few effects later. Servers restart when the fault ends, but clients stay down."""
     cluster, effect = blow.cluster, blow.random.choice(0, 0, 1 + blow.random.below(8))
 
     def crash(host: str, before_effect: int = 0) -> None:
@@ -161,7 +160,7 @@ def _crash(blow: Blow) -> Fault:
             cluster.crash(host, before_effect=before_effect)
 
     def restart(host: str) -> None:
-        crash(host)  # if it has not come to that effect
+        crash(host)  # in case it has not reached that effect yet
         if not is_clerk(host):
             cluster.start(host)
 
@@ -176,7 +175,7 @@ def _slow_disk(blow: Blow) -> Fault:
 
 
 def _stall(blow: Blow) -> Fault:
-    """What a thread has seen under a lock is old when it takes the next one. The timeline says where threads stall."""
+    """Stalls threads before they take a lock, so that what they read under an earlier lock goes stale."""
     disturb, is_between = blow.cluster.coordinator.disturb, not blow.random.one_in(3)
     each = blow.random.seconds(0.3, 2.4) if is_between else blow.random.seconds(0.01, 1)
     begin = partial(disturb, kind="stall", seconds=each, choice=2 * blow.random.below(1000) + is_between)
@@ -186,7 +185,7 @@ def _stall(blow: Blow) -> Fault:
 
 
 def race(blow: Blow) -> Fault:
-    """A kind of stall. One under a lock only delays; one outside may let another thread change what this one uses."""
+    """Stalls threads while they hold no lock, so that another thread may change the data that they are using."""
     disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
     begin = partial(disturb, kind="race", seconds=each, choice=blow.random.below(1000))
     action = blow.on_each("race", begin, partial(disturb, kind="race", seconds=0))
@@ -194,7 +193,7 @@ def race(blow: Blow) -> Fault:
 
 
 def slow_service(blow: Blow) -> Fault:
-    """A kind of stall, for the lab's own programs. Raft goes on, so the state machine falls behind the log."""
+    """Stalls the thread that reads `apply_ch`, so the state machine falls behind the log. Needs the lab's programs."""
     cluster, each = blow.cluster, blow.random.choice(blow.seconds, blow.random.seconds(0.05, 0.4))
 
     def begin(host: str) -> None:
@@ -205,14 +204,14 @@ def slow_service(blow: Blow) -> Fault:
 
 
 def _hurry(blow: Blow) -> Fault:
-    """Timers fire early, and on several hosts together."""
+    """Makes the hosts' clocks jump ahead, so that their timers fire early and together."""
     seconds = blow.random.seconds(0.2, 1.6)
     sentence = f"time jumps {span(seconds)} ahead on {listed(map(host_title, blow.hosts))}"
     return sentence, blow.for_each(partial(blow.cluster.coordinator.disturb, kind="hurry", seconds=seconds))
 
 
 def fire_timer(blow: Blow) -> Fault:
-    """A kind of clock jump that goes no further than needed, so that longer timeouts of the host do not expire."""
+    """Advances a host's clock in small jumps until it sends a request, so that its longer timeouts do not expire."""
     coordinator, callers = blow.cluster.coordinator, set[str]()
 
     def note(message: Sent) -> None:
@@ -246,4 +245,4 @@ FAULTS: dict[str, Callable[[Blow], Fault]] = {
 }
 
 UPSET_TIMERS = frozenset({"pause", "slow disk", "stall", "hurry"})
-"""After one of these, an election may seem to start at any time."""
+"""The faults that distort timing. After one of them, an election may seem to start at any time."""

@@ -2,8 +2,8 @@
 
     a server is warned of --> a fault on it --> work --> a fault on the leader or the others --> work --> …
 
-A storm has them only if its plan has the decision `follow_up(subject, variant)`. Up to the warning it is the same run
-as without. They are ordinary acts of the storm, so they use only faults that the servers must bear, and can be shrunk.
+A storm follows up warnings only if its plan has the decision `follow_up(subject, variant)`. The run is unchanged up to
+the warning. The extra acts are ordinary storm acts, so they use only faults that the servers tolerate, and they shrink.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ __all__ = ["FollowUp", "follow_up"]
 
 _STREAMS = "event/storm/follow-up/"
 _FIRST_ACT = 1 << 20
-"""Above the numbers of the storm's own acts."""
+"""The base for the numbers of follow-up acts. It is higher than the number of any other act."""
 _MOST_WARNINGS = 4
-"""A storm follows up so many warnings."""
+"""The most warnings that one storm follows up."""
 _WEIGHTS = {"hurry": 6, "crash": 4, "disconnect": 4, "partition": 2, "cut": 2}
-"""A wrong state does harm when its server votes, leads or restarts before it is repaired. Other faults weigh 1."""
+"""The weights of faults; the default is 1. A wrong state does harm if its server votes, leads or restarts with it."""
 
 Take = Callable[[Act, int, Streams, Moment, str], None]
 
 
 def follow_up(subject: str, variant: int) -> tuple[str, int]:
-    """The decision that aims faults at warnings about `subject`: a watched variable, or the name of a rule."""
+    """Returns the decision that aims faults at warnings about `subject` (a watched variable or a rule's name)."""
     return _STREAMS + subject, variant
 
 
 class FollowUp:
-    """Listens to the warnings of one cluster, and has the storm `take` acts made of its `faults` and `jobs`."""
+    """After a warning in the cluster, draws acts from `faults` and `jobs` and passes them to the callback `take`."""
 
     def __init__(
         self, coordinator: Coordinator, faults: Sequence[str], jobs: Sequence[Job], pace: float, take: Take
@@ -47,7 +47,7 @@ class FollowUp:
         self._count = self._busy_until_ns = 0
 
     def listen(self) -> None:
-        """Does nothing unless the run's plan asks for a follow-up."""
+        """Subscribes to the warnings that the run's plan asks to follow up, if any."""
         streams = self._coordinator.streams
         for stream, variant, _ in streams.overrides():
             subject = stream.removeprefix(_STREAMS)

@@ -1,4 +1,4 @@
-"""The storms of the lab's parts: which cluster, which work, which faults, and what is due afterwards."""
+"""The storms of the lab's parts. Each defines its cluster, its work, its faults, and the checks that follow."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ _SIZES = (3, 3, 3, 3, 3, 5, 5, 4)
 
 _MOST_RAFT_STATE = MOST_RAFT_STATES * 1000
 _LONG_KEY = 250
-"""Characters. The shortest streak of requests with such a key has more than `_MOST_RAFT_STATE` bytes."""
+"""A key length at which even the shortest streak of requests exceeds `_MOST_RAFT_STATE` bytes."""
 
 
 def raft_storm(
     build: Callable[..., RaftCluster], run: Run, *, commands: bool = True, crashes: bool = True, snapshots: bool = False
 ) -> None:
-    """Parts 2A to 2D. The flags say what the Raft can do already."""
+    """Runs the storm of parts 2A to 2D. The flags select the features that the Raft must support by then."""
     storm = Storm(run, name="snapshot" if snapshots else "" if crashes else "log" if commands else "election")
     size = storm.random.choice(*_SIZES)
     intervals = {server: storm.random.choice(2, 3, 5, 10) for server in range(size) if snapshots}
@@ -96,7 +96,7 @@ def raft_storm(
 
 
 def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
-    """Part 3B: increments go to any server. Each returns a value that fits those before it."""
+    """Runs the storm of part 3B: sends increments to any server, and checks each result against the earlier ones."""
     storm = Storm(run)
     size = storm.random.choice(*_SIZES)
     limit = storm.random.choice(-1, 200, 1000)
@@ -157,7 +157,10 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
 
 
 def faults_of_store(cluster: Cluster, clerk: Clerk, key: str) -> Collection[str]:
-    """All faults, unless the store answers gets without its log: it may hold a lease, which needs true clocks."""
+    """Returns the faults that the store must tolerate.
+
+    A store whose gets bypass its log may use leases, which need accurate clocks, so it is spared the fault `hurry`.
+    """
     entries = []
     for _ in range(3):
         clerk.get(key)
@@ -166,12 +169,12 @@ def faults_of_store(cluster: Cluster, clerk: Clerk, key: str) -> Collection[str]
 
 
 class KeyWork:
-    """Gets and puts of a few clerks on a few keys."""
+    """The storm jobs of a key/value store, in which a few clerks get and put a few keys."""
 
     def __init__(self, cluster: Any, keys: Sequence[str], clerks: int) -> None:
         self._cluster, self._keys = cluster, keys
         self._versions: dict[tuple[str, str], int] = {}
-        """(clerk, key) -> the version that the clerk believes the key to have."""
+        """The version that a clerk believes a key to have, by (clerk, key)."""
         self._puts = 0
         busy = [cluster.clerk() for _ in range(clerks)]
         self.work: dict[Job, Sequence[Any]] = {self.get_and_put: busy, self.ask_in_vain: [cluster.clerk()]}
@@ -190,7 +193,7 @@ class KeyWork:
             self._cluster.sleep(pause)
 
     def ask_in_vain(self, random: Draws, clerk: Clerk) -> None:
-        """Requests that change nothing: gets of a missing key, and puts at a version that no key reaches."""
+        """Sends requests that change nothing: gets of a missing key, and puts at a version that no key reaches."""
         for _ in range(random.spread(1, 8)):
             if random.one_in(2):
                 clerk.get("missing")
@@ -198,7 +201,7 @@ class KeyWork:
                 clerk.put(random.choice(*self._keys), "refused", 1_000_000)
 
     def streaks(self, key: str, missing: str) -> list[Operation]:
-        """One operation for each outcome of a get and of a put, on two keys that nothing else uses."""
+        """Returns one operation for each outcome of a get and of a put. Nothing else may use `key` and `missing`."""
         clerk, version = self.work[self.ask_in_vain][0], 0
 
         def put_successfully() -> None:
@@ -228,17 +231,16 @@ class KeyWork:
         return [put_successfully, get_a_key, put_at_a_wrong_version, get_a_missing_key, put_a_missing_key]
 
     def faults_of_servers(self) -> Collection[str]:
-        """See `faults_of_store`."""
         return faults_of_store(self._cluster, self.work[self.ask_in_vain][0], self._keys[0])
 
     def check_late_requests(self, storm: Storm, *jobs: LateJob) -> None:
-        """Makes single requests late, of puts that come too early and of `jobs`. Then checks the history."""
+        """Runs `early_puts` and then `jobs` with single late requests, and checks the history."""
         storm.with_late_requests(*early_puts(self.work[self.ask_in_vain][0], self._cluster.clerk, self._keys[0]))
         storm.with_late_requests(*jobs)  # only now, since a late put does nothing if its shard has moved
         self._cluster.assert_linearizable()
 
     def check(self) -> None:
-        """Has a new clerk read all keys, and checks the whole history."""
+        """Reads all keys with a new clerk, and checks the whole history."""
         cluster: WithClerks = self._cluster
         clerk = cluster.clerk()
         for key in self._keys:
@@ -247,7 +249,7 @@ class KeyWork:
 
 
 def kv_storm(build: Callable[..., KVCluster], run: Run) -> None:
-    """Part 3A: one server that never crashes, with clerks that share keys and a lock."""
+    """Runs the storm of part 3A: one server that never crashes, with clerks that share keys and a lock."""
     storm = Storm(run)
     cluster = build(time_limit=TIME_LIMIT)
     keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(1, 2, 4))
@@ -278,7 +280,7 @@ def kv_storm(build: Callable[..., KVCluster], run: Run) -> None:
 
 
 def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapshots: bool = False) -> None:
-    """Parts 4A and 4B."""
+    """Runs the storm of part 4A, or with `snapshots` that of part 4B."""
     storm = Storm(run, name="service snapshot" if snapshots else "")
     limit = storm.random.choice(300, 1000) if snapshots else -1
     cluster = build(servers=storm.random.choice(*_SIZES), max_raft_state=limit, time_limit=TIME_LIMIT)
@@ -302,7 +304,7 @@ def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapsh
 
 
 def job_storm(build: Callable[..., MapReduceCluster], run: Run, inputs: Mapping[str, str]) -> None:
-    """Part 1A: workers come, stall and crash, for less and for more than a task's timeout."""
+    """Runs the storm of part 1A: workers join, crash, and stall for less or more than the task timeout."""
     storm = Storm(run)
     files = dict(list(inputs.items())[: storm.random.spread(1, len(inputs))])
     cluster = build(files, job=storm.random.choice("count", "index"), reduces=storm.random.choice(1, 2, 3))

@@ -3,11 +3,11 @@
     prepare --------- held, or its copy ---------.
         prepare again --> abort --> a later put   '--> arrives
 
-`lag` and `echo` delay all messages of a host alike, so there the abort would follow the prepare again. A message is
-held only if its sender bears `lag`, and copied only if it bears `echo`. A client that bears `pause` may also be paused
-after each of several messages, and so more than once in one operation.
+The faults `lag` and `echo` cannot produce this order, because they delay all messages of a host alike. A message is
+held only if its sender tolerates `lag`, and copied only if it tolerates `echo`. A client that tolerates `pause` may
+also be paused after each of several messages, and thus more than once in one operation.
 
-All draws and events have streams of their own, and an event that is left out takes no time.
+All draws and events here use their own random streams, and an event that a shrunk run omits takes no time.
 """
 
 from __future__ import annotations
@@ -34,21 +34,21 @@ LateJob = Callable[[Draws, Late], Callable[[], object] | None]
 """See `Storm.with_late_requests`."""
 
 _LONGEST = 15.0
-"""Seconds by which a message is late at most, whatever the pace: half of what a call from the test may take."""
+"""The longest delay of a message in seconds, at any pace. It is half the timeout of a call from the test."""
 
 _BRIEF = 2.0
-"""The same if its sender does not bear `lag`. A handler that stalls makes its caller wait as long."""
+"""The longest delay if the sender does not tolerate `lag`. A stalled handler can delay its caller just as long."""
 
 _TRAPS = 8
-"""No step sets more."""
+"""The most traps that one step can set."""
 
 _MOST_REQUESTS = 10
-"""Each of so many first requests of an operation is late in one round."""
+"""The most rounds of one job. Round n makes the operation's n-th request late."""
 
 
 @dataclass(eq=False)
 class _Trap:
-    """Lets `skipped` messages pass that it `wants`, and causes one of `faults` at the next. That is event `number`."""
+    """Lets `skipped` messages that match `wants` pass, and applies one of `faults` to the next, as event `number`."""
 
     number: int
     wants: Callable[[Sent], bool]
@@ -57,11 +57,11 @@ class _Trap:
     seconds: float
     stream: str = "late"
     repeats: int = 0
-    """At how many further messages of the same sender it strikes."""
+    """How many more times the trap fires, on later messages of the same sender."""
 
 
 class LateMessages:
-    """Those of one storm. The arguments are those of `Storm.rage`."""
+    """Makes single messages late in one storm. See `Storm.rage` for the arguments."""
 
     def __init__(
         self,
@@ -79,11 +79,11 @@ class LateMessages:
         self._jobs = 0
         self._last_arrival = 0.0
         self._message: Sent
-        """The latest one."""
+        """The message that was sent last."""
         cluster.journal.subscribe(partial(setattr, self, "_message"), [Sent])
 
     def step(self, step: int) -> None:
-        """Chooses some of the next messages, at a step of the storm."""
+        """Sets the traps for step number `step` of the storm. Each trap will strike one of the next messages."""
         random, first = Draws(self._streams.stream(f"step {step}")), step * _TRAPS
         for number in range(first, first + self._per_step):
             wants = random.choice(_is_request, _is_reply, self._is_of_an_operation, self._is_of_an_operation)
@@ -96,7 +96,7 @@ class LateMessages:
             )
 
     def end(self) -> None:
-        """Chooses no more messages, and waits until the late ones have arrived."""
+        """Removes all traps, and waits until the late messages have arrived."""
         cluster = self._cluster
         self._traps.clear()
         cluster.coordinator.send = cluster.network.send
@@ -104,7 +104,7 @@ class LateMessages:
             cluster.sleep(self._last_arrival - cluster.now)
 
     def rounds(self, job: LateJob) -> Iterator[Callable[[], object] | None]:
-        """Runs `job` with its first request late, then with its second, and so on. Yields what it returns."""
+        """Runs `job` with its first request late, then with its second, and so on. Yields the result of each round."""
         first, self._jobs = self._jobs * _MOST_REQUESTS, self._jobs + 1
         for skipped in range(_MOST_REQUESTS):
             number = first + skipped
@@ -120,7 +120,7 @@ class LateMessages:
         return min(random.seconds(low, high) * self._pace, _LONGEST)
 
     def _is_of_an_operation(self, message: Sent) -> bool:
-        """Whether it is a request, and not one between the peers of a Raft."""
+        """Whether `message` is a request, other than one between the peers of a Raft group."""
         is_to_a_peer = not is_clerk(message.source) and group_of(message.source) == group_of(message.target)
         return _is_request(message) and not (is_to_a_peer and self._cluster.rafts)
 

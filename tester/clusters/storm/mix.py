@@ -1,10 +1,10 @@
-"""Draws what a storm consists of. It does not look at the cluster.
+"""Draws the faults and the work of a storm, without looking at the cluster.
 
     mix:   which faults and jobs are on, and how strong; lasting faults from the first step on
     step:  [work]  a fault that takes a server away  [work]  [a lesser fault]  [something at the next moment]  a gap
 
-A storm with all kinds of faults at once hides mistakes that one with few shows (Groce et al., Swarm Testing, 2012).
-Most mistakes need several changes of the leader, each with requests under way. So work comes right before and after a
+Each storm uses only some kinds of faults, since all kinds at once hide certain bugs (Groce et al., Swarm Testing,
+2012). Most bugs need several leader changes, each with requests in flight. So work comes right before and after a
 fault, and most faults and gaps outlast an election timeout.
 """
 
@@ -22,11 +22,11 @@ __all__ = ["ACTS", "Act", "Job", "Mix"]
 Job = Callable[[Draws, Any], object]
 
 ACTS = 16
-"""No step has more acts."""
+"""The most acts that one step can have."""
 
 _TAKE_AWAY = ("disconnect", "partition", "pause", "crash", "hurry", "cut")
 _LASTING = {"slow disk": 2, "lag": 4, "echo": 6, "lose": 6}
-"""A fault that may last for the whole storm -> in one of how many storms it does."""
+"""The faults that may last for a whole storm. A value of n means that the fault does so in one storm out of n."""
 _OUTAGES = ("disconnect", "crash", "pause")
 _AIMS = {"leader": 3, "other": 3, "two": 1, "others": 1, "all": 1, "client": 2}
 _MAIN_AIMS = {"leader": 9, "other": 4, "two": 2, "others": 1, "all": 1}
@@ -34,18 +34,19 @@ _MAIN_AIMS = {"leader": 9, "other": 4, "two": 2, "others": 1, "all": 1}
 
 @dataclass
 class Act:
-    """One decision of a storm, and the `gap` until the next. Times are in seconds.
+    """One action of a storm, and the `gap` until the next one. Times are in seconds.
 
     Attributes:
-        what: a fault's name, or a job; None: only the gap.
-        aim, seconds: whom a fault strikes, and for how long.
-        moment, skipped, delay: if it waits, for which kind of moment, how many of them pass, and how much later it is.
-        is_race: whether it is a stall where no lock is held.
-        is_elsewhere: whether it strikes whom `aim` says, and not the host of its moment.
+        what: a fault's name, a job, or None for an act that only waits.
+        aim, seconds: which hosts a fault strikes, and for how long.
+        moment, skipped, delay: if `moment` is set, the act lets `skipped` moments of that kind pass, and happens
+            `delay` after the next one.
+        is_race: whether the fault is a stall where no lock is held.
+        is_elsewhere: whether the fault strikes the hosts in `aim`, instead of the host of its moment.
         is_outage: whether the storm lasts until this fault ends.
-        hosts: if given, it strikes these servers, whatever `aim` says.
-        is_of_the_service: whether it is a stall of the thread that reads `apply_ch`.
-        fires_a_timer: whether it is a clock jump just far enough for the host to send a request.
+        hosts: if given, the fault strikes these servers, regardless of `aim`.
+        is_of_the_service: whether the fault is a stall of the thread that reads `apply_ch`.
+        fires_a_timer: whether the fault is a clock jump just far enough for the host to send a request.
     """
 
     what: str | Job | None
@@ -64,7 +65,7 @@ class Act:
 
 
 class Mix:
-    """The character of one storm, made of the `faults` that its cluster bears and its `jobs`; see `Storm.rage`."""
+    """The random choice of which `faults` and `jobs` one storm uses, and how often; see `Storm.rage`."""
 
     def __init__(self, random: Draws, faults: Sequence[str], jobs: Sequence[Job], pace: float) -> None:
         self._pace = pace
@@ -78,7 +79,7 @@ class Mix:
         self._work_in_ten = random.choice(4, 7, 10) if any(self._jobs.values()) else 0
         self._lesser_in_ten, self._aimed_in_ten = random.choice(0, 3, 7), random.choice(0, 4, 8)
         self._hurries = "hurry" in faults and random.one_in(2)
-        """Whether an early timer follows each fault. Then elections cost little idle time."""
+        """Whether a clock jump follows most faults, so that little idle time is spent waiting for elections."""
         self._holds_up_clients = random.one_in(2) and "pause" in faults
         self._stalls = random.one_in(3) and "stall" in faults
         self._outages = [name for name in _OUTAGES if name in faults]
@@ -87,20 +88,19 @@ class Mix:
         self.first_gap = random.choice(0, 0.6, 0.6, 0.6)
         self._races = random.one_in(2) and "stall" in faults and not self._stalls
         self._churns = random.one_in(4) and "hurry" in faults and bool(jobs)
-        """Whether leaders only follow each other quickly, each in the middle of some work, and no link fails."""
+        """Whether the storm is mainly a series of quick leader changes, each in the middle of some work."""
         if self._churns:
             self.steps, self._jobs[jobs[0]], self._work_in_ten, self._outage = 14, 9, 10, -1
             self._lasting, self._stalls = [name for name in self._lasting if name != "lose"], False
 
     def step(self, number: int, random: Draws) -> Iterator[Act]:
-        """The acts of a step."""
         pace = self._pace / 4 if self._hurries else self._pace
         for name in self._lasting if number == 0 else ():
             yield Act(name, aim=random.choice("all", "all", "other", "two"), seconds=30 * self._pace)
-        if self._stalls:  # each time in other functions
+        if self._stalls:  # each step picks different functions to stall in
             aim = random.choice("other", "other", "other", "leader", "all")
             yield Act("stall", aim=aim, seconds=random.seconds(0.4, 1.6) * pace)
-        if self._races:  # each time at other steps
+        if self._races:  # each step picks different preemption points
             yield Act("stall", aim=random.choice("all", "leader", "others"), seconds=0.5 * pace, is_race=True)
         yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)) + 0.15 * self._stalls)
         if self._churns:

@@ -1,9 +1,9 @@
-"""Moments at which a storm strikes: what has just happened, in terms that fit any protocol.
+"""Detects the moments at which a storm can strike, such as a save or a new kind of request, in any protocol.
 
     journal event --> ("turn", host, peer, words) --> the steps that wait for such a moment
 
-In Raft, a turn is a new candidate, a new leader or the first snapshot that a leader sends. A new answer is a vote, a
-first refusal, or a server's WRONG_LEADER.
+A "turn" is a request that differs in kind from its sender's previous one: in Raft, a new candidate, a new leader or a
+leader's first snapshot. A "new answer" is the same for replies: a vote, a first refusal, or a server's WRONG_LEADER.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ MOMENTS = {
     "apply": 1,
     "start": 2,
 }
-"""The kinds of moments, with their weights. `client` is a new answer to a client; `start` also a return."""
+"""Each kind of moment and its weight. `client` is a new answer to a client; `start` includes reconnects and resumes."""
 
 _LATEST = 6
-"""Of so many latest requests within a group, the server that leads has sent most."""
+"""How many of a group's latest requests are used to guess its leader, which is the server that sent most of them."""
 
 
 class Moment(NamedTuple):
-    """`host` has just done `deed`, perhaps towards `peer`."""
+    """Something that has just happened: `host` has done `deed`, possibly to `peer`."""
 
     host: str
     deed: str
@@ -48,12 +48,12 @@ class Moment(NamedTuple):
 
 
 class Moments:
-    """Listens to a journal, and tells those who wait."""
+    """Watches a journal for moments, and calls the callbacks that wait for them."""
 
     def __init__(self, journal: Journal) -> None:
         self._waiting: dict[str, list[tuple[int, Callable[[Moment], None]]]] = defaultdict(list)
         self._last: dict[tuple[str, bool], Hashable] = {}
-        """(host, whether of its replies) -> what its latest message was like."""
+        """The kind of each host's latest request and latest reply, by (host, is_reply)."""
         self._callers: dict[str, deque[str]] = defaultdict(lambda: deque(maxlen=_LATEST))
         journal.subscribe(self._sent, [Sent])
         journal.subscribe(self._of_host, [Saving, Applied, Booted])
@@ -61,15 +61,15 @@ class Moments:
         journal.subscribe(self._of_file, [Annotated])
 
     def wait(self, kind: str, skipped: int, then: Callable[[Moment], None]) -> None:
-        """Lets `skipped` moments of this kind pass, and calls `then` at the next. It must not touch the cluster."""
+        """Lets `skipped` moments of this kind pass, and calls `then` at the next. `then` must not touch the cluster."""
         self._waiting[kind].append((skipped, then))
 
     def cancel(self) -> None:
-        """Forgets all that wait."""
+        """Drops all waiting callbacks."""
         self._waiting.clear()
 
     def busiest(self, group: str) -> str:
-        """The server of `group` that calls the others most at present: its leader, or a candidate; "" if none does."""
+        """Returns the server of `group` that has sent the most requests lately (its leader or a candidate), or ""."""
         callers = self._callers[group]
         return max(reversed(callers), key=callers.count, default="")
 

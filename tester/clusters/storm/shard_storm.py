@@ -22,7 +22,7 @@ __tracebackhide__ = True
 
 
 class Changes:
-    """Changes of the configuration. One number never stands for two published configurations."""
+    """Makes random configuration changes, and checks that no two published configurations have the same number."""
 
     def __init__(self, cluster: ShardCluster, groups: int, shards: list[int], *, is_alone: bool) -> None:
         self._cluster, self._groups, self._shards, self._is_alone = cluster, groups, shards, is_alone
@@ -50,7 +50,7 @@ class Changes:
             raise CHANGE_SUCCEEDS.failed(text, controller.name)
 
     def check(self, when: str) -> None:
-        """Demands the latest configuration that is known to be published, or a later one that was wanted."""
+        """Checks that the current configuration is the latest one known to be published, or a later requested one."""
         latest = max(self._published)
         later = (each for each in self._wanted if each.number > latest)
         self._cluster.demand_current([self._published[latest], *later], when)
@@ -79,7 +79,7 @@ class Changes:
 
 
 def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: int = 1, they_fail: bool = False) -> None:
-    """Runs it with so many controllers at once. If they fail, they crash, and a successor recovers."""
+    """Runs the storm with `controllers` concurrent controllers. With `they_fail`, they crash and new ones recover."""
     storm = Storm(run, name="controllers" if controllers > 1 else "recovery" if they_fail else "")
     groups = storm.random.choice(2, 2, 2, 3)
     cluster = build(groups=groups, max_raft_state=storm.random.choice(-1, 500, 2000))
@@ -100,7 +100,7 @@ def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: in
         if they_fail:
             cluster.controller = cluster.new_controller()
             cluster.controller.recover()
-        if controllers > 1:  # one that was under way may have begun another change, but all of them are alive now
+        if controllers > 1:  # a controller that was still busy may have begun another change, but none crashes now
             storm.wait_for(changes.change_configuration)
             cluster.controller.recover()
         changes.check("after the storm")

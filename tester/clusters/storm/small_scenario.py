@@ -1,13 +1,13 @@
-"""A storm's small scenario: its smallest cluster, each job once, and no faults but those that the plan places.
+"""A storm's small scenario: its smallest cluster, each job once, and only the faults that the run's plan places.
 
     start --> Rafts converge --> all jobs --> Rafts converge --> the storm's calm
     '------------ points: each message, each save ------------'
 
-At a message it may be lost, late or doubled, its receiver's timers may fire, or its sender may crash in place of
-sending it. At a save the host may crash before it is durable. A server restarts at once.
+A message may be lost, late or duplicated, its receiver's timers may fire, or its sender may crash instead of sending
+it. At a save, the host may crash before the data is durable. A crashed server restarts at once.
 
-A placement is decision n of `event/storm/small/KIND`, where n counts the run's points. A run lists in `Run.placements`
-those that could follow its last one. So `tester.tools.hunt.placements` can enumerate them.
+A placement is decision n of `event/storm/small/KIND`, where n is the number of a point in the run. `Run.placements`
+lists the placements that could follow the run's last one, so `tester.tools.hunt.placements` can enumerate them all.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ Job = TypeVar("Job", bound=Callable[[Draws, Any], object])
 _STREAMS = "event/storm/small"
 
 SMALL = f"{_STREAMS}/work", 0
-"""The decision that puts the small scenario in place of a storm."""
+"""The decision that replaces a storm with the small scenario."""
 
 # Seconds, at Raft's pace.
 _LATE = 0.5
@@ -47,12 +47,12 @@ _PATIENCE = 3.0
 
 
 def is_small(run: Run) -> bool:
-    """Whether the storm that `run` is about to have is the small scenario. That takes the run's first cluster."""
+    """Whether the next storm of `run` is replaced by the small scenario. This applies only to the first cluster."""
     return bool(run.plan.overrides.get(SMALL)) and not run.clusters
 
 
 class SmallDraws(Draws):
-    """The first option, the second least amount (two commands, not one), and never the rare case.
+    """Draws that always pick the first option, the second smallest amount (two commands, not one), and no rare case.
 
     Only `below` and `shuffled` are still random.
     """
@@ -68,18 +68,23 @@ class SmallDraws(Draws):
 
 
 class SmallScenario:
-    """The scenario in `cluster`. The arguments are those of `Storm.rage`."""
+    """Plays the small scenario in `cluster`. See `Storm.rage` for the arguments."""
 
     def __init__(self, cluster: Cluster, bears: Callable[[str], Collection[str]], pace: float) -> None:
         self._cluster, self._coordinator, self._bears, self._pace = cluster, cluster.coordinator, bears, pace
         self._points = 0
         self._message: Sent
-        """The latest one."""
+        """The message that was sent last."""
         self._end = 0.0
         """When the last fault is over."""
 
     def play(self, work: Mapping[Job, Sequence[Any]], until: Callable[[], object]) -> dict[tuple[Job, int], Task]:
-        """Returns when all faults are over, with the task of each job and actor. Only the calm demands progress."""
+        """Runs each job once for each actor, and waits until all faults are over.
+
+        Returns the tasks by (job, actor index).
+
+        Unfinished jobs are not an error here, because progress is required only in the calm.
+        """
         cluster, coordinator = self._cluster, self._coordinator
         coordinator.streams.event(*SMALL, "the small scenario begins: once the servers are ready, each job runs once")
         cluster.journal.subscribe(partial(setattr, self, "_message"), [Sent])
@@ -103,7 +108,7 @@ class SmallScenario:
         self._wait(lambda: not any(judge.convergence.lack(0) for judge in self._cluster.rafts))
 
     def _is_placed(self, kind: str, host: str, sentence: str) -> bool:
-        """Whether the fault `kind` is placed at the current point. If not, a later run may place it there."""
+        """Whether the plan places fault `kind` at the current point. If not, lists it as an option for later runs."""
         if kind not in self._bears(host):
             return False
         run, key = self._cluster.run, (f"{_STREAMS}/{kind}", self._points)

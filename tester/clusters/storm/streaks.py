@@ -2,7 +2,7 @@
 
     refused put, refused put, … --> [a follower is cut off] … --> it catches up --> the check --> [all servers restart]
 
-Mixed work hides code that only one kind of request keeps in order, such as a snapshot that only a write triggers.
+Mixed work hides bugs that some other kind of request repairs, such as snapshots that only writes trigger.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ __tracebackhide__ = True
 Operation = Callable[[], object]
 
 _SHORTEST = 24
-"""Calls are not divided into streaks that are shorter than this."""
+"""The minimum length of a streak, in calls, when the total is divided among several streaks."""
 
 _PIECES = 6
-"""A streak consists of so many events, so a shrunk run can shorten it."""
+"""The number of pieces in a streak. Each piece is an event, so a shrunk run can shorten the streak."""
 
 _PIECE_S = 3.0
-"""A piece ends early after so many seconds. Slow code must not reach the test's time limit."""
+"""Seconds after which a piece ends early, so that slow code does not reach the test's time limit."""
 
 
 class Streaks:
-    """Those of one storm. `roles` draws a Raft and returns its servers, the leader first."""
+    """Runs the streaks of one storm. `roles` draws a Raft group and returns its servers, the leader first."""
 
     def __init__(
         self, cluster: Cluster, bears: Callable[[str], Collection[str]], roles: Callable[[Draws], list[str]]
@@ -76,7 +76,7 @@ class Streaks:
             calm.converge(cluster)
 
     def _struck(self, fault: str, number: int, servers: list[str], sentence: str) -> list[str]:
-        """Returns those of `servers` that bear `fault`; none if a shrunk run leaves it out."""
+        """Returns the `servers` that tolerate `fault`, or [] if a shrunk run omits the fault."""
         able = [server for server in servers if fault in self._bears(server)]
         return able if able and self._happens(fault, number, sentence.format(listed(map(host_title, able)))) else []
 

@@ -1,11 +1,11 @@
-"""Themes: work and faults that go together, and that independent draws would hardly ever line up.
+"""Themes: scripted combinations of work and faults that independent random draws would hardly ever produce.
 
     the first steps of the mix --> "backlog":  state machines fall far behind their logs, and then the roles change
                                --> "comeback": a leader loses its place in the middle of work, and regains it at once
                                --> "streaks":  the calm, with `tester.clusters.storm.streaks`
 
-A theme replaces most steps of its storm, so the storm costs no more. That is an event of its own: a shrunk run without
-it has all steps of the mix.
+A theme replaces most steps of its storm, so it adds no cost. The switch to the theme is an event: if a shrunk run omits
+it, the storm takes all steps of the mix.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ THEMES = {
 
 
 class ThemeActs:
-    """Draws the acts of a theme in one Raft of `servers`, which bear `faults`. `leader` returns who leads it now."""
+    """Draws a theme's acts for the Raft group `servers`, which tolerate `faults`. `leader` returns who leads now."""
 
     def __init__(
         self,
@@ -43,7 +43,7 @@ class ThemeActs:
         self._jobs = [job for job, weight in zip(jobs, chain((4, 2), repeat(1)), strict=False) for _ in range(weight)]
 
     def of(self, theme: str) -> Iterator[Act]:
-        """Yields each act when it is due. Their number and their times do not depend on what the cluster does."""
+        """Yields each act of `theme` when it is due. The number and timing of the acts do not depend on the cluster."""
         yield Act(None, 0.5)  # for an election
         for _ in range(1 if theme == BACKLOG else 3):
             leader = self._leader() or self._servers[0]
@@ -60,7 +60,7 @@ class ThemeActs:
         match random.choice("leads", "leads", "leads", "disconnect", "crash", ""):
             case "leads":
                 yield self._election(others[0], instead_of=leader)
-            case fault:  # it needs a snapshot, or restarts, with entries that it has not applied
+            case fault:  # a slow server needs a snapshot, or restarts, while it has unapplied entries
                 yield Act(fault or None, hosts=slow[:1], seconds=random.seconds(0.1, 0.5))
         for _ in range(4):
             yield self._work(0.15)
@@ -71,7 +71,7 @@ class ThemeActs:
         is_quiet = random.one_in(2)  # further entries would wake up whoever waits for the lost ones
         away = random.seconds(0.06, 0.2)
         match random.choice(*["replaced"] * 3, "deposed", "unopposed", "restarted"):
-            case "replaced":  # it takes entries that the rival then overwrites
+            case "replaced":  # the leader appends entries that the rival then overwrites
                 alone = random.choice(0.02, 0.25)
                 yield Act("partition", hosts=[leader, *others[3 : random.choice(3, 4)]], seconds=alone + 0.03 + away)
                 yield self._work(alone)
@@ -92,7 +92,7 @@ class ThemeActs:
         yield self._work(random.seconds(0.05, 0.3), unless=is_quiet)
 
     def _election(self, server: str, *, instead_of: str) -> Act:
-        """Makes `server` stand. If its clock must be true, that can only be made likely."""
+        """Returns an act that makes `server` start an election. If clocks must not jump, it only makes that likely."""
         if "hurry" in self._faults:
             return Act("hurry", 0.03, hosts=[server], fires_a_timer=True)
         return Act("partition", 0.7, hosts=[instead_of], seconds=0.6)

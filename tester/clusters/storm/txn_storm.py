@@ -29,7 +29,7 @@ __tracebackhide__ = True
 
 
 def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = False) -> None:
-    """Runs it. In a harsh one, clerks also crash, and a controller moves the accounts' shards."""
+    """Runs the storm. With `is_harsh`, clerks also crash, and a controller moves the accounts' shards."""
     storm = Storm(run, name="transaction" if is_harsh else "")
     cluster = build(max_raft_state=storm.random.choice(-1, 1000, 3000))
     shards = storm.random.shuffled(range(SHARDS))[: storm.random.choice(2, 3, 4)]
@@ -51,7 +51,7 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
     absent = storm.random.choice(*[1] * 10, 0, None)  # the later a commit is refused, the more is to be undone
 
     def commit_too_early(_: Draws, late: Late) -> Callable[[], object]:
-        """Mostly the commit expects a key that is only created after it. In the end both keys must be usable."""
+        """Makes a commit that usually expects a key that is only created later. Both keys must stay usable."""
         clerk, prefix = bank.clerk, f"late{next(rounds)}-"
         keys = [key_in(shard, f"{prefix}{place}-") for place, shard in enumerate(shards[:2])]
         missing = None if absent is None else keys[absent]
@@ -67,7 +67,7 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
         bank.audit(cluster.random, bank.clerk)
 
     def commit_at_a_wrong_version() -> None:
-        """One key fits, so there may be something to undo."""
+        """Commits with one right and one wrong version, so the store may have to undo part of the commit."""
         right, wrong = cluster.random.sample(bank.accounts, 2)
         expected = {right: bank.clerk.get(right)[1], wrong: 1_000_000}
         bank.clerk.commit(expected, dict.fromkeys(expected, "refused"))

@@ -1,4 +1,4 @@
-"""What a test is about: the advice that it grades, and the subjects that must occur in it.
+"""Declares what a test is about: the advice that it grades, and the situations ("subjects") that must occur in it.
 
     @part("2D", points=10)
     @about(SNAPSHOT_SENT)
@@ -6,7 +6,7 @@
 
     the test has passed --> has the subject occurred? --no--> bring it about --> the test passes or fails by that
 
-Otherwise a solution that leaves a feature out would pass a test that one with a mistake in that feature fails.
+Without this, a solution that omits a feature would pass a test that a solution with a bug in that feature fails.
 """
 
 from tester.clusters.subjects.of_raft import (

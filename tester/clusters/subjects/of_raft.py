@@ -1,4 +1,4 @@
-"""Subjects of the tests of Raft, and of the services on one Raft."""
+"""The subjects for tests of Raft, and of services that run on a single Raft group."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ __all__ = [
 __tracebackhide__ = True
 
 _RANDOM_BYTES = 100
-"""In each long command. No compression makes them fewer."""
+"""The number of random bytes in each long command. Being random, they cannot be compressed."""
 _MOST_COMMANDS = 400
 
 
 def _leaders_messages(cluster: RaftCluster) -> Iterator[Message]:
-    """All of Raft's messages but those about votes. A solution may have heartbeats of its own design."""
+    """Yields all Raft messages except votes and pre-votes, since a solution may have its own kind of heartbeat."""
     for each in cluster.journal:
         if type(each) is Sent and each.method.startswith("Raft.") and each.method != VOTE:
             body = message_body(each.payload)
@@ -60,7 +60,7 @@ def _await_heartbeats(cluster: RaftCluster) -> None:
 
 
 def _has_kept_a_leader(cluster: RaftCluster) -> bool:
-    """Whether a follower has answered in one term for an election timeout, without a break."""
+    """Whether some follower has kept answering in a single term for a whole election timeout."""
     spans: dict[tuple[str, int], tuple[int, int]] = {}
     for reply in (each for each in _leaders_messages(cluster) if each.reply_to and term_of(each)):
         first, last = spans.get((reply.source, term_of(reply)), (reply.sent, reply.sent))
@@ -91,7 +91,7 @@ def _has_refused_old_heartbeats(cluster: RaftCluster) -> bool:
 
 
 def _delay_heartbeats(cluster: RaftCluster) -> None:
-    """For a leader that steps down when it hears nobody: its last heartbeats arrive once it has a successor."""
+    """Delays the leader's heartbeats until it has a successor. This works even if it steps down when isolated."""
     old, late = cluster.one_leader(), 7 * ELECTION_TIMEOUT
     arrival = cluster.now + late
     cluster.network.lag(old, late)
@@ -105,7 +105,7 @@ def _delay_heartbeats(cluster: RaftCluster) -> None:
 
 
 def _work_for(cluster: RaftCluster) -> Callable[[], object]:
-    """Returns a function that has one more command done, and checks it."""
+    """Returns a function that runs one more command on the cluster, and checks the outcome."""
     if isinstance(cluster, RSMCluster):
         return lambda: cluster.submit("null")
 
@@ -155,7 +155,10 @@ def _restart_from_snapshots(cluster: RaftCluster) -> None:
 
 
 def _leave_one_behind(cluster: RaftCluster) -> None:
-    """Server 0 misses more entries than any disk may keep, and the others forget what they have kept in memory."""
+    """Forces the leader to send a snapshot to server 0.
+
+    Server 0 misses more entries than a disk may keep. The others restart, so they lose any entries kept in memory.
+    """
     work = _work_for(cluster)
     cluster.disconnect(0)
     for _ in range(2 * MOST_RAFT_STATE // _RANDOM_BYTES):
@@ -168,9 +171,9 @@ def _leave_one_behind(cluster: RaftCluster) -> None:
 
 
 HEARTBEATS = Subject(_has_heartbeats, _await_heartbeats)
-"""A leader keeps writing to a follower though it has no new entries."""
+"""A leader keeps sending to a follower although it has no new entries."""
 STEADY_LEADER = Subject(_has_kept_a_leader, _await_a_steady_leader)
-"""A leader keeps its place. Each election resets `next_index`, so endless ones hide a follower that is stuck."""
+"""A leader stays in office. Each election resets `next_index`, so endless elections would hide a stuck follower."""
 OLD_HEARTBEATS = Subject(_has_refused_old_heartbeats, _delay_heartbeats)
 """A server gets a heartbeat of an older term."""
 RESTART = Subject(lambda cluster: any(type(it) is Booted and it.incarnation > 1 for it in cluster.journal), _restart)

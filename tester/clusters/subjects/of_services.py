@@ -36,7 +36,7 @@ _SHARD = 7
 
 
 def _during(cluster: Cluster, call: str) -> Iterator[Any]:
-    """The messages and crashes of hosts while the test calls this method of theirs."""
+    """Yields the messages that a host sends, and its crashes, while the test is calling its method `call`."""
     busy: set[str] = set()
     for event in cluster.journal:
         if type(event) is Controlled and event.name == call:
@@ -69,7 +69,7 @@ def _acquire(cluster: KVCluster) -> None:
 
 
 def _depose_a_leader_with_puts(cluster: ReplicatedKVCluster) -> None:
-    """Their clerks are cut off, so that no retry fills the indices at which the handlers wait."""
+    """Deposes a leader while puts wait at it. The clerks are cut off, so no retry fills the awaited log indices."""
     if cluster.n < 3:
         return
     clerks = [cluster.clerk() for _ in range(2)]
@@ -88,7 +88,7 @@ def _depose_a_leader_with_puts(cluster: ReplicatedKVCluster) -> None:
 
 
 def _has_followed_a_shard(cluster: ShardCluster) -> bool:
-    """At first, group 1 has all shards."""
+    """Whether a shard has moved, and a group other than group 1, which starts with all shards, has answered OK."""
     replies = (each for each in cluster.journal if type(each) is Sent and each.method in ("KV.get", "KV.put"))
     return cluster.rules.has_moved() and any(
         group_of(each.source) not in ("", "1") and err_of(message_body(each.payload)) == "OK" for each in replies
@@ -117,7 +117,7 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> Non
 
 
 def _has_deleted_a_shard(cluster: ShardCluster) -> bool:
-    """Only a freeze that comes again shows it."""
+    """Whether a freeze was answered with WRONG_GROUP. Only such a repeated freeze shows that a shard was deleted."""
     freezes = (each for each in cluster.journal if type(each) is Sent and each.method == f"KV.{FREEZE}")
     return any(err_of(message_body(each.payload)) == "WRONG_GROUP" for each in freezes)
 
@@ -159,7 +159,7 @@ RECOVERY = Subject(
 )
 """A controller finishes a move that another has begun."""
 GET_IN_A_COMMIT = Subject(lambda _: False, _read_in_commits)
-"""Gets read all keys of a commit that has written only some."""
+"""A clerk gets all keys of a commit while only some of them are written."""
 ABANDONED_COMMIT = Subject(
     lambda cluster: any(type(it) is Stopped for it in _during(cluster, "commit")), _abandon_a_commit
 )

@@ -1,4 +1,4 @@
-"""The mark `about`, and how a run is held to it."""
+"""The mark `about`, and the check that a test's subjects have occurred in a run."""
 
 from __future__ import annotations
 
@@ -23,21 +23,21 @@ SUBJECT_OCCURS = Rule("subject-occurs", "What a test is about occurs in it.", ki
 
 @dataclass(frozen=True)
 class Subject:
-    """Something that must occur in a test's last cluster.
+    """A situation that must occur in a test's last cluster.
 
     Attributes:
-        has_occurred: reads that from the cluster, and changes nothing. In doubt it returns False.
-        bring_about: makes it occur in any correct solution, on a network without faults, and checks the outcome.
+        has_occurred: checks, without changing the cluster, whether the situation occurred. In doubt it returns False.
+        bring_about: causes the situation in any correct solution, on a network without faults, and checks the outcome.
     """
 
     has_occurred: Callable[[Any], bool]
     bring_about: Callable[[Any], object]
 
     def demand(self, cluster: Cluster) -> None:
-        """Brings it about if the seed or the solution's design has avoided it. No shrunk run leaves these steps out.
+        """Causes the situation if the seed or the solution's design has avoided it. Shrinking never omits these steps.
 
         Raises:
-            AssertionError: it does not occur, or the solution fails then.
+            AssertionError: the situation still does not occur, or the solution fails in it.
         """
         if self.has_occurred(cluster):
             return
@@ -48,7 +48,7 @@ class Subject:
 
 
 def about(*topics: Rule | Subject) -> pytest.MarkDecorator:
-    """Marks a test, or as `pytestmark` all tests of a file. These rules fail it, and these subjects must occur in it.
+    """Marks a test with the rules that can fail it and the subjects that must occur in it. Also works as `pytestmark`.
 
     Raises:
         UsageError: a topic is neither a rule nor a subject.
@@ -60,20 +60,23 @@ def about(*topics: Rule | Subject) -> pytest.MarkDecorator:
 
 
 class Topics(NamedTuple):
-    """What the marks of one test say."""
+    """The rules and subjects that the marks of one test declare."""
 
     scope: Scope = Scope()
     subjects: tuple[Subject, ...] = ()
 
     @classmethod
     def of(cls, part: str, marks: Iterable[pytest.Mark]) -> Topics:
-        """`marks` come the nearest first. The subjects of a whole file are the most basic, so they are due first."""
+        """Collects the topics from `marks`, which are ordered nearest first.
+
+        The subjects of the whole file are the most basic, so they come first in the result.
+        """
         topics = [topic for mark in reversed(list(marks)) if mark.name == "about" for topic in mark.args]
         rules = frozenset(each for each in topics if isinstance(each, Rule))
         return cls(Scope(part, rules), tuple(each for each in topics if isinstance(each, Subject)))
 
     def demand_subjects(self, run: Run) -> None:
-        """Must be called when the test has returned; see `Subject.demand`."""
+        """Calls `Subject.demand` for each subject. Call it after the test has returned."""
         for subject in () if run.plan.overrides.get(SMALL) else self.subjects:  # a hunt's small scenario stays small
             if not run.clusters or not isinstance(cluster := run.clusters[-1], Cluster):
                 raise UsageError("the test is about a subject, but has built no cluster; remove its mark `about`")
