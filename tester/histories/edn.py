@@ -177,7 +177,7 @@ def _rest_of_string(beginning: str, first: int, numbered: Iterator[tuple[int, st
 def _closed(outer: list[Any], items: list[Any] | None, bracket: str, line: int) -> tuple[Any, list[Any] | None]:
     """Closes the innermost collection. Returns that collection, and the items of the enclosing one."""
     if not outer:
-        raise EdnError(f"line {line}: a {bracket} closes what nothing opened")
+        raise EdnError(f"line {line}: a {bracket} has no opening bracket")
     opened, first, around = outer.pop()
     if _CLOSES.get(opened) != bracket:
         raise EdnError(f"line {line}: a {bracket} closes the {opened} of line {first}")
@@ -248,7 +248,7 @@ def _unescaped(escape: re.Match[str]) -> str:
     if escape[1]:
         return chr(int(escape[1], 16))
     if escape[2] not in _ESCAPES:
-        raise ValueError(f"\\{escape[2]} is no escape of a string")
+        raise ValueError(f"\\{escape[2]} is not a valid escape in a string")
     return _ESCAPES[escape[2]]
 
 

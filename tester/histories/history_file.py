@@ -138,7 +138,7 @@ def history_of(values: Iterator[tuple[int, Any]], model_name: str | None) -> His
     try:
         named, time_unit = _parse_header(_object(value))
         if named and model_name and named != model_name:
-            raise ValueError(f"the history is of model {named}, not {model_name}; leave the model out, or rewrite this")
+            raise ValueError(f"the history is of model {named}, not {model_name}; omit the model, or edit the header")
         name = named or model_name
         known = None if name is None else _known(name)
         operations = []
@@ -163,7 +163,7 @@ def lines_of(file: IO[bytes], *, strict: bool = True) -> Iterator[str]:
     while line := file.readline(_LONGEST_LINE + 1):
         number += 1
         if len(line) > _LONGEST_LINE:
-            raise UsageError(f"line {number}: longer than {_LONGEST_LINE >> 20} MiB; a history has a line an operation")
+            raise UsageError(f"line {number}: longer than {_LONGEST_LINE >> 20} MiB; write one operation per line")
         try:
             text = line.decode("utf-8-sig" if number == 1 else "utf-8")
         except UnicodeDecodeError as error:
@@ -213,7 +213,7 @@ def _operation(known: KnownModel | None, fields: dict[str, Any]) -> Operation:
         raise ValueError(f"client {client!r} is not an integer or a string")
     _check_times(called, returned)
     if (answer is None) != (returned is None):
-        wrong = "it returned, but its output is null; {} is no result" if answer is None else "it has an output"
+        wrong = "it returned, but its output is null; write {} if empty" if answer is None else "it has an output"
         raise ValueError(wrong if answer is None else f"{wrong}, but its return is null; give the time of its return")
     if known is not None:
         asked = known.input_of(asked)

@@ -270,7 +270,7 @@ def _unknown_operation(event: JepsenEvent, model_name: str, events: Iterable[Jep
     known = ", :".join(dict.fromkeys(NOTATIONS[model_name].ops.values()))
     advice = f"try --model {'|'.join(fitting_models(events) or ['list'])}"
     return UsageError(
-        f"line {event.line}: :{event.function} is no operation of {model_name}; it has :{known}; {advice}"
+        f"line {event.line}: :{event.function} is not an operation of {model_name}, which has :{known}; {advice}"
     )
 
 

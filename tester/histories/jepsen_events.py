@@ -69,7 +69,7 @@ def _events_of_maps(forms: Iterable[tuple[int, Any]]) -> Iterator[JepsenEvent]:
     for line, form in forms:
         if type(form) is not Map:
             raise UsageError(
-                f"line {line}: {text_of(form)} is not an operation; one is a map, {{:process 0, :type :ok, ...}}"
+                f"line {line}: {text_of(form)} is not an operation; expected a map like {{:process 0, :type :ok, ...}}"
             )
         process, kind, function, value, key, time, index, error = map(form.get, _FIELDS)
         if type(process) is not int and "nemesis" in str(process):
@@ -82,7 +82,7 @@ def _events_of_maps(forms: Iterable[tuple[int, Any]]) -> Iterator[JepsenEvent]:
             continue
         named = kind.name if type(kind) is Keyword else _name(kind)
         if named not in _TYPES:
-            raise UsageError(f"line {line}: type {text_of(kind)}; it is one of :{', :'.join(_TYPES)}")
+            raise UsageError(f"line {line}: unknown type {text_of(kind)}; it must be one of :{', :'.join(_TYPES)}")
         function = function.name if type(function) is Keyword else _name(function)
         yield JepsenEvent(line, process, named, function, value, key, time, index, error)
 

@@ -53,7 +53,7 @@ def _values_in(text: str, line: int, is_array: bool) -> Iterator[tuple[int, Any]
         try:
             value, end = decoder.raw_decode(text, begin)
         except json.JSONDecodeError as error:
-            why = f"no JSON at column {error.colno}: {error.msg[:1].lower()}{error.msg[1:]}"
+            why = f"invalid JSON at column {error.colno}: {error.msg[:1].lower()}{error.msg[1:]}"
             raise UsageError(f"line {first + error.lineno - 1}: {why}") from error
         except RecursionError as error:
             raise UsageError(f"line {line}: JSON nested too deeply for an operation") from error

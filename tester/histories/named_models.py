@@ -118,7 +118,7 @@ class KnownModel:
             ValueError: it is not an input of this model, or JSON cannot represent it.
         """
         if type(input) is not self.input_type or input.op not in self.ops:
-            raise ValueError(f"input {short_repr(input, _MOST_SHOWN)} is not one of model {self.name}")
+            raise ValueError(f"input {short_repr(input, _MOST_SHOWN)} does not fit model {self.name}")
         return {"op": input.op, **_written(f"input of {input.op}", input, self.ops[input.op][0])}
 
     def write_output(self, input: Any, output: Any) -> dict[str, Any]:
@@ -126,7 +126,7 @@ class KnownModel:
         if output is None and all(name.endswith("?") for name in self.ops[input.op][1]):
             return {}
         if type(output) is not self.output_type:
-            raise ValueError(f"output {short_repr(output, _MOST_SHOWN)} of {input.op} is not one of model {self.name}")
+            raise ValueError(f"output {short_repr(output, _MOST_SHOWN)} of {input.op} does not fit model {self.name}")
         return _written(f"output of {input.op}", output, self.ops[input.op][1])
 
 

@@ -124,7 +124,7 @@ class HistoryCheck:
         validate_history(self._model, history, clients, anonymous=anonymous)
         parts = self._split(history, split)
         if sum(map(len, parts)) != len(history):
-            raise ModelError(f"the model's partition made {sum(map(len, parts))} operations of {len(history)}")
+            raise ModelError(f"the model's partition returned {sum(map(len, parts))} operations, not {len(history)}")
         self._parts = [PartitionCheck(self._model, part) for part in parts]
         self._illegal: PartitionCheck | None = None
 

@@ -109,8 +109,8 @@ class Stepper:
             )
         if comparable and not self.same(before, state):
             raise ModelError(
-                f"the model's step changed the state {before!r} that it was given to {state!r}, for "
-                f"{self.describe(operation)}; it must make a new one"
+                f"the model's step mutated its input state from {before!r} to {state!r}, for "
+                f"{self.describe(operation)}; it must return a new state"
             )
 
     def same(self, left: Any, right: Any) -> bool:

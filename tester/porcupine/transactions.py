@@ -46,7 +46,7 @@ def _fault(input: Request, output: Reply | None) -> str:
         ):
             return f"its steps are {steps!r}; each must be a read or a write, with a register and a value"
         asked.append([step[:2] if step[0] == "read" else step for step in steps])
-    return "" if asked[0] == asked[1] else "its answer has other steps than its request"
+    return "" if asked[0] == asked[1] else "the steps in its answer differ from those in its request"
 
 
 def _describe(input: Request, output: Reply | None) -> str:

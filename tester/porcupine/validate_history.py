@@ -141,7 +141,7 @@ def operations_of_events(events: Iterable[Event]) -> list[Operation]:
             found[event.id] = Operation(event.client_id, event.value, position)
             continue
         if event.id not in calls:
-            raise HistoryError(f"event {position} returns {event.value!r} from operation {event.id}, never called")
+            raise HistoryError(f"event {position} returns {event.value!r} from operation {event.id}, which has no call")
         start, call = calls[event.id]
         if found[event.id].return_time is not None:
             raise HistoryError(f"event {position} returns {event.value!r} from operation {event.id}, a second time")

@@ -199,7 +199,7 @@ def _encoded(
         described = []
         for index in partial[shared:]:
             if not 0 <= index < len(operations):
-                raise ValueError(f"operation {index} of a linearization is none of the {len(operations)} there are")
+                raise ValueError(f"a linearization names operation {index}, but there are only {len(operations)}")
             _, state = model.step(states[-1], operations[index].input, operations[index].output)
             states.append(state)
             described.append(texts.number(model.describe_state(state)))

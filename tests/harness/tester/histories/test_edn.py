@@ -50,11 +50,11 @@ def test_a_form_may_span_lines_and_a_vector_around_all_is_looked_through():
 BROKEN = {
     "never closed": (["{:a 1}", "{:b", "1"], "line 2: the { that opens here is never closed"),
     "vector never closed": (["[1", "2"], "line 1: the [ that opens here is never closed"),
-    "closed twice": (["1", "{}}"], "line 2: a } closes what nothing opened"),
+    "closed twice": (["1", "{}}"], "line 2: a } has no opening bracket"),
     "closed wrongly": (["{:a [1}"], "line 1: a } closes the [ of line 1"),
     "key without value": (["{:a 1 :b}"], "line 1: a map with a key and no value: :b"),
     "string not closed": (['{:a "b}', "c"], "line 1: the string that opens here is never closed"),
-    "bad escape": ([r'"\q"'], r"line 1: \q is no escape of a string"),
+    "bad escape": ([r'"\q"'], r"line 1: \q is not a valid escape in a string"),
     "too deep": (["[" * 100_000], "line 1: nested more than 100 deep"),
     "a key twice": (["{:a 1 :a 2}"], "line 1: a map has a key twice"),
     "a discard of nothing": (["{:a 1 #_}"], "line 1: a } closes the #_"),

@@ -104,7 +104,7 @@ def test_without_a_model_inputs_and_outputs_are_what_json_says():
 HEADS = {
     "empty": ("", "line 1: a history begins with a line such as"),
     "an operation": (WRITE, "line 1: a history begins with a line such as"),
-    "no JSON": ("{format", "line 1: no JSON at column 2: expecting property name"),
+    "no JSON": ("{format", "line 1: invalid JSON at column 2: expecting property name"),
     "no object": ("[1]", "line 1: a JSON object is expected, not int"),
     "another version": (
         HEAD.replace("1", "2"),
@@ -124,8 +124,8 @@ def test_a_malformed_head_is_refused(head, message):
 
 
 LINES = {
-    "cut off": (WRITE[:-9], "no JSON at column"),
-    "not JSON": ("nonsense", "no JSON at column 1: expecting value"),
+    "cut off": (WRITE[:-9], "invalid JSON at column"),
+    "not JSON": ("nonsense", "invalid JSON at column 1: expecting value"),
     "not a number of JSON": (WRITE.replace('"call": 1', '"call": NaN'), "NaN is not a JSON number"),
     "no object": ("3", "a JSON object is expected, not int"),
     "nested": ("[" * 100_000, "JSON nested too deeply"),
@@ -138,7 +138,7 @@ LINES = {
     "no call": (WRITE.replace('"call": 1', '"call": null'), "call None is not a finite number"),
     "an endless time": (WRITE.replace('"return": 2', '"return": 1e999'), "return inf is not a finite number"),
     "a return before its call": (WRITE.replace('"return": 2', '"return": 0'), "it returned at 0, before its call at 1"),
-    "no output": (WRITE.replace("{}}", "null}"), "it returned, but its output is null; {} is no result"),
+    "no output": (WRITE.replace("{}}", "null}"), "it returned, but its output is null; write {} if empty"),
     "an output of nothing": (
         WRITE.replace('"return": 2', '"return": null'),
         "it has an output, but its return is null",
@@ -194,14 +194,14 @@ def test_bytes_that_are_no_text_and_endless_lines_are_refused():
 
 
 UNWRITABLE = {
-    "another model": (KvInput("get", "x"), None, "is not one of model register"),
-    "unknown op": (RegisterInput("cas"), None, "is not one of model register"),
+    "another model": (KvInput("get", "x"), None, "does not fit model register"),
+    "unknown op": (RegisterInput("cas"), None, "does not fit model register"),
     "a value that JSON has not": (
         RegisterInput("write", (1, 2)),
         RegisterOutput(),
         r'"value" of input of write is \(1, 2\)',
     ),
-    "an output of nothing": (RegisterInput("read"), None, "output None of read is not one of model register"),
+    "an output of nothing": (RegisterInput("read"), None, "output None of read does not fit model register"),
     "a number that JSON has not": (RegisterInput("write", float("inf")), RegisterOutput(), "Out of range float"),
 }
 

@@ -110,9 +110,15 @@ MISTAKES = {
     "a line that is cut": (["0 :invoke :read nil", "0 :ok :read"], "line 2: it lacks a value"),
     "not a map": (["; a history", "[1]"], "line 2: 1 is not an operation"),
     "no type": (["{:process 0, :f :read}"], "line 1: an operation without :type"),
-    "unknown type": (["{:process 0, :type :begin, :f :read}"], "line 1: type :begin; it is one of :invoke, :ok"),
+    "unknown type": (
+        ["{:process 0, :type :begin, :f :read}"],
+        "line 1: unknown type :begin; it must be one of :invoke, :ok",
+    ),
     "no name": (["0 :invoke"], "line 1: it lacks an operation"),
-    "unknown operation": (["0 :invoke :enqueue 3"], "line 1: :enqueue is no operation of cas-register; it has :read"),
+    "unknown operation": (
+        ["0 :invoke :enqueue 3"],
+        "line 1: :enqueue is not an operation of cas-register, which has :read",
+    ),
     "half a cas": (["0 :invoke :cas [3]"], "line 1: :cas of [3]; it needs [expected new]"),
     "a cas of nothing": (["0 :invoke :cas nil"], "line 1: :cas of nil; it needs [expected new]"),
     "another value": (["0 :invoke :write 1", "0 :ok :write 2"], "line 1: :write of 1 ends as :ok with 2"),

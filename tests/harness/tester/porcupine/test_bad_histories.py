@@ -216,7 +216,7 @@ def test_what_is_not_of_the_models_kind_is_refused(name: str) -> None:
 EVENTS: dict[str, tuple[list[Any], str]] = {
     "return without a call": (
         [Event(EventKind.RETURN, "ok", 3)],
-        "event 0 returns 'ok' from operation 3, never called",
+        "event 0 returns 'ok' from operation 3, which has no call",
     ),
     "two calls": (
         [Event(EventKind.CALL, "a", 3), Event(EventKind.CALL, "b", 3)],
@@ -286,7 +286,7 @@ def test_a_step_must_not_change_the_state_it_is_given() -> None:
         state.append(input)
         return True, state
 
-    with pytest.raises(ModelError, match=r"changed the state \[\] that it was given to \['a', 'a'\], for 'a' -> 'x'"):
+    with pytest.raises(ModelError, match=r"mutated its input state from \[\] to \['a', 'a'\], for 'a' -> 'x'"):
         check_operations(Model(init=list, step=step), HISTORY)
 
 
@@ -307,7 +307,7 @@ def test_what_else_a_model_gets_wrong_is_named() -> None:
         check_operations(replace(good, init=_no), HISTORY)
     with pytest.raises(ModelError, match=r"partition raised ValueError\('no'\)"):
         check_operations(replace(good, partition=_no), HISTORY)
-    with pytest.raises(ModelError, match="partition made 1 operations of 2"):
+    with pytest.raises(ModelError, match="partition returned 1 operations, not 2"):
         check_operations(replace(good, partition=lambda history: [list(history)[:1]]), HISTORY)
     with pytest.raises(ModelError, match=r"hash or equal raised ValueError\('no'\)"):
         check_operations(replace(good, hash=_no), HISTORY)

@@ -192,7 +192,7 @@ def test_a_nondeterministic_model_shows_the_states_that_are_possible():
 def test_infinite_times_and_false_indices_are_refused():
     with pytest.raises(ValueError, match="infinite"):
         visualize_html(register_model(), LinearizationInfo([[write(0, 1, 0, float("inf"))]], [[[0]]]))
-    with pytest.raises(ValueError, match="operation 7 of a linearization is none of the 1 there are"):
+    with pytest.raises(ValueError, match="a linearization names operation 7, but there are only 1"):
         visualize_html(register_model(), LinearizationInfo([[write(0, 1, 0, 1)]], [[[7]]]))
 
 
