@@ -1,7 +1,7 @@
-"""The errors that this project raises, by who is to blame: the caller, the code under test, or the harness.
+"""The project's errors, grouped by who is to blame: the caller, the code under test, or the harness.
 
-A report can therefore say at once whose fault it is. Those that blame the code under test carry a verdict; see
-`labrpc.base.verdict`.
+A report can therefore name the party at fault from the error's type. Errors that blame the code under test carry a
+verdict; see `labrpc.base.verdict`.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ class UsageError(Exception):
 
 
 class NoEffect(Exception):
-    """A client's operation has certainly failed: it has had no effect, and never will have.
+    """A client's operation has definitely failed: it has had no effect and never will.
 
-    Raised by a method of one's own client, it is passed on to the test, and the operation is left out of the history.
+    Raise it from a method of your own client. The test receives it, and the operation is left out of the history.
     """
 
 
@@ -49,19 +49,19 @@ class CodeFault(AssertionError):
 
 
 class RunLimitExceeded(AssertionError):
-    """The run took more of its own time than it may."""
+    """The run exceeded its time limit, measured on the run's own clock."""
 
 
 class HarnessError(Exception):
-    """The harness's own mistake, or the machine's: never a verdict about the code under test."""
+    """A failure of the harness or of the machine. It is never a verdict about the code under test."""
 
 
 class HarnessStalled(HarnessError):
-    """On the real clock: the harness itself was so late that the test's verdict means nothing."""
+    """The harness fell so far behind the real clock that the test's verdict is meaningless."""
 
 
 class StuckServer(AssertionError):
-    """A test has waited for a server in vain. `detail` says where its threads wait."""
+    """A test gave up waiting for a server. `detail` shows where the server's threads are blocked."""
 
     def __init__(self, text: str, detail: str = "") -> None:
         super().__init__(text)

@@ -14,22 +14,22 @@ from labrpc.errors import UsageError
 __all__ = ["SHARDS", "Configuration", "shard_of"]
 
 SHARDS = 12
-"""How many shards there are."""
+"""The number of shards."""
 
 
 def shard_of(key: str) -> int:
-    """The shard that `key` belongs to, from 0 to `SHARDS` - 1. It is the same on every host."""
+    """Returns the shard of `key`, from 0 to `SHARDS` - 1. The result is the same on every host."""
     return zlib.crc32(key.encode("utf-8", "surrogatepass")) % SHARDS
 
 
 @dataclass(frozen=True)
 class Configuration:
-    """Which group has which shard. It is immutable, and travels as text: see `parse`.
+    """An immutable assignment of shards to groups. Send it as text: `str` writes the text, and `parse` reads it.
 
     Attributes:
         number: configurations are numbered from 1.
-        shards: the id of a group for each shard.
-        groups: id -> the names of the group's servers.
+        shards: for each shard, the id of the group that owns it.
+        groups: the names of each group's servers, by group id.
 
     Raises:
         UsageError: a shard has no group, or a group has no servers.
@@ -53,14 +53,14 @@ class Configuration:
         object.__setattr__(self, "groups", MappingProxyType(groups))
 
     def joined(self, groups: Mapping[int, Sequence[str]]) -> Configuration:
-        """The next configuration, with these groups too. It is balanced with the fewest moves."""
+        """Returns the next configuration, with `groups` added. It is rebalanced with the fewest shard moves."""
         for group in groups:
             if group in self.groups:
                 raise UsageError(f"group {group} cannot join: it is in configuration {self.number} already")
         return self._balanced({**self.groups, **groups})
 
     def left(self, ids: Iterable[int]) -> Configuration:
-        """The next configuration, without these groups. It is balanced with the fewest moves."""
+        """Returns the next configuration, without the groups `ids`. It is rebalanced with the fewest shard moves."""
         leaving = list(ids)
         self._check_known(leaving)
         staying = {group: names for group, names in self.groups.items() if group not in leaving}
@@ -69,14 +69,14 @@ class Configuration:
         return self._balanced(staying)
 
     def moved(self, shard: int, group: int) -> Configuration:
-        """The next configuration, in which `group` has `shard`."""
+        """Returns the next configuration, in which `group` owns `shard`."""
         if not 0 <= shard < SHARDS:
             raise UsageError(f"shard {shard} is not in 0..{SHARDS - 1}")
         return Configuration(self.number + 1, (*self.shards[:shard], group, *self.shards[shard + 1 :]), self.groups)
 
     @classmethod
     def parse(cls, text: str) -> Configuration:
-        """The configuration of which `str` made `text`. Equal configurations have equal texts."""
+        """Parses the text that `str(configuration)` returns. Equal configurations have equal texts."""
         try:
             number, shards, groups = json.loads(text)
             return cls(number, shards, {int(group): names for group, names in groups.items()})
@@ -98,7 +98,7 @@ class Configuration:
                 raise UsageError(f"configuration {self.number} has no group {group!r}; it has {list(self.groups)}")
 
     def _balanced(self, groups: Mapping[int, Sequence[str]]) -> Configuration:
-        # If the shards do not divide evenly, the groups that have most keep one more.
+        # If the shards do not divide evenly, the groups that own the most shards now get one extra.
         each, more = divmod(SHARDS, len(groups))
         largest_first = sorted(groups, key=lambda group: (-self.shards.count(group), group))
         room = {group: each + (place < more) for place, group in enumerate(largest_first)}

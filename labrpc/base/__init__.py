@@ -1,1 +1,1 @@
-"""What all parts of the simulator share: verdicts, names of hosts, and seeded random streams."""
+"""Basics that all parts of the simulator share, such as verdicts, host names and seeded random streams."""

@@ -20,11 +20,11 @@ __all__ = ["die_with_parent", "start_python"]
 _PR_SET_PDEATHSIG, _SIGKILL = 1, 9
 _LOOK_EVERY_S = 0.5
 _GRACE_S = 2.0
-"""How long an orphan has to notice by itself, and to remove its files."""
+"""How long an orphaned child gets to notice that its parent is gone and to remove its files, before it is ended."""
 
 
 def start_python(module: str, *arguments: str, sees_folder: bool = False, **options: Any) -> subprocess.Popen[Any]:
-    """Starts `python -m module arguments`. The `options` are those of `subprocess.Popen`.
+    """Starts `python -m module arguments`. The `options` are passed to `subprocess.Popen`.
 
     Args:
         sees_folder: whether the child may import modules from its current folder.
@@ -36,12 +36,12 @@ def start_python(module: str, *arguments: str, sees_folder: bool = False, **opti
 def die_with_parent() -> None:
     """On Linux, makes the kernel kill this process when the thread that started it ends.
 
-    It is for children that cannot watch their parent: those that SIGSTOP may pause, and those in a sandbox.
+    Use it in children that cannot poll their parent, because SIGSTOP may pause them or they run in a sandbox.
     """
     if sys.platform == "linux":
         import ctypes
 
-        ctypes.pythonapi.prctl(_PR_SET_PDEATHSIG, _SIGKILL, 0, 0, 0)  # all symbols of this process, loaded already
+        ctypes.pythonapi.prctl(_PR_SET_PDEATHSIG, _SIGKILL, 0, 0, 0)  # `pythonapi` exposes libc's symbols too
 
 
 def _end_after(parent: int) -> None:
@@ -59,5 +59,5 @@ def _end_after(parent: int) -> None:
 if __name__ == "__main__":
     _, _parent, _sees_folder, *sys.argv = sys.argv
     sys.path[:0] = [os.getcwd()] * int(_sees_folder)
-    _thread.start_new_thread(_end_after, (int(_parent),))  # not `threading`, whose threads reports list
+    _thread.start_new_thread(_end_after, (int(_parent),))  # reports would list a thread made with `threading`
     runpy.run_module(sys.argv[0], run_name="__main__", alter_sys=True)

@@ -1,7 +1,7 @@
-"""Which host's code is running now, and the exception that ends it.
+"""Tracks which host's code is running now, and defines the exception that ends a host.
 
 On virtual time exactly one host runs at a time in a process, and `current` is that host. On the real clock each host
-has threads of its own, which call `enter` to say which host they belong to. That takes precedence over `current`,
+has its own threads, which call `enter` to record their host. A thread's own host takes precedence over `current`,
 because the supervisor steps virtual hosts while real hosts run. There is no host in pytest, in the coordinator and in
 ordinary programs that import `raft` or `kvraft`.
 """
@@ -15,11 +15,11 @@ __all__ = ["Environment", "HostEnded", "current", "enter", "here", "require"]
 
 
 class HostEnded(BaseException):
-    """The host crashed or was stopped. It ends every thread of the host."""
+    """Raised in every thread of a host that has crashed or was stopped, to end the thread."""
 
 
 class MessageTypes(Protocol):
-    """The classes that one host sends and receives; see `labrpc.wire.codec.Registry`."""
+    """The message classes that one host sends and receives; see `labrpc.wire.codec.Registry`."""
 
     decoder: Any
     lists: Any
@@ -34,7 +34,7 @@ class MessageTypes(Protocol):
 
 
 class Environment(Protocol):
-    """What the public functions of `labrpc` need from the host they are called on."""
+    """The interface that the public functions of `labrpc` need from the host on which they are called."""
 
     registry: MessageTypes
     loader: Any
@@ -59,17 +59,17 @@ current: Environment | None = None
 
 
 def enter(host: Environment) -> None:
-    """Makes the calling thread one of `host`'s from now on."""
+    """Assigns the calling thread to `host` from now on."""
     _thread.host = host
 
 
 def here() -> Environment | None:
-    """The host whose code calls this, or None outside every host."""
+    """Returns the host on which the caller runs, or None if it runs on no host."""
     return _thread.host or current
 
 
 def require(what: str) -> Environment:
-    """The host whose code calls this.
+    """Returns the host on which the caller runs.
 
     Raises:
         RuntimeError: the caller runs on no host. `what` names the function that needs one.

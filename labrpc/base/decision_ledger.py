@@ -1,9 +1,9 @@
 """The random decisions that disturbed a run. Shrinking starts from this list.
 
-    Stream, Events, Host --record--> Ledger --> (stream, number) -> value, when, and what it was about
+    Stream, Events, Host --record--> Ledger --> (stream, number) -> value, time and description
 
 The ledger leaves out decisions that changed nothing: a drawn 0, a message that was not chosen to be lost, a stall that
-the host could not afford. So a run with only these decisions, in which everything else is fault-free, is the same run.
+the host could not afford. So replaying only these decisions, with no other faults, reproduces the run.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ __all__ = ["Decision", "Ledger"]
 
 
 class Decision(NamedTuple):
-    """Decision `number` of `stream` was `value`, at `at` ns. `detail` describes it, as far as is known."""
+    """One random decision: number `number` of `stream` had `value`, at time `at` (ns). `detail` may describe it."""
 
     stream: str
     number: int

@@ -11,15 +11,15 @@ _MODULES = ("pydevd", "_pydevd_")
 
 
 def is_attached() -> bool:
-    """Whether such a debugger runs in this process."""
+    """Whether pydevd is debugging this process."""
     current = getattr(sys.modules.get("pydevd"), "get_global_debugger", None)
     return current is not None and current() is not None
 
 
 def is_evaluating() -> bool:
-    """Whether the debugger has called the running code, as it does to show a value.
+    """Whether the running code was called by the debugger, for example to display a value.
 
-    PyCharm's debugger also starts the program, but that is on another stack than a host's threads have.
+    PyCharm's debugger also starts the program itself, but those frames are not on the stacks of a host's threads.
     """
     frames = traceback.walk_stack(sys._getframe())
     return any(str(frame.f_globals.get("__name__")).startswith(_MODULES) for frame, _ in frames)

@@ -1,8 +1,8 @@
-"""Compiles the source text that `dataclass` and the codec generate for a class, once for each text.
+"""Caches the compiled form of the source text that `dataclass` and the codec generate for a class.
 
     supervisor: with collected() as found: … compiled(text) … --the bundle--> child: provide(found), compiled(text)
 
-Code is looked up by its whole text, so what is provided saves time and changes nothing else.
+The cache key is the whole source text, so code provided by another process saves time but cannot change behaviour.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _collections: list[dict[Source, bytes]] = []
 
 
 def compiled(text: str, file: str = "<string>", mode: str = "eval") -> CodeType:
-    """As `compile`."""
+    """Like `compile`, but cached."""
     source = text, file, mode
     code = _compiled.get(source)
     if code is None:
@@ -36,7 +36,7 @@ def compiled(text: str, file: str = "<string>", mode: str = "eval") -> CodeType:
 
 @contextlib.contextmanager
 def collected() -> Iterator[dict[Source, bytes]]:
-    """Collects what `compiled` returns inside the `with` block, in `marshal` form."""
+    """Yields a dict that collects, in `marshal` form, all code that `compiled` returns inside the `with` block."""
     _collections.append({})
     try:
         yield _collections[-1]
@@ -45,5 +45,5 @@ def collected() -> Iterator[dict[Source, bytes]]:
 
 
 def provide(code: Mapping[Source, bytes]) -> None:
-    """Makes `compiled` use what another process has collected."""
+    """Adds code that another process has collected to the cache of `compiled`."""
     _provided.update(code)

@@ -1,4 +1,4 @@
-"""The names of hosts, and what people call them.
+"""Parses, sorts and formats the names of hosts.
 
 2         server 2
 2.0       server 0 of group 2
@@ -16,7 +16,7 @@ from labrpc.errors import UsageError
 __all__ = ["CLERKS", "check_server_name", "group_of", "host_named", "host_order", "host_title", "is_clerk"]
 
 CLERKS = {"c": "clerk", "k": "controller", "w": "worker"}
-"""The first letter of a clerk's name -> what it is called."""
+"""Maps the first letter of a clerk's name to the word that reports use for it."""
 
 _LETTERS = {"client": "c", **{word: letter for letter, word in CLERKS.items()}}
 _SERVER = re.compile(r"\d+(\.\d+)?|[a-z][a-z0-9_]*(-[a-z0-9_]+)*", re.ASCII)
@@ -29,28 +29,24 @@ def is_clerk(host: str) -> bool:
 
 
 def group_of(host: str) -> str:
-    """The group that server `host` belongs to; "" if it belongs to none."""
+    """Returns the group of server `host`, or "" if it is in no group."""
     return host.rpartition(".")[0]
 
 
 def host_title(name: str) -> str:
-    """The host's name in texts for people: `server 2`, `clerk 1` or `primary`."""
+    """Returns the host's name as reports show it: `server 2`, `clerk 1` or `primary`."""
     if is_clerk(name):
         return f"{CLERKS[name[0]]} {name[1:]}"
     return name if name[:1].isalpha() else f"server {name}"
 
 
 def host_order(name: str) -> tuple[bool, str, list[int], str]:
-    """The key that sorts hosts: servers by group and number, then those with names, then clerks."""
+    """Returns a sort key: numbered servers come first, by group and number, then named servers, then clerks."""
     return is_clerk(name), name.rstrip("0123456789."), [int(each) for each in re.findall(r"\d+", name)], name
 
 
 def check_server_name(name: str) -> None:
-    """Checks that a server may have this name.
-
-    Raises:
-        UsageError: it may not.
-    """
+    """Raises `UsageError` unless `name` is a valid name for a server."""
     if not isinstance(name, str) or not _SERVER.fullmatch(name) or is_clerk(name):
         raise UsageError(
             f"{name!r} is no name for a server; use a word in lower case, such as 'primary' "
@@ -61,7 +57,7 @@ def check_server_name(name: str) -> None:
 
 
 def host_named(text: str) -> str:
-    """The name of the host that people call `text`: `2` or `server 2`, and `c1`, `clerk 1` or `client 1`.
+    """Parses a host as a user writes it: `2` and `server 2` give "2"; `c1`, `clerk 1` and `client 1` give "c1".
 
     Raises:
         UsageError: `text` is not a host's name.

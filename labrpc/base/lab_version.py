@@ -1,4 +1,4 @@
-"""The version of this lab, as `--version` and the status of a store's node show it."""
+"""The lab's version, which `--version` and the status of a key/value node show."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ __all__ = ["lab_version", "version_line"]
 
 @functools.cache
 def lab_version() -> str:
-    """The version, as "0.1.0"; "unknown" in a checkout that was not installed."""
+    """Returns the version, such as "0.1.0", or "unknown" in a checkout that was not installed."""
     import importlib.metadata  # slow, and few commands need it
 
     try:
@@ -21,5 +21,5 @@ def lab_version() -> str:
 
 
 def version_line() -> str:
-    """The line for bug reports: "raftlab 0.1.0 from /path/to/lab (Python 3.11.2)"."""
+    """Returns a line for bug reports, such as "raftlab 0.1.0 from /path/to/lab (Python 3.11.2)"."""
     return f"raftlab {lab_version()} from {Path(__file__).parents[2]} (Python {platform.python_version()})"

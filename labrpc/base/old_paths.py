@@ -1,4 +1,4 @@
-"""Keeps the released paths of moved modules working: importing one gives the module at its new path."""
+"""Keeps the old import paths of moved modules working: importing an old path gives the module at its new path."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _GROUPS = {
     "hosts": "code coroutines fork_server host_base host_program sandbox server_api thread_states",
     "analysis": "recording",
 }
-"""Package -> those of its members that version 0.2.0 had directly in `labrpc`."""
+"""For each subpackage, the names of its modules that were directly in `labrpc` in version 0.2.0."""
 
 _MODULE = """
 import importlib, runpy, sys
@@ -34,24 +34,27 @@ _PACKAGE = """
 def __getattr__(name, package=__import__("importlib").import_module({new!r})):
     return getattr(package, name)
 """
-"""With the new package's own `__path__`, Python would load its modules a second time under their old names."""
+"""The source of a stub that forwards attributes to a moved package.
+
+If the old name led to the new package itself, Python would load its modules a second time under their old names.
+"""
 
 
 class Aliases(SourceLoader):
-    """Finds and loads old paths. `moved` maps each old module or package to its new name."""
+    """An import finder and loader for old paths. `moved` maps each old module or package name to its new name."""
 
     def __init__(self, moved: Mapping[str, str]) -> None:
         self._moved = moved
 
     def new_name(self, name: str) -> str:
-        """Where the module `name` is now; "" if it has not moved."""
+        """Returns the current name of module `name`, or "" if it has not moved."""
         package, _, module = name.rpartition(".")
         if name in self._moved or not package:
             return self._moved.get(name, "")
         return (new := self.new_name(package)) and f"{new}.{module}"
 
     def attribute(self, name: str) -> ModuleType:
-        """The module for an expression such as `labrpc.network`, whose import was a side effect of another."""
+        """Imports the moved module `name`, so that `labrpc.network` and the like work without their own `import`."""
         if name not in self._moved:
             raise AttributeError("module {!r} has no attribute {!r}".format(*name.split(".", 1)))
         return importlib.import_module(name)
@@ -77,6 +80,6 @@ _ALIASES = Aliases(
 
 
 def install() -> None:
-    """Lets `import` and `python -m` find the old paths, even if git has left their folders with a `__pycache__`."""
+    """Lets `import` and `python -m` find the old paths, even if an old folder still exists with a `__pycache__`."""
     sys.meta_path.insert(0, _ALIASES)
     vars(sys.modules["labrpc"])["__getattr__"] = lambda name: _ALIASES.attribute(f"labrpc.{name}")

@@ -1,4 +1,4 @@
-"""Refuses features that need `fork` on Windows, such as servers as processes and the sandbox."""
+"""On Windows, refuses the features that need `fork`, such as servers as processes and the sandbox."""
 
 from __future__ import annotations
 
@@ -13,11 +13,7 @@ CAN_FORK = hasattr(os, "fork")
 
 
 def demand_fork(what: str, instead: str = "") -> None:
-    """Refuses `what` on Windows. `instead` is what works there.
-
-    Raises:
-        UsageError: this system cannot fork.
-    """
+    """Raises `UsageError` if this system cannot fork. `what` names the feature, and `instead` an alternative to it."""
     if not CAN_FORK:
         remedy = f"{instead}, or " if instead else ""
         raise UsageError(f"{what} needs fork(), which Windows lacks; {remedy}run the lab under WSL")

@@ -1,7 +1,7 @@
 """Keeps the owners of suspended greenlets alive, so that the garbage collector never frees such a greenlet.
 
-From Python 3.15 on, the collector frees a suspended greenlet in a cycle. It clears the objects that the greenlet uses,
-then resumes it to end it, and the process may crash. So a run that nobody closes stays in memory, as on older Pythons.
+From Python 3.15 on, the collector frees a suspended greenlet in a reference cycle. It clears the greenlet's objects and
+then resumes the greenlet to end it, which may crash the process. The price is that an unclosed run stays in memory.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ Fact = bool | int | float | str | None
 RuleKind = Literal["safety", "progress", "advice"]
 
 RULES: dict[str, Rule] = {}
-"""Name -> rule, of all rules that have been declared."""
+"""All rules that have been declared, by name."""
 
 
 class Verdict(Struct, frozen=True, omit_defaults=True):
@@ -36,11 +36,11 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
     Attributes:
         rule: the name of the rule that broke.
         text: what failed, in one sentence.
-        hosts: the names of the hosts that it is about. The one at fault comes first.
-        term, index: Raft's term, and the index in its log, that it is about.
-        events: the events that show it, by their numbers in the journal, from 1.
+        hosts: the names of the hosts involved. The one at fault comes first.
+        term, index: the Raft term and the log index involved.
+        events: the journal numbers (from 1) of the events that show the failure.
         place: file:line of the code that failed, if the rule does not say where the mistake is.
-        facts: whatever else a reader needs; the rule's declaration lists them.
+        facts: further details by name. The rule's declaration lists them.
     """
 
     rule: str
@@ -57,11 +57,11 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
 
     @property
     def kind(self) -> tuple[str, str]:
-        """Equal for failures that count as the same: they break one rule, at one place in the code."""
+        """The key that groups failures: two count as the same if they break the same rule at the same place."""
         return self.rule, self.place
 
     def breaks(self, *rules: Rule) -> bool:
-        """Whether it is about one of `rules`."""
+        """Whether the broken rule is one of `rules`."""
         return any(self.rule == rule.name for rule in rules)
 
     @overload
@@ -69,14 +69,17 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
     @overload
     def error(self, kind: Callable[..., E], *args: Any, **options: Any) -> E: ...
     def error(self, kind: Callable[..., Any] = AssertionError, *args: Any, **options: Any) -> Any:
-        """The exception `kind(text, *args, **options)`, which carries this verdict."""
+        """Returns the exception `kind(text, *args, **options)`, with this verdict attached as its `verdict`."""
         error = kind(self.text, *args, **options)
         error.verdict = self
         return error
 
     @classmethod
     def of(cls, error: BaseException) -> Verdict:
-        """The verdict that `error` carries. Any other error breaks `ASSERTION` or `ERROR`, where it was raised."""
+        """Returns the verdict attached to `error`, with only the first line of its text.
+
+        For an error without one, makes an `ASSERTION` or `ERROR` verdict whose place is the line that raised it.
+        """
         carried = getattr(error, "verdict", None)
         if isinstance(carried, Verdict):
             return structs.replace(carried, text=carried.text.partition("\n")[0])
@@ -97,9 +100,9 @@ class Rule:
         name: lower case with hyphens. Stored results refer to it, so it never changes.
         claim: the property, in one sentence.
         source: where the extended Raft paper, or a handout, states it.
-        kind: "safety": something never happens; "progress": something happens in time; "advice": a means to these
-            ends, without which a solution may still give right results.
-        part: the first part in which it costs points; "" if it does in all. See `tester.judge.scope`.
+        kind: "safety" if something must never happen, "progress" if something must happen in time, or "advice" if a
+            solution may break the rule and still give right results.
+        part: the first part in which breaking it costs points, or "" for all parts. See `tester.judge.scope`.
         is_local: whether a correct server keeps it whatever the others send. Reports then show only that server's code.
     """
 
@@ -127,20 +130,20 @@ class Rule:
         place: str = "",
         **facts: Fact,
     ) -> Verdict:
-        """A verdict that this rule is broken; the arguments are its attributes."""
+        """Returns a verdict that this rule is broken. The arguments become the verdict's attributes."""
         return Verdict(self.name, text, tuple(map(str, hosts)), term, index, tuple(events), place, facts)
 
     def failed(self, text: str, *hosts: str | int, **fields: Any) -> AssertionError:
-        """The error for a check that a test makes: as `broken`, with the caller's line as the place."""
+        """Returns the error to raise when a test's check of this rule fails. Its place is the caller's line."""
         return self.broken(text, *hosts, place=callers_place(), **fields).error()
 
 
 def callers_place() -> str:
-    """file:line of the statement that has called the running function."""
+    """Returns the file:line from which the calling function was itself called."""
     frame = sys._getframe(2)
     return f"{PurePath(frame.f_code.co_filename).name}:{frame.f_lineno}"
 
 
 ASSERTION = Rule("assertion", "A test's own `assert` holds.", kind="progress")
 ERROR = Rule("error", "A test raises no other exception.", kind="progress")
-"""Facts: `type`, the exception's."""
+"""Facts: `type` names the exception's class."""

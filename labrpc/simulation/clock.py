@@ -20,22 +20,23 @@ __all__ = ["Clock", "Stall"]
 
 
 class Stall(NamedTuple):
-    """Something had to wait for `length_ns`, up to `at_ns` since the run began."""
+    """A delay of `length_ns` that ended at `at_ns`, counted from the start of the run."""
 
     at_ns: int
     length_ns: int
 
 
 class Clock(Protocol):
-    """The time of one run, its events, and the hosts that live in it.
+    """Keeps the time of one run, processes its scheduled events, and runs its hosts.
+
+    On virtual time `stall` and `lost` have length 0. Neither is ever the fault of the code under test.
 
     Attributes:
         is_real: whether time passes by itself.
         now: the run's own time, in ns since it began.
         events: how many events there have been.
-        stall: how late the harness itself has been at worst. That is the fault of the machine or of the test's body.
-        lost: how much time the machine has taken, at worst, from a process that wanted to run. On virtual time both are
-            of length 0; neither is ever the fault of the code under test.
+        stall: the longest delay of the harness itself, caused by the machine or by the test's body.
+        lost: the longest time for which the machine kept a runnable process waiting.
         happen: called with (host, effect) when an effect happens. The coordinator sets it.
     """
 
@@ -56,36 +57,38 @@ class Clock(Protocol):
 
         Raises:
             RunLimitExceeded: the run took more than `limit_ns` of its own time.
-            BaseException: the one that `interrupt` was given.
+            BaseException: the error that was passed to `interrupt`.
         """
 
     def interrupt(self, error: BaseException) -> None:
         """Makes `run` raise `error` as soon as it is safe to leave the code under test. For signal handlers."""
 
     def start(self, settings: frames.HostSettings, disk: MemoryPersister) -> Node[Any]:
-        """Makes one incarnation of a host. It does nothing before it is sent `frames.Boot`."""
+        """Creates one incarnation of a host. It stays idle until it receives `frames.Boot`."""
 
     def deliver(self, node: Node[Any], item: frames.InboxItem) -> None:
-        """Gives `item` to a host as soon as the host can take it: not while it is busy or paused."""
+        """Delivers `item` to a host as soon as the host is neither busy nor paused."""
 
     def dump(self, node: Node[Any], call: str = "") -> None:
-        """Makes a host report its threads now, even if it is busy or paused. `call` is the overdue one, if any."""
+        """Makes a host report its threads now, even if it is busy or paused. `call` names the overdue call, if any."""
 
     def pause(self, node: Node[Any], paused: bool) -> None:
-        """Stops a host, or lets it go on and gives it what has arrived meanwhile."""
+        """Pauses a host, or resumes it and delivers the items that have arrived in the meantime."""
 
     def surviving_disk(self, node: Node[Any]) -> MemoryPersister | None:
-        """What a crash at this instant leaves on the host's own disk; None if only the coordinator keeps its disk."""
+        """Returns the host's disk as a crash now would leave it, or None if only the coordinator stores that disk."""
 
     def threads_of(self, node: Node[Any]) -> str:
-        """The threads of a host after the run has ended, one block each. What the host does meanwhile is not recorded.
+        """Describes a host's threads after the run has ended, in one block of text per thread.
+
+        The host may run on while it answers, but its effects are not recorded.
 
         Raises:
-            UsageError: the clock is real, so the host has not stood still.
+            UsageError: the clock is real, so the host has kept running since the run ended.
         """
 
     def close(self) -> list[str]:
-        """Drops all events and frees what the hosts held. All of them have ended.
+        """Drops all events and frees the hosts' resources. Call it after ending all hosts.
 
-        Returns a warning for each host that still runs.
+        Returns a warning for each host that is still running nevertheless.
         """

@@ -28,9 +28,9 @@ __all__ = ["SCHEDULES", "Disturbance", "check_schedule"]
 SCHEDULES = ("mix", "uniform", "swarm", "pct", "none")
 
 _SHARES = {"uniform": 34, "swarm": 33, "pct": 33}
-"""How many of 100 seeds get each schedule under mix. The three find about equally many of the mistakes that do not show
-under every seed, but each is best at different mistakes. Nobody knows beforehand which mistake there is, so none is
-preferred."""
+"""The percentage of seeds that get each schedule under "mix". The shares are even because each schedule is best at
+different bugs, and all three find about equally many of the bugs that show only under some seeds.
+"""
 
 MS = 1_000_000
 
@@ -38,11 +38,7 @@ T = TypeVar("T")
 
 
 def check_schedule(name: str) -> None:
-    """Checks the name of a schedule.
-
-    Raises:
-        UsageError: there is no such schedule.
-    """
+    """Raises `UsageError` unless `name` is one of `SCHEDULES`."""
     if name not in SCHEDULES:
         raise UsageError(f"--schedule {name} is not one of {', '.join(SCHEDULES)}")
 
@@ -65,11 +61,11 @@ class Disturbance:
         check_schedule(schedule)
         self._draws = streams.sub("run")
         self.schedule = self._drawn_schedule() if schedule == "mix" else schedule
-        """The schedule in force, never mix."""
+        """The schedule in use. "mix" has been replaced by the schedule that the seed drew."""
         self.mean_gap_steps = 0
         self.longest_stall_ns = self._pick("stall-length", self._LENGTHS)
         self.stretch_steps = 0
-        """See `StallPlan`."""
+        """See `labrpc.virtual.scheduler.StallPlan` for this field and the next three."""
         self.changes = 0
         self.locks_between_stalls = 0
         self.stalls_calls_only = False
@@ -91,9 +87,11 @@ class Disturbance:
         """Makes threads stall often, or never, whatever the seed has drawn.
 
         Args:
-            where: "locks": where they are about to take a lock or have started a thread, and nowhere else; "steps":
-                anywhere; "calls": anywhere, but only threads in which the test calls the server; "never": no thread
-                stalls, saves take no time, and the network has the default profile.
+            where: one of these:
+                "locks": threads stall only before taking a lock and after starting a thread.
+                "steps": threads stall anywhere.
+                "calls": threads stall anywhere, but only the threads that run the test's calls to the server.
+                "never": no thread stalls, saves take no time, and the network has the default profile.
 
         Raises:
             UsageError: `where` is none of these.
@@ -117,7 +115,10 @@ class Disturbance:
             self.stalls_calls_only = where == "calls"
 
     def storm(self) -> None:
-        """Turns off random faults of messages and disks. A storm makes its own, and few decisions shrink well."""
+        """Prepares for a storm: turns off random faults of messages and disks, and draws how threads stall.
+
+        A storm injects its own faults, and a run with few random decisions is easier to shrink.
+        """
         self.is_stormy = True
         self.longest_async_save_ns = self.longest_sync_save_ns = 0
         self.climate = Climate(is_steady=True, spread_ns=self._pick("storm/spread", (0, 0, 2 * MS, 10 * MS)))
@@ -128,7 +129,7 @@ class Disturbance:
             self.stall(stalls)
 
     def mean_gap_of(self, host: str) -> int:
-        """The mean number of preemption points between stalls of `host`'s threads; 0 means no stalls."""
+        """Returns the mean number of preemption points between stalls of `host`'s threads, or 0 if they never stall."""
         return 0 if host in self.spared else self.mean_gap_steps
 
     def _swarm(self) -> None:

@@ -1,4 +1,4 @@
-"""The test's body as tasks, which wait for events of the run.
+"""Runs the test's body as cooperative tasks, which wait for events of the run.
 
     the test's body --sleep, join, a call to a host--> the clock: one event after the other --> the body goes on
 
@@ -24,7 +24,7 @@ __all__ = ["EventLoop", "HarnessTask"]
 
 
 class HarnessTask:
-    """A part of the test's body that runs beside the rest; see `EventLoop.spawn`."""
+    """A part of the test's body that runs concurrently with the rest; see `EventLoop.spawn`."""
 
     def __init__(self) -> None:
         self.greenlet: Any = None
@@ -32,22 +32,22 @@ class HarnessTask:
         self.value: Any = None
         self.joiners: list[HarnessTask] = []
         self.waiting = 0
-        """Number of its current wait; a wake-up for an earlier one is stale."""
+        """The number of the task's current wait. A wake-up that carries an earlier number is ignored."""
 
 
 class EventLoop:
-    """The test's tasks, and how the run ends. The greenlet that makes it is the test's.
+    """Schedules the test's tasks and ends the run. The greenlet that creates the loop becomes the test's main task.
 
     Args:
         limit_ns: how long the run may take on its own clock.
     """
 
     clock: Clock
-    """What the tasks wait on. Whoever makes the loop sets it."""
+    """The clock that the tasks wait on. The creator of the loop must set it."""
 
     def __init__(self, limit_ns: int) -> None:
         self.tolerated: list[InvariantViolation] | None = None
-        """Broken invariants, if these are to be noted instead of ending the run."""
+        """If this is a list, invariant violations are appended to it instead of ending the run."""
         self._limit_ns = limit_ns
         self._tasks: dict[HarnessTask, None] = {}
         """Spawned tasks that have not ended."""
@@ -67,7 +67,7 @@ class EventLoop:
     # -------------------------------------------------------------- the test's tasks
 
     def sleep_ns(self, ns: int) -> None:
-        """Lets `ns` of the run's time pass. Called from harness tasks."""
+        """Suspends the calling task for `ns` of the run's time."""
         if ns < 0:
             raise UsageError(f"cannot sleep {ns} ns")
         task, wait = self._begin_wait()
@@ -76,7 +76,7 @@ class EventLoop:
         self._stay_if_stopped(task)
 
     def admit(self, guest: greenlet) -> None:
-        """Adds `guest`, a greenlet that waits for the test's greenlet, as a task. It runs when the test first waits."""
+        """Adds the existing greenlet `guest` as a task. It is resumed as soon as the test first waits."""
         task = HarnessTask()
         task.greenlet = guest
         self.clock.at(self.clock.now, self._resume, task, 0)
@@ -91,12 +91,12 @@ class EventLoop:
             self._wait()
 
     def spawn(self, function: Callable[[], Any]) -> HarnessTask:
-        """Runs `function` as a harness task of its own, from now on. What it raises fails the test."""
+        """Starts `function` as a new task. An exception that it raises fails the test."""
         self._check_usable()
         return self.spawn_after(0, function)
 
     def spawn_after(self, ns: int, function: Callable[[], Any]) -> HarnessTask:
-        """As `spawn`, but starts the task after `ns`. A listener of the journal may call it, too."""
+        """Like `spawn`, but starts the task after `ns`. Journal listeners may call this method too."""
         task = HarnessTask()
         task.greenlet = greenlet(lambda *_: self._run_task(task, function), parent=self._hub)
         self._tasks[task] = None
@@ -121,7 +121,7 @@ class EventLoop:
         except GreenletExit:
             return
         except BaseException as error:
-            if self._closed:  # it was raised because the task was ended
+            if self._closed:  # closing the run ended the task and caused this error
                 return
             self._fail(error)
         task.done = True
@@ -145,7 +145,7 @@ class EventLoop:
         self._task = task
         limit = sys.getrecursionlimit()
         task.greenlet.switch(value)
-        sys.setrecursionlimit(limit)  # the task may have run another cluster, which has its own
+        sys.setrecursionlimit(limit)  # the task may have run another cluster, which sets its own limit
 
     def _check_usable(self) -> None:
         if self._closed or self._failure is not None:
@@ -161,11 +161,11 @@ class EventLoop:
             return
         except RunLimitExceeded as error:
             self._fail(RUN_LIMIT.broken(f"{error}; it was still {self._where()}").error(RunLimitExceeded))
-        except BaseException as error:  # also of a listener of the journal, or of a machine that broke down
+        except BaseException as error:  # includes errors of journal listeners and of a host's broken machine
             self._fail(error)
 
     def _where(self) -> str:
-        """What the test waits for: its line, or that of the task that it joins."""
+        """Describes the source line at which the test waits, or, during a `join`, that of the joined task."""
         task = self._main
         while joined := next((each for each in self._tasks if task in each.joiners), None):
             task = joined
@@ -179,16 +179,16 @@ class EventLoop:
     # -------------------------------------------------------------- the end
 
     def _fail(self, error: BaseException) -> NoReturn:
-        """Ends the run: `error` is raised in the test."""
+        """Ends the run by raising `error` in the test's main task."""
         self._failure = error
         self._task = self._main
         self._main.greenlet.throw(error)
         raise GreenletExit  # only if the test's greenlet comes back here, at close
 
     def fail(self, error: BaseException) -> None:
-        """Ends the run with `error`. For the judge's listeners, which are called by the clock or by the test.
+        """Ends the run with `error`. The judge's listeners call this, from the clock's greenlet or from the test's.
 
-        If `tolerated` is a list, a broken invariant is only added to it.
+        If `tolerated` is a list, an `InvariantViolation` is appended to it instead, and the run goes on.
         """
         if self.tolerated is not None and isinstance(error, InvariantViolation):
             self.tolerated.append(error)
@@ -200,7 +200,7 @@ class EventLoop:
 
     @property
     def failure(self) -> BaseException | None:
-        """What has ended the run, if anything has."""
+        """The error that ended the run, or None."""
         return self._failure
 
     def interrupt(self, error: BaseException) -> bool:
@@ -214,7 +214,7 @@ class EventLoop:
         return True
 
     def _begin_close(self) -> bool:
-        """Marks the run as over. Returns False if it was already.
+        """Marks the run as closed. Returns False if it was closed already.
 
         Raises:
             UsageError: a spawned task calls it.
@@ -227,7 +227,6 @@ class EventLoop:
         return True
 
     def _end_tasks(self) -> None:
-        """Ends the clock's greenlet and all tasks."""
         if self._hub:
             self._hub.parent = getcurrent()  # the test's greenlet may still wait, if a guest closes the run
             self._hub.throw(GreenletExit)

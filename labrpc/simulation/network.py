@@ -31,7 +31,7 @@ MS = 1_000_000
 _DEAD_NOTICE_NS = 100 * MS
 _LONG_DELAY_NS = 7_000 * MS
 _IN_TURN = 333
-"""Of 1000 replies under long reordering, and of 1000 late requests, how many are not held back."""
+"""How many of 1000 messages are not held back under `long_reordering` and under `late_requests`."""
 _REORDER_LEAST_NS = 200 * MS
 _REORDER_MOST_NS = 2_200 * MS
 _DUPLICATE_LATER_NS = 10 * MS
@@ -45,9 +45,9 @@ _MOST_LATENCY_NS = 2 * MS
 
 
 class Fate(NamedTuple):
-    """What happens to message `number` of its link.
+    """The network's decision about one message, which is message `number` on its link.
 
-    It is delivered once after each of `delays`, or it is dropped for `reason`.
+    One copy is delivered after each of `delays` (ns). If there are none, the message is dropped for `reason`.
     """
 
     number: int
@@ -85,12 +85,12 @@ class _Link:
     def __init__(self, streams: Streams, source: str, target: str, counts: Counts, jitter_ns: int) -> None:
         name = f"{source}->{target}"
         self.jitter_ns = jitter_ns
-        """How much longer than the fastest message any other may take, at most."""
+        """The most by which a message may take longer than the fastest possible one."""
         self.number = 0
         self.steady = 0, 0
-        """With a steady profile: how much longer each message takes, and when a call fails if it is closed."""
+        """In a steady profile: (extra delay of each message, extra time until a call fails if the link is closed)."""
         self.counts = counts
-        """The counts of what is sent to the target."""
+        """The traffic counters of the target host."""
         self.is_between_servers = not (is_clerk(source) or is_clerk(target))
         self.jitter, self.late, self.drop, self.delay, self.reorder, self.gap, self.duplicate, self.notice = (
             streams.weather(f"{name}/{purpose}")
@@ -117,10 +117,9 @@ class Network:
     10 % of replies are lost.
     """
     long_reordering: bool
-    """Whether two replies of three are held back, by 0.2–2.2 s."""
+    """Whether two of three replies are held back by 0.2–2.2 s."""
     late_requests: bool
-    """Whether two requests of three between servers are held back, by 0.2–2.2 s: most arrive long after their
-    caller has given up."""
+    """Whether two of three requests between servers are held back by 0.2–2.2 s, mostly until their caller gave up."""
     long_delays: bool
     """Whether a call over a closed link fails after 0–7 s instead of 0–0.1 s."""
 
@@ -141,20 +140,20 @@ class Network:
             super().__setattr__(setting, value)
         self._duplicates_per_thousand = 0
         self._lags: dict[tuple[str, str | None], int] = {}
-        """(source, target or None for all) -> how late its messages are, in ns."""
+        """The extra delay in ns of messages, by (source, target). A target of None stands for all targets."""
         self._echoes: dict[str, int] = {}
         self._isolated: set[str] = set()
         self._cut: set[tuple[str, str]] = set()
         self._group: dict[str, int] = {}
         self._deleted: set[str] = set()
         self._faulty = False
-        """Whether any link may be closed. False lets the common case skip the look-ups."""
+        """Whether any link may be closed. If False, `send` and `is_open` skip checking the link."""
         self._counts: dict[str, Counts] = {}
         self.total = Counts()
         self.name_of: Callable[[int | str], str] = str
-        """Gives the name of the host that a test means. A cluster whose servers have names replaces it."""
+        """Converts a test's host argument to the host's name. A cluster with named servers replaces this function."""
         self.places: dict[str, str] = {}
-        """server -> its number among its peers, if that is not its name. Slow links are drawn by these numbers."""
+        """Maps a named server to its number among its peers. Slow links are chosen by these numbers."""
         self.listeners: list[Listener] = []
         """Called with (kind, detail) when a fault begins or ends, for the journal."""
         self.clock_listeners: list[Callable[[str, int, int], None]] = []
@@ -172,7 +171,7 @@ class Network:
     # -------------------------------------------------------------- random faults
 
     def _switch(self, setting: str, value: bool) -> None:
-        """Begins or ends the fault of one of the `_SETTINGS`."""
+        """Turns one of the `_SETTINGS` on or off, and notifies the listeners. Shrinking may leave the fault out."""
         kind, detail = setting.replace("_", " "), "on" if value else "off"
         if setting == "reliable":
             kind, detail = "reliable" if value else "unreliable", ""
@@ -196,7 +195,7 @@ class Network:
         self._set_time(self._lags, link, "lag", "->".join(filter(None, link)), seconds)
 
     def echo(self, host: int | str, seconds: float) -> None:
-        """Delivers each request that `host` sends from now on again, `seconds` later. 0 ends this."""
+        """Delivers each request that `host` sends from now on a second time, `seconds` later. 0 turns this off."""
         self._set_time(self._echoes, self.name_of(host), "echo", self.name_of(host), seconds)
 
     def _set_time(self, times: dict[Any, int], key: object, kind: str, hosts: str, seconds: float) -> None:
@@ -212,14 +211,14 @@ class Network:
     # -------------------------------------------------------------- closing links
 
     def disconnect(self, host: int | str) -> None:
-        """Cuts `host` from everybody, both ways."""
+        """Disconnects `host` from all other hosts, in both directions."""
         if not self.events.happens("disconnect", self.name_of(host)):
             return
         self._isolated.add(self.name_of(host))
         self._changed("disconnect", self.name_of(host))
 
     def connect(self, host: int | str) -> None:
-        """Ends `disconnect`. Cuts and partitions stay."""
+        """Undoes `disconnect`. Cuts and partitions stay."""
         self._isolated.discard(self.name_of(host))
         self._changed("connect", self.name_of(host))
 
@@ -228,14 +227,14 @@ class Network:
         return self.name_of(host) not in self._isolated and self.name_of(host) not in self._deleted
 
     def cut(self, source: int | str, target: int | str) -> None:
-        """Loses everything that `source` sends to `target`. The other direction stays open."""
+        """Drops everything that `source` sends to `target`. The other direction stays open."""
         if not self.events.happens("cut", f"{self.name_of(source)}->{self.name_of(target)}"):
             return
         self._cut.add((self.name_of(source), self.name_of(target)))
         self._changed("cut", f"{self.name_of(source)}->{self.name_of(target)}")
 
     def mend(self, source: int | str, target: int | str) -> None:
-        """Ends `cut`."""
+        """Undoes `cut`."""
         self._cut.discard((self.name_of(source), self.name_of(target)))
         self._changed("mend", f"{self.name_of(source)}->{self.name_of(target)}")
 
@@ -263,7 +262,7 @@ class Network:
         self._changed("partition", sides)
 
     def side_of(self, host: int | str) -> int:
-        """The number of the group of the partition that `host` is in; 0 if it is in none."""
+        """Returns the index of `host`'s group in the current partition, or 0 if it is in no group."""
         return self._group.get(self.name_of(host), 0)
 
     def heal(self) -> None:
@@ -274,10 +273,7 @@ class Network:
         self._changed("heal", "")
 
     def delete_server(self, server: int | str) -> None:
-        """Takes `server` off the network: it receives nothing, and none of its replies is delivered any more.
-
-        `add_server` ends this.
-        """
+        """Takes `server` off the network until `add_server`: it receives nothing, and its replies are dropped."""
         self._deleted.add(self.name_of(server))
         self._changed("delete", self.name_of(server))
 
@@ -292,7 +288,7 @@ class Network:
         return not self._faulty or not self._closed(source, target)
 
     def _closed(self, source: str, target: str) -> str:
-        """Why the link is closed, "" if it is open."""
+        """Returns the reason why the link is closed, or "" if it is open."""
         for host in (source, target):
             if host in self._deleted:
                 return f"{host} is down"
@@ -308,7 +304,7 @@ class Network:
     # -------------------------------------------------------------- time
 
     def pause(self, host: int | str) -> None:
-        """Stops `host`: it does nothing, and messages for it wait. Time goes on elsewhere."""
+        """Pauses `host`: it does nothing, and messages for it are queued. Time goes on for the other hosts."""
         if not self.events.happens("pause", self.name_of(host)):
             return
         self._notify("pause", self.name_of(host))
@@ -316,7 +312,7 @@ class Network:
             listener(self.name_of(host), True)
 
     def resume(self, host: int | str) -> None:
-        """Ends `pause`. The host finds the messages that have arrived, and its timers overdue."""
+        """Undoes `pause`. The host receives the queued messages, and its overdue timers fire."""
         self._notify("resume", self.name_of(host))
         for listener in self.pause_listeners:
             listener(self.name_of(host), False)
@@ -384,13 +380,16 @@ class Network:
         return tuple.__new__(Fate, (number, (delay,), ""))  # in half the time of Fate(…)
 
     def make_late(self, fate: Fate, seconds: float, detail: str, *, is_copy: bool) -> Fate:
-        """`fate` with its message, or a copy of it, `seconds` late. `detail` is for the journal."""
+        """Returns `fate` with the message delayed by `seconds`, or, if `is_copy`, with a copy added that late.
+
+        `detail` describes the fault in the journal.
+        """
         self._notify("late copy" if is_copy else "late message", detail)
         late = tuple(delay + round(seconds * 1e9) for delay in fate.delays)
         return Fate(fate.number, (*fate.delays, late[0]) if is_copy else late)
 
     def split(self, source: str, target: str, size: int) -> int:
-        """How many of `size` bytes of a stream the link's next message takes; 0: all."""
+        """Returns how many of `size` bytes of TCP data go into the link's next message, or 0 to send them all."""
         link = self._links.get((source, target))
         if link is None or size < 2 or self.reliable:
             return 0
@@ -398,9 +397,9 @@ class Network:
         return 0 if at is None else 1 + at
 
     def notice(self, source: str, target: str, number: int, *, closed: bool) -> int:
-        """How long the caller waits in vain after message `number` of the link was lost, in ns.
+        """Returns how long, in ns, a caller waits before its call fails because message `number` of the link was lost.
 
-        On an open link (`closed` False) it waits no longer than for a delayed message. On a closed link it waits as
+        On an open link (`closed` False) the wait is no longer than for a delayed message. On a closed link it is as
         long as for a dead server.
         """
         link = self._links[source, target]
@@ -411,7 +410,6 @@ class Network:
         return self.latency_ns + link.notice.at(number, _LONG_DELAY_NS if self.long_delays else _DEAD_NOTICE_NS)
 
     def counts(self, host: int | str) -> Counts:
-        """The traffic sent to `host` so far."""
         return self._counts.setdefault(self.name_of(host), Counts())
 
     def _new_link(self, source: str, target: str) -> _Link:
@@ -425,7 +423,7 @@ class Network:
         return link
 
     def _draw_slow(self) -> Callable[[str, str], bool]:
-        """Draws the slow links. Returns a function that tells whether a link is slow."""
+        """Chooses the slow links at random. Returns a predicate `is_slow(source, target)`."""
         host = self._streams.stream("slow-host").at(0, 3)
         other = (host + 1 + self._streams.stream("slow-link").at(0, 2)) % 3
         match self.climate.slow:
@@ -452,13 +450,13 @@ class Network:
 
 
 def check_per_thousand(per_thousand: float) -> None:
-    """Raises `UsageError` if somebody has given a probability, such as 0.1, in place of a count out of 1000."""
+    """Raises `UsageError` if `per_thousand` looks like a probability, such as 0.1, instead of a count out of 1000."""
     if 0 < per_thousand < 1:
         raise UsageError(f"{per_thousand} is meant as a count out of 1000; write {round(1000 * per_thousand)}")
 
 
 def _upper(stream: Stream, number: int, per_thousand: int, most_ns: int) -> int | None:
-    """A drawn time in [0, `most_ns`] for `per_thousand` of 1000 decisions, None for the others."""
+    """Returns a random time in [0, `most_ns`] with a chance of `per_thousand` in 1000, and None otherwise."""
     share = 1000 * per_thousand
     harmless = 1_000_000 - share
     value = stream.at(number, 1_000_000, harmless)

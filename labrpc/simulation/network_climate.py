@@ -17,8 +17,13 @@ __all__ = ["SLOW", "Climate"]
 MS = 1_000_000
 
 SLOW = ("", "host", "link", "way")
-"""What may be slow: nothing; "host", all links of one of the servers 0 to 2; "link", one direction between two of these
-servers; "way", between servers all directions from a lower to a higher number."""
+"""The choices for which links are slow:
+
+""      none
+"host"  all links of one of the servers 0 to 2
+"link"  one direction between two of the servers 0 to 2
+"way"   every direction from a server to a server with a higher number
+"""
 
 
 @dataclass(frozen=True)
@@ -26,14 +31,15 @@ class Climate:
     """A network profile.
 
     Attributes:
-        spread_ns: the most that each message takes beyond the latency of a quiet link, evenly drawn.
-        slow, slow_ns: what is slow, one of `SLOW`, and the most that this adds to a message, evenly drawn.
+        spread_ns: the largest delay that is added to each message's base latency. The delay is drawn uniformly.
+        slow: which links are slow; one of `SLOW`.
+        slow_ns: the largest delay that a slow link adds to a message. The delay is drawn uniformly.
         late_per_thousand, late_ns: how many of 1000 messages are late, and by how much at most.
         lost_per_thousand: how many of 1000 requests, and of 1000 replies, an unreliable network loses.
-        delay_ns: the bound below which an unreliable network delays each message.
+        delay_ns: an unreliable network delays each message by a random time below this bound.
         duplicated_per_thousand: how many of 1000 messages between servers arrive twice. Messages of clerks never do,
             because a put that is executed twice may be refused in the reply that arrives first.
-        is_steady: whether each link draws its latency, and the time after which a call over it fails, only once.
+        is_steady: whether each link draws its latency and its time to fail a call once, instead of for each message.
     """
 
     spread_ns: int = 0

@@ -1,14 +1,14 @@
-"""Carries what sockets send: datagrams as they are, and the segments of a TCP connection reliably and in order.
+"""Carries the traffic of simulated sockets: UDP datagrams as they are, and TCP segments reliably and in order.
 
     host --Packet--> Flow: one direction of a connection --Network: delay, lose, double--> reassembled --Packet--> host
 
 A lost segment is sent again after 0.2 s, then after twice as long each time. Until it has arrived, later ones wait.
 
-Deviation: acknowledgements are no messages. A segment counts as lost if the way back is closed. The pause between
-attempts stops growing at 1.6 s, so that a connection goes on soon after a long partition.
+Deviation: acknowledgements are not sent as messages. Instead, a segment counts as lost if the reverse link is closed.
+The retransmission delay stops growing at 1.6 s, so that a connection recovers soon after a long partition.
 
-When a process is killed, its machine closes its connections, resets those with unread data, and resets what arrives for
-it. A machine without power does none of this, and its peers' connections stay half open.
+When a process is killed, its machine closes its connections, resets those with unread data, and answers later segments
+with a reset. A machine that has lost power does none of this, so its peers' connections stay half open.
 """
 
 from __future__ import annotations
@@ -32,22 +32,22 @@ _CONNECT_LIMIT_NS, _SEND_LIMIT_NS = 127_000_000_000, 924_000_000_000
 
 
 class _Flow:
-    """What one incarnation sends on one connection."""
+    """The state of one direction of a TCP connection, from one incarnation to its peer."""
 
     def __init__(self, source: Node[Any], target: str, name: str) -> None:
         self.source, self.target, self.name = source, target, name
         self.waiting: deque[Packet] = deque()
-        """Segments that have not been sent, since an earlier one is lost."""
+        """Segments that are held back until an earlier, lost segment has arrived."""
         self.sent = self.handed = 0
-        """How many segments it has sent, and how many of them the target has been given."""
+        """How many segments have been sent, and how many of them have been delivered to the target in order."""
         self.lost: set[int] = set()
         self.early: dict[int, Packet] = {}
-        """Segments that have overtaken another, by number."""
+        """Segments that have arrived out of order, by sequence number."""
         self.is_closed = self.is_dead = False
 
 
 class Packets:
-    """The sockets' traffic of one run.
+    """Carries the socket traffic of one run.
 
     Args:
         nodes: the last incarnation of each host.
@@ -57,17 +57,17 @@ class Packets:
         self._coordinator, self._nodes = coordinator, nodes
         self._flows: dict[tuple[Node[Any], str], _Flow] = {}
         self._numbers: dict[str, int] = {}
-        """The name of a connection -> its number in the journal."""
+        """The number that stands for each connection in the journal, by connection name."""
         self._dialed: dict[str, str] = {}
-        """The name of a connection -> the host that it was made to."""
+        """The host that each connection was made to, by connection name."""
         self._owners: dict[tuple[bool, int, str], str] = {}
-        """(whether of UDP, port, `Packet.address`) -> the host that has bound it last: where `localhost` leads."""
+        """The host that last bound each (is UDP, port, `Packet.address`). Packets for `localhost` go to that host."""
         self._unread: dict[tuple[Node[Any], str], tuple[str, int]] = {}
-        """(receiver, connection) -> the sender, and how much has arrived and is not yet `Consumed`."""
+        """Maps (receiver, connection) to the sender and the number of bytes that have arrived but were not read."""
         self._unpowered: set[Node[Any]] = set()
 
     def send(self, node: Node[Any], packet: Packet) -> None:
-        """Takes a packet from a host."""
+        """Handles a packet that `node` sends: records a bound port, or routes the packet to its target."""
         if node.detached:
             return
         if packet.kind in ("listen", "bind"):
@@ -99,7 +99,7 @@ class Packets:
             self._unread[node, effect.flow] = sender, count - effect.count
 
     def stopped(self, node: Node[Any], *, has_power: bool) -> None:
-        """Must be called when a host has crashed or is shut down."""
+        """Closes or resets a stopped host's connections. If the host has lost power, its peers are not notified."""
         if not has_power:
             self._unpowered.add(node)
         unread = {key[1]: self._unread.pop(key)[0] for key in list(self._unread) if key[0] is node}

@@ -1,4 +1,4 @@
-"""A server that was shut down: it is cut off and told to end, and the test can check that all its threads return."""
+"""Lets a test check that all threads of a server return after the server was shut down."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SHUTDOWN_NS = 11_000_000_000
 
 
 class Shutdown:
-    """A server that was shut down and still has `SHUTDOWN_NS` to return from everything."""
+    """A handle for a server that was shut down. Its threads have `SHUTDOWN_NS` to return."""
 
     def __init__(self, coordinator: EventLoop, name: str, due: int) -> None:
         self.name = name
@@ -28,16 +28,16 @@ class Shutdown:
         self._threads, self._detail = threads, detail
 
     def remaining_threads(self) -> list[str]:
-        """Waits until `SHUTDOWN_NS` are over. Returns the names of the threads that still run then."""
+        """Waits until `SHUTDOWN_NS` have passed since the shutdown. Returns the names of the threads still running."""
         while self._threads is None:
             self._coordinator.sleep_ns(max(1, self._due - self._coordinator.now))
         return self._threads
 
     def assert_all_returned(self) -> None:
-        """Waits as `remaining_threads`, and fails the test if a thread of the dead server still runs.
+        """Waits like `remaining_threads`, and fails the test if any thread of the server is still running.
 
         Raises:
-            CodeFault: names each thread and where it stands.
+            CodeFault: a thread is still running. The error names each such thread and shows where it is.
         """
         threads = self.remaining_threads()
         if threads:

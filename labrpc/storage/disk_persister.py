@@ -1,4 +1,4 @@
-"""A `Persister` on a real disk: what it acknowledged survives kill -9, a power failure and a full disk.
+"""A `Persister` on a real disk: acknowledged saves survive kill -9, a power failure and a full disk.
 
     save(…) ─┐                              ┌─> snapshot file, if there is a new one: write, fsync, rename
     save(…) ─┼─> pending ──> writer thread ─┤
@@ -45,17 +45,17 @@ class DiskSave:
         """Waits until the save is durable.
 
         Raises:
-            OSError: the save failed. The next opening finds out whether it is on the disk all the same.
+            OSError: the save failed. It may still have reached the disk; reopen the directory to find out.
             TimeoutError: `timeout` seconds went by first.
-            UsageError: a callback waits for a save that can only come after it.
+            UsageError: the save is pending and the caller is a save's callback, which would deadlock.
         """
         self._persister._wait(self, timeout)
 
     def add_done_callback(self, callback: Callable[[Any], object]) -> None:
         """Calls `callback(future)` once the save is durable, or at once if it already is.
 
-        Later calls are made on the writer thread, in the order of the saves. A callback may start another save, but
-        must not wait for one. An exception in it goes to `threading.excepthook`.
+        Deferred callbacks run on the writer thread, in the order of the saves. A callback may start another save, but
+        must not wait for one. An exception in a callback goes to `threading.excepthook`.
         """
         with self._persister._mu:
             if not self._durable:
@@ -65,12 +65,12 @@ class DiskSave:
 
 
 class DiskPersister(LatestContents):
-    """A `Persister` in a directory of its own. Any thread may call it. Close it, or use it in a `with` statement.
+    """A thread-safe `Persister` in a directory of its own. Close it, or use it in a `with` statement.
 
-    A save is acknowledged when `save` returns, or when the future of `save_async` is done. The next opening finds every
-    acknowledged save, whatever happens to the process, the machine or its power. It may also find later saves, up to
-    some save. If the disk has damaged an acknowledged save, opening fails; `labrpc.storage.wal` describes the one
-    exception. A program that ends without `close` counts as a crash.
+    A save is acknowledged when `save` returns, or when the future of `save_async` is done. Reopening the directory
+    finds every acknowledged save, even after a crash or a power failure. It may also find the first few saves that were
+    not acknowledged. If the disk has damaged an acknowledged save, opening fails; `labrpc.storage.wal` describes the
+    one exception. A program that ends without `close` counts as a crash.
 
     When a save fails, for example on a full disk, its caller and the callers of all later saves get an OSError. No
     further save is accepted, because after a failed fsync nobody knows what the disk holds. Acknowledged saves are
@@ -78,15 +78,15 @@ class DiskPersister(LatestContents):
 
     Args:
         directory: created if it is missing; an empty one is a fresh start.
-        log_limit: bytes of log after which a new log is begun.
+        log_limit: the size in bytes at which the log is replaced by a new one.
         on_failure: called once if a save fails, with the error, on the writer thread. The server should stop then.
-        files: replaces the directory, for tests of this class.
+        files: a file system to use in place of `directory`, for tests of this class.
 
     Raises:
         UsageError: another process has the directory open, the directory holds something else or another version of the
             format, or an argument is bad.
         DiskCorruption: durable data is damaged or gone. The text says where and what to do. Nothing was changed.
-        OSError: of the file system.
+        OSError: the file system failed.
     """
 
     def __init__(
@@ -103,7 +103,7 @@ class DiskPersister(LatestContents):
         self._on_failure = on_failure
         self._store = DiskStore(RealFiles(directory) if files is None else files, log_limit=log_limit)
         self.dropped = self._store.dropped
-        """Bytes of a record that a crash cut short. Opening dropped them; the save had not been acknowledged."""
+        """How many bytes of a torn last record were discarded on opening. That save had never been acknowledged."""
 
         self._mu = threading.Lock()
         # Notified when the writer has something to do.
@@ -119,13 +119,15 @@ class DiskPersister(LatestContents):
         self._pending: list[DiskSave] = []
         self._writing: list[DiskSave] = []
         self._closed = False
-        # Why nothing more can be saved. Never unset.
+        # The error that stopped all saving. It is never cleared.
         self._failure: BaseException | None = None
         self._writer = threading.Thread(target=self._write, name=f"DiskPersister {self._directory}", daemon=True)
         self._writer.start()
 
     def save(self, raft_state: bytes, snapshot: bytes | None = None) -> None:
-        """Makes both durable, together, and all earlier saves, before it returns. `snapshot` None keeps the old one.
+        """Saves the state and the snapshot atomically, and returns once this save and all earlier ones are durable.
+
+        A `snapshot` of None keeps the current snapshot.
 
         Raises:
             OSError: this save or an earlier one failed. No further save is accepted.
@@ -136,7 +138,7 @@ class DiskPersister(LatestContents):
         self.save_async(raft_state, snapshot).result()
 
     def save_async(self, raft_state: bytes, snapshot: bytes | None = None) -> DiskSave:
-        """Hands both to the disk and returns. They are durable, together, once the future is done.
+        """Starts an atomic save of the state and the snapshot. Returns a future that is done once they are durable.
 
         Raises:
             OSError: an earlier save failed. No save is accepted until the directory is opened again.
@@ -181,7 +183,7 @@ class DiskPersister(LatestContents):
         try:
             self.close()
         except OSError:
-            if kind is None:  # else the error that ended the block says more
+            if kind is None:  # otherwise keep the block's own exception, which is more informative
                 raise
 
     def is_calling_back(self) -> bool:
@@ -200,7 +202,7 @@ class DiskPersister(LatestContents):
                 raise self._error("the save did not become durable")
 
     def _error(self, what: str) -> OSError:
-        """Makes a new error each time, because many threads may raise one."""
+        """Returns an OSError for the recorded failure. It is new each time, because many threads may raise one."""
         cause = self._failure
         number = cause.errno if isinstance(cause, OSError) and cause.errno else errno.EIO
         text = f"{what} ({type(cause).__name__}: {cause}); close this DiskPersister and open the directory anew"
@@ -216,7 +218,7 @@ class DiskPersister(LatestContents):
                 self._store.commit(*batch)
                 self._acknowledge()
                 self._store.settle()
-        except BaseException as error:  # whatever the error is, no thread may wait for ever
+        except BaseException as error:  # catch everything, so that no thread waits forever for its save
             self._fail(error)
         try:
             self._store.close()
@@ -224,7 +226,7 @@ class DiskPersister(LatestContents):
             self._fail(error)
 
     def _take(self) -> tuple[bytes, bytes | None] | None:
-        """Waits for saves and takes all of them. Returns the contents to commit, or None after `close`."""
+        """Waits for pending saves and takes them all. Returns the contents to commit, or None after `close`."""
         with self._mu:
             self._work.wait_for(lambda: self._pending or self._closed)
             if not self._pending:
@@ -258,7 +260,7 @@ class DiskPersister(LatestContents):
             self._call(self._on_failure, reported)
 
     def _call(self, callback: Callable[[Any], object], argument: object) -> None:
-        """Calls `callback`. An exception in it must not end the writer."""
+        """Calls `callback`, and passes any exception to `threading.excepthook` so that the writer thread survives."""
         try:
             callback(argument)
         except BaseException:

@@ -18,24 +18,24 @@ from labrpc.storage.files import Files
 __all__ = ["LOG_LIMIT", "DiskStore"]
 
 LOG_LIMIT = 4 << 20
-"""Bytes that a log may have before the next commit begins a new one."""
+"""The default size in bytes at which a commit replaces the log with a new one."""
 
 
 class DiskStore:
-    """The directory behind `files`, opened.
+    """Opens the directory `files`, recovers the last commit, and writes new commits to it.
 
-    After an OSError from any method only `close` may be called, because nobody knows which bytes are durable. Opening
-    the directory again finds out.
+    After an OSError from any method only `close` may be called, because it is unknown which bytes are durable. Reopen
+    the directory to find out.
 
     Args:
-        files: the directory. This object closes it, also if opening fails.
-        log_limit: bytes. Four records fit into a log however large they are, so large states do not begin a new log
-            each time.
+        files: the directory. This object closes it, even if opening fails.
+        log_limit: the size in bytes at which the log is replaced. A log always has room for four records, so that large
+            states do not start a new log on each commit.
 
     Raises:
         UsageError: another process has the directory open, or it holds something else or another version.
-        wal.DiskCorruption: what was durable is damaged or gone. Nothing was changed.
-        OSError: of the file system.
+        wal.DiskCorruption: durable data is damaged or gone. Nothing was changed.
+        OSError: the file system failed.
     """
 
     def __init__(self, files: Files, *, log_limit: int = LOG_LIMIT) -> None:
@@ -43,9 +43,9 @@ class DiskStore:
         self._log_limit = log_limit
         self.raft_state = b""
         self.snapshot = b""
-        """What was found at opening. The store itself does not use them later."""
+        """The raft state and the snapshot that were found on opening. Commits do not update them."""
         self.dropped = 0
-        """Bytes of a record that a crash cut short. Opening dropped them; no caller had been told they were durable."""
+        """How many bytes of a torn last record were discarded on opening. That commit had never returned."""
         # Whether there may be snapshots that the log does not refer to.
         self._has_old_snapshots = False
         # Whether every operation so far succeeded.
@@ -69,10 +69,10 @@ class DiskStore:
         return b"".join(checked_snapshot(self._files.path(name), ref, map(self._files.read, [name])))
 
     def commit(self, raft_state: bytes, snapshot: bytes | None = None) -> None:
-        """Makes both durable, together, before it returns. `snapshot` None keeps the present one.
+        """Writes the state and the snapshot atomically and durably. A `snapshot` of None keeps the current one.
 
         Raises:
-            OSError: of the file system; the next opening finds either this commit or the one before it.
+            OSError: the file system failed. Reopening finds either this commit or the one before it.
         """
         self._begin()
         if snapshot is not None:
@@ -89,13 +89,13 @@ class DiskStore:
         self._sound = True
 
     def settle(self) -> None:
-        """Does what a commit leaves for later: confirms it and removes the snapshots that it replaced.
+        """Finishes the last commit: writes its confirmation and removes the snapshots that it replaced.
 
-        The confirmation becomes durable with the next commit, with `close`, or when the system writes it. Until then,
-        damage to the last record looks like a record cut short.
+        The confirmation becomes durable with the next commit, with `close`, or when the system flushes it. Until then,
+        damage to the last record looks like a torn write.
 
         Raises:
-            OSError: of the file system; the last commit is durable all the same.
+            OSError: the file system failed. The last commit is still durable.
         """
         self._begin()
         self._log.confirm()
@@ -105,10 +105,10 @@ class DiskStore:
         self._sound = True
 
     def close(self) -> None:
-        """Unlocks the directory. If no operation failed, confirms the last commit durably.
+        """Unlocks the directory. If no operation failed, first confirms the last commit durably.
 
         Raises:
-            OSError: of the file system; the last commit is durable all the same, and the directory is unlocked.
+            OSError: the file system failed. The last commit is still durable, and the directory is unlocked.
         """
         try:
             if self._sound:
@@ -119,7 +119,7 @@ class DiskStore:
             self._log.close()
 
     def _begin(self) -> None:
-        """Marks the store unsound until the operation has succeeded."""
+        """Marks the store as failed until the caller's operation succeeds. Raises OSError if it has failed already."""
         if not self._sound:
             raise OSError(errno.EIO, "the store failed or was closed; open the directory anew", self._files.path(""))
         self._sound = False

@@ -1,17 +1,17 @@
 """Stores a log and its snapshots in a directory, so that they survive any crash.
 
     lock          held while the directory is open; never removed
-    format        which format this is; there from the first opening on: a lost log is not taken for a fresh start
+    format        names the format; written at the first opening, so that a lost log is not mistaken for a fresh start
     log           records, oldest first (`labrpc.storage.wal`)
-    snapshot-12   a snapshot; the log's last record says which one is in force
+    snapshot-12   a snapshot; the log's last record refers to the current one
     *.tmp         a file being written; it gets its name once it is durable
 
 Every opening writes a new log: log.tmp, fsync, rename over log, fsync the directory. So a process appends only to a log
-that it began itself, and it has seen every earlier byte of that log become durable. It does not build on what a crash
-cut short, nor on what a failed fsync of an earlier process left in doubt.
+that it began itself, and it has seen every earlier byte of that log become durable. It never builds on a torn write, or
+on data that a failed fsync of an earlier process left in doubt.
 
-This assumes that fsync does not lie, that a rename is one step, and that a write leaves alone what is already durable
-beside it, even if the power fails.
+This assumes that fsync does not lie, that a rename is atomic, and that a write never damages durable bytes next to it,
+even if the power fails.
 """
 
 from __future__ import annotations
@@ -36,24 +36,24 @@ _SNAPSHOT = re.compile(r"snapshot-(\d+)")
 
 
 class DurableLog:
-    """The directory behind `files`. It is used in this order: `recover` or `recover_all`, `start`, then the rest.
+    """A log and its snapshots in the directory `files`. Call `recover` or `recover_all`, then `start`, before writing.
 
-    After an OSError only `close` may be called, because nobody knows which bytes are durable.
+    After an OSError only `close` may be called, because it is unknown which bytes are durable.
 
     Args:
-        files: the directory. This object closes it, also if opening fails.
+        files: the directory. This object closes it, even if opening fails.
         owner: the name of the class that owns the directory, for error messages.
         format_text: the contents of the file `format`.
 
     Attributes:
-        snapshot: which snapshot is in force; the next record refers to it.
-        size: bytes of the log.
-        fsync_seconds: what the last fsync of the log took.
+        snapshot: the current snapshot, to which the next record will refer.
+        size: the log's size in bytes.
+        fsync_seconds: how long the last fsync took.
 
     Raises:
         UsageError: another process has the directory open, or it holds something else or another version.
         wal.DiskCorruption: the log is gone. Nothing was changed.
-        OSError: of the file system.
+        OSError: the file system failed.
     """
 
     def __init__(self, files: Files, *, owner: str, format_text: bytes) -> None:
@@ -65,7 +65,7 @@ class DurableLog:
         self._next = 0
         """The number of the next record."""
         self._stamp = b""
-        """Random; no other log has it."""
+        """Random bytes that identify this log. They are part of the checksum of each record's head."""
         self._log: OpenFile | None = None
         try:
             files.lock(_LOCK)
@@ -94,7 +94,7 @@ class DurableLog:
     # -------------------------------------------------------------- opening
 
     def recover(self) -> wal.Recovered | None:
-        """Reads the last record; None if the directory is new.
+        """Returns the last record, or None if the directory is new.
 
         Raises:
             UsageError, wal.DiskCorruption, OSError: as for the class. Nothing was changed.
@@ -106,7 +106,7 @@ class DurableLog:
         return last
 
     def recover_all(self) -> list[wal.Recovered]:
-        """As `recover`, but reads all records, oldest first."""
+        """Like `recover`, but returns all records, oldest first."""
         if _LOG not in self._names:
             return []
         records = wal.recover_all(self._files.read(_LOG), self._files.path(_LOG))
@@ -114,27 +114,19 @@ class DurableLog:
         return records
 
     def start(self, payloads: Iterable[bytes]) -> None:
-        """Begins a new log with `payloads`, and removes what a crash has left.
-
-        Raises:
-            OSError: of the file system.
-        """
+        """Begins a new log with `payloads`, and removes temporary files and old snapshots. Raises: OSError."""
         for name in sorted(filter(_TEMPORARY.fullmatch, self._names)):
             self._files.unlink(name)
         self.begin(payloads)
         if _FORMAT not in self._names:  # after the log, so that a format without a log means a lost log
             self._write_durably(_FORMAT, self._format_text).close()
-        # Not earlier: until now a crash could have brought back a record that refers to an older snapshot.
+        # This must come last: until now a crash could have brought back a record that refers to an older snapshot.
         self.remove_other_snapshots()
 
     # -------------------------------------------------------------- writing
 
     def begin(self, payloads: Iterable[bytes]) -> None:
-        """Replaces the log with one that holds `payloads`, one record each, durably.
-
-        Raises:
-            OSError: of the file system.
-        """
+        """Durably replaces the log with a new one that has one record for each of `payloads`. Raises: OSError."""
         self._stamp = os.urandom(wal.STAMP_SIZE)
         parts = [wal.header(self._stamp)]
         end = len(parts[0])
@@ -148,11 +140,7 @@ class DurableLog:
             old.close()
 
     def append(self, payload: bytes) -> int:
-        """Adds one record, durably. Returns its bytes.
-
-        Raises:
-            OSError: of the file system.
-        """
+        """Durably appends one record. Returns the record's size in bytes. Raises: OSError."""
         assert self._log is not None
         record = self._next_record(self.size, payload)
         self._log.write(self.size, *record)
@@ -167,20 +155,12 @@ class DurableLog:
         return wal.state_record(self._stamp, offset, number, self.snapshot, payload)
 
     def confirm(self) -> None:
-        """Notes behind the last record that it is durable. The note itself need not become durable soon.
-
-        Raises:
-            OSError: of the file system.
-        """
+        """Writes a confirmation that the last record is durable, without syncing the confirmation. Raises: OSError."""
         assert self._log is not None
         self._log.write(self.size, wal.confirmation(self._stamp, self.size, self._next - 1))
 
     def fsync(self) -> None:
-        """Makes everything written to the log durable.
-
-        Raises:
-            OSError: of the file system.
-        """
+        """Makes everything written to the log durable. Raises: OSError."""
         assert self._log is not None
         self._fsync(self._log)
 
@@ -196,33 +176,25 @@ class DurableLog:
 
     @property
     def newest_snapshot(self) -> int:
-        """The highest number that a snapshot had when the directory was opened, or that the log refers to."""
+        """The highest snapshot number among the current snapshot and the files that were found on opening."""
         numbers = [int(match[1]) for name in self._names if (match := _SNAPSHOT.fullmatch(name))]
         return max([self.snapshot.number, *numbers])
 
     def write_snapshot(self, contents: bytes) -> None:
-        """Writes a snapshot durably and puts it in force, so that the next record refers to it.
-
-        Raises:
-            OSError: of the file system.
-        """
+        """Durably writes a snapshot and makes it the current one, to which the next record refers. Raises: OSError."""
         number = self._next
         self._write_durably(snapshot_name(number), contents).close()
         self.snapshot = wal.SnapshotRef(number, len(contents), zlib.crc32(contents))
 
     def remove_other_snapshots(self, *, below: int | None = None) -> None:
-        """Removes the snapshots that are not in force; with `below`, only those with a lower number.
-
-        Raises:
-            OSError: of the file system.
-        """
+        """Removes all snapshots but the current one. With `below`, removes only lower numbers. Raises: OSError."""
         for name in sorted(self._files.list()):
             match = _SNAPSHOT.fullmatch(name)
             if match and int(match[1]) != self.snapshot.number and (below is None or int(match[1]) < below):
                 self._files.unlink(name)
 
     def _write_durably(self, name: str, *parts: bytes) -> OpenFile:
-        """Replaces file `name` with one that holds `parts`, or leaves all as it was. Returns the new file, open."""
+        """Atomically and durably replaces file `name` with one that holds `parts`. Returns the new file, still open."""
         temporary = f"{name}.tmp"
         file = self._files.create(temporary)
         try:
@@ -236,7 +208,7 @@ class DurableLog:
         return file
 
     def close(self) -> None:
-        """Unlocks the directory. It makes nothing durable."""
+        """Closes the log without syncing it, and unlocks the directory."""
         log, self._log = self._log, None
         try:
             if log is not None:
@@ -246,15 +218,14 @@ class DurableLog:
 
 
 def snapshot_name(number: int) -> str:
-    """The name of the file with snapshot `number`."""
     return f"snapshot-{number}"
 
 
 def checked_snapshot(path: str, ref: wal.SnapshotRef, pieces: Iterable[bytes]) -> Iterator[bytes]:
-    """Passes on `pieces`, which are read from the snapshot at `path`, and compares them with `ref`.
+    """Yields the `pieces` read from the snapshot file at `path`, then checks their length and CRC against `ref`.
 
     Raises:
-        wal.DiskCorruption: the file is missing, or does not hold what `ref` says.
+        wal.DiskCorruption: the file is missing, or does not match `ref`.
     """
     length = crc = 0
     try:

@@ -21,7 +21,7 @@ __all__ = ["Files", "OpenFile", "RealFiles", "fsync", "replace_durably", "replac
 
 
 class OpenFile(Protocol):
-    """A file open for writing. Renaming it does not disturb it."""
+    """A file that is open for writing. It stays usable after it is renamed."""
 
     def write(self, offset: int, *parts: bytes) -> None:
         """Writes all of `parts`, one after the other, from `offset` on.
@@ -34,40 +34,40 @@ class OpenFile(Protocol):
         """Makes the contents durable.
 
         Raises:
-            OSError: it failed. Which of the writes are durable will never be known.
+            OSError: the sync failed. There is then no way to know which writes are durable.
         """
 
     def close(self) -> None:
-        """Closes the file. It makes nothing durable."""
+        """Closes the file without syncing it."""
 
 
 class Files(Protocol):
-    """One directory. All methods except `lock` raise OSError only."""
+    """The file operations on one directory. All methods except `lock` raise OSError only."""
 
     def path(self, name: str) -> str:
-        """The file's path, for error texts."""
+        """Returns the file's path, for error messages."""
 
     def lock(self, name: str) -> None:
-        """Locks the directory for this object, by a lock on file `name`, until `close` or the end of the process.
+        """Locks the directory by locking the file `name`. The lock is held until `close` or the end of the process.
 
         Raises:
             UsageError: another object has locked it.
         """
 
     def list(self) -> list[str]:
-        """The names of all files."""
+        """Returns the names of all files."""
 
     def read(self, name: str) -> bytes:
         """Reads a whole file."""
 
     def create(self, name: str) -> OpenFile:
-        """Creates an empty file, or empties the one there is."""
+        """Creates an empty file, or truncates the existing one."""
 
     def rename(self, old: str, new: str) -> None:
-        """Renames `old` to `new` in one step. It replaces a file that has that name."""
+        """Atomically renames `old` to `new`, replacing any file named `new`."""
 
     def unlink(self, name: str) -> None:
-        """Removes a file. A missing file is no error."""
+        """Removes a file. Does nothing if the file is missing."""
 
     def fsync_directory(self) -> None:
         """Makes all creations, renames and removals so far durable."""
@@ -77,7 +77,7 @@ class Files(Protocol):
 
 
 class RealFiles:
-    """The directory at `directory`, which is created if it is missing.
+    """`Files` on the real file system. The directory is created if it is missing.
 
     Raises:
         OSError: the directory cannot be created or opened.
@@ -140,15 +140,13 @@ class RealFiles:
 
 
 class RealFile:
-    """A file of `RealFiles`, by its descriptor."""
-
     def __init__(self, handle: int) -> None:
         self._handle = handle
 
     def write(self, offset: int, *parts: bytes) -> None:
         os.lseek(self._handle, offset, os.SEEK_SET)
         left = [memoryview(part) for part in parts if part]
-        while left:  # the system may take less than it is given
+        while left:  # writev may write only part of the data
             written = os.writev(self._handle, left)
             while left and written >= len(left[0]):
                 written -= len(left.pop(0))
@@ -179,9 +177,9 @@ def fsync(handle: int) -> None:
 
 @contextlib.contextmanager
 def replacing(path: Path) -> Iterator[Path]:
-    """Yields a path beside `path` to write to, which then replaces `path` in one step. Raises: OSError.
+    """Yields a temporary path to write to, which atomically replaces `path` when the block ends. Raises: OSError.
 
-    A reader never sees half a file. After an exception `path` is as it was. It makes nothing durable.
+    A reader never sees a partial file. If the block raises, `path` is unchanged. Nothing is synced to disk.
     """
     temporary = path.with_name(f".{path.name}.{os.getpid()}-{threading.get_native_id()}.tmp")
     try:
@@ -194,7 +192,7 @@ def replacing(path: Path) -> Iterator[Path]:
 
 
 def replace_durably(path: Path, contents: bytes) -> None:
-    """Gives the file at `path` these contents, durably and in one step. Raises: OSError."""
+    """Atomically and durably replaces the contents of the file at `path`. Raises: OSError."""
     temporary = path.with_suffix(".tmp")
     with open(temporary, "wb") as file:
         file.write(contents)
@@ -215,7 +213,7 @@ def _make_directory(directory: Path) -> None:
     is_new = not directory.is_dir()
     if is_new:
         directory.mkdir(mode=0o700, exist_ok=True)
-    try:  # also if the directory was there: the process that made it may have crashed before this
+    try:  # sync the parent even if the directory existed: its creator may have crashed before syncing
         parent = os.open(directory.parent, os.O_RDONLY)
     except PermissionError:
         if is_new:

@@ -3,8 +3,8 @@
     save(state)        returns once durable
     save_async(state)  returns at once; durable when the future completes
 
-Saves complete in order: when a save is durable, all earlier ones are. A crash keeps the first few saves, up to some
-save, and loses the rest. The raft state and the snapshot of one save become durable together.
+Saves complete in order: when a save is durable, all earlier ones are. A crash keeps all saves up to some point, and
+loses the later ones. The raft state and the snapshot of one save become durable together.
 """
 
 from __future__ import annotations
@@ -41,54 +41,55 @@ class Persister(Protocol):
     """A server's stable storage (Fig. 2, persistent state; Fig. 13, snapshot)."""
 
     def save(self, raft_state: bytes, snapshot: bytes | None = None) -> None:
-        """Makes both durable, together, before it returns. `snapshot` None keeps the present snapshot."""
+        """Saves the state and the snapshot atomically, and returns once they are durable.
+
+        A `snapshot` of None keeps the current snapshot.
+        """
 
     def save_async(self, raft_state: bytes, snapshot: bytes | None = None) -> SaveFuture:
-        """Hands both to the disk and returns. They are durable, together, once the future is done."""
+        """Starts an atomic save of the state and the snapshot. Returns a future that is done once they are durable."""
 
     def read_raft_state(self) -> bytes:
-        """The latest saved raft state, b"" at first."""
+        """Returns the latest saved raft state, or b"" if none has been saved."""
 
     def read_snapshot(self) -> bytes:
-        """The latest saved snapshot, b"" at first."""
+        """Returns the latest saved snapshot, or b"" if none has been saved."""
 
     def raft_state_size(self) -> int:
-        """Bytes of the latest saved raft state."""
+        """Returns the size in bytes of the latest saved raft state."""
 
     def snapshot_size(self) -> int:
-        """Bytes of the latest saved snapshot."""
+        """Returns the size in bytes of the latest saved snapshot."""
 
 
 class Contents(NamedTuple):
-    """What a disk holds."""
-
     raft_state: bytes
     snapshot: bytes
 
 
 class LatestContents:
-    """The reading half of a `Persister`. It returns the contents of the latest save, durable or not."""
+    """Implements the read methods of a `Persister`. They return the contents of the latest save, durable or not."""
 
     _latest: Contents
 
     def read_raft_state(self) -> bytes:
-        """The raft state of the latest save, else what was found at the start, else b""."""
+        """Returns the latest saved raft state, or b"" if none has been saved."""
         return self._latest.raft_state
 
     def read_snapshot(self) -> bytes:
-        """The snapshot of the latest save that had one, else what was found at the start, else b""."""
+        """Returns the latest saved snapshot, or b"" if none has been saved."""
         return self._latest.snapshot
 
     def raft_state_size(self) -> int:
-        """Bytes of `read_raft_state()`."""
+        """Returns the size in bytes of `read_raft_state()`."""
         return len(self._latest.raft_state)
 
     def snapshot_size(self) -> int:
-        """Bytes of `read_snapshot()`."""
+        """Returns the size in bytes of `read_snapshot()`."""
         return len(self._latest.snapshot)
 
     def _hand_over(self, raft_state: bytes, snapshot: bytes | None) -> None:
-        """Records a save as the latest. `snapshot` None keeps the present snapshot."""
+        """Records a save as the latest. A `snapshot` of None keeps the current snapshot."""
         contents = raft_state, self._latest.snapshot if snapshot is None else snapshot
         self._latest = tuple.__new__(Contents, contents)  # in half the time of Contents(…)
 
@@ -96,8 +97,8 @@ class LatestContents:
 class MemoryPersister(LatestContents):
     """A `Persister` in memory that crashes like a disk: pending saves complete in order, or a crash loses them.
 
-    `save` completes at once. A save from `save_async` waits for `complete`, which the simulator calls for each server's
-    disk. A test that uses this class alone calls it itself.
+    `save` completes at once. A save from `save_async` stays pending until `complete` is called. The simulator calls
+    `complete` for each server's disk. A test that uses this class without the simulator must call it itself.
     """
 
     def __init__(self, raft_state: bytes = b"", snapshot: bytes = b"") -> None:
@@ -123,11 +124,11 @@ class MemoryPersister(LatestContents):
         return len(self._pending)
 
     def survivors(self) -> list[Contents]:
-        """The contents that a crash at this moment may leave, oldest first."""
+        """Returns all contents that a crash now could leave: the durable contents, then those of each pending save."""
         return [self.durable, *(contents for _, contents, _ in self._pending)]
 
     def begin(self, raft_state: bytes, snapshot: bytes | None) -> int:
-        """Hands a save to the disk. Returns its number, which counts from 1."""
+        """Starts a save, which stays pending until `complete`. Returns the save's number, counted from 1."""
         check_save(raft_state, snapshot)
         self._hand_over(raft_state, snapshot)
         self._count += 1
@@ -136,7 +137,7 @@ class MemoryPersister(LatestContents):
 
     def complete(self, number: int | None = None) -> None:
         """Makes save `number` and all earlier ones durable. None means the last save."""
-        last = self._count if number is None else number  # a callback may hand over the next save
+        last = self._count if number is None else number  # fixed now, because a callback may start another save
         while self._pending and self._pending[0][0] <= last:
             _, self.durable, future = self._pending.popleft()
             future.finish()
@@ -182,11 +183,7 @@ class MemorySave:
 
 
 def check_save(raft_state: bytes, snapshot: bytes | None) -> None:
-    """Checks the arguments of a save.
-
-    Raises:
-        UsageError: an argument is not bytes.
-    """
+    """Raises `UsageError` unless `raft_state` is bytes and `snapshot` is bytes or None."""
     if type(raft_state) is not bytes:
         raise UsageError(f"raft_state must be bytes, not {type(raft_state).__name__}; use labrpc.encode")
     if snapshot is not None and type(snapshot) is not bytes:

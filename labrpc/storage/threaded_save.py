@@ -10,7 +10,7 @@ __all__ = ["ThreadedSave"]
 
 
 class ThreadedSave:
-    """See `labrpc.storage.persister.SaveFuture`. Any thread may call it. The disk finishes it."""
+    """A thread-safe `labrpc.storage.persister.SaveFuture`. The disk calls `finish` when the save is durable."""
 
     def __init__(self) -> None:
         self._mu = threading.Lock()
@@ -42,6 +42,6 @@ class ThreadedSave:
             callback(self)
 
     def let_go(self) -> None:
-        """Wakes the threads that wait for the save."""
+        """Marks the save as done and wakes the threads that wait for it, without running the callbacks."""
         with self._mu:
             self._done.set()

@@ -11,18 +11,18 @@ __all__ = ["Disk"]
 
 
 class Disk:
-    """Keeps one value across crashes. It may be any value that can be sent. A save survives whole or not at all."""
+    """Stores one value, of any type that can be sent in a message, across crashes. Each save is atomic."""
 
     def __init__(self, persister: Persister) -> None:
         self._persister = persister
 
     def load(self, default: Any = None) -> Any:
-        """A copy of the value that was saved last; `default` if none was."""
+        """Returns a copy of the last saved value, or `default` if nothing has been saved."""
         data = self._persister.read_raft_state()
         return decode(data) if data else default
 
     def save(self, value: Any) -> None:
-        """Replaces the value, and returns when that is durable."""
+        """Replaces the stored value, and returns once the new value is durable."""
         self._persister.save(encode(value))
 
     def save_async(self, value: Any) -> SaveFuture:

@@ -1,4 +1,4 @@
-"""The bytes of a write-ahead log: how records are written, and what can be recovered from a damaged or cut log.
+"""The format of the write-ahead log: how records are written, and what is recovered from a damaged or truncated log.
 
     log     header | state 1 | state 2 | ... | state n | confirmation of n, perhaps
     header  magic 8 | version 4 | stamp 16 | CRC 4
@@ -11,12 +11,12 @@ records add to each other, `recover_all` reads all of them. The writer follows t
 1. No byte of a record is written before the previous record is durable.
 2. When a record is durable, a confirmation is written behind it. The next record overwrites the confirmation.
 
-So anything behind a record proves that the record was durable. Recovery concludes from this:
+So valid data after a record proves that the record was durable. Recovery uses this to tell a torn write from damage:
 
-    state 7 | bad          | end of file       8 was being written when the power failed; nobody was told of it: drop it
+    state 7 | bad          | end of file       8 was being written when the power failed, so not acknowledged: drop it
     state 7 | bad          | head of state 9   8 was durable and is damaged: refuse
     state 7 | bad          | confirmation of 8 8 was durable and is damaged: refuse
-    state 7 | confirmation | bad               8 was being written, and a later part of it came first: drop it
+    state 7 | confirmation | bad               8 was being written, and a later part reached the disk first: drop it
 
 One case cannot be detected. If the last record is damaged and its confirmation is missing or damaged too, the record
 looks as if it had been cut short. So does a log whose end was cut off later.
@@ -67,7 +67,7 @@ _STATE, _CONFIRMATION = 1, 2
 HEADER_SIZE = _HEADER.size + _CRC.size
 _HEAD_SIZE = _HEAD.size + _CRC.size
 RECORD_OVERHEAD = _HEAD_SIZE + _REF.size
-"""Bytes of a state record beside its raft state."""
+"""The size in bytes of a state record, not counting its raft state."""
 
 
 class DiskCorruption(HarnessError):
@@ -83,13 +83,11 @@ class SnapshotRef(NamedTuple):
 
 
 class Recovered(NamedTuple):
-    """What recovery found in one record."""
-
     sequence: int
     snapshot: SnapshotRef
     raft_state: bytes
     dropped: int
-    """Bytes after the last good record. They belong to a record that was never durable."""
+    """How many bytes follow the last good record. They belong to a record that never became durable."""
 
 
 class _Head(NamedTuple):
@@ -103,7 +101,7 @@ class _Head(NamedTuple):
 
 
 def header(stamp: bytes) -> bytes:
-    """The start of a log. `stamp` is random, and different for each log."""
+    """Returns the header of a new log. `stamp` must be random, and different for each log."""
     start = _HEADER.pack(_LOG_MAGIC, VERSION, stamp)
     return start + _CRC.pack(zlib.crc32(start))
 
@@ -111,16 +109,16 @@ def header(stamp: bytes) -> bytes:
 def state_record(
     stamp: bytes, offset: int, sequence: int, snapshot: SnapshotRef, raft_state: bytes
 ) -> tuple[bytes, bytes]:
-    """Makes the record to write at `offset`. It has two parts, so that a large raft state need not be copied."""
+    """Returns the record to write at `offset`. It comes in two parts, so that a large raft state is not copied."""
     ref = _REF.pack(*snapshot)
     crc = zlib.crc32(raft_state, zlib.crc32(ref))
     return _head(stamp, offset, _Head(_STATE, sequence, len(ref) + len(raft_state), crc)) + ref, raft_state
 
 
 def confirmation(stamp: bytes, offset: int, sequence: int) -> bytes:
-    """Makes the confirmation that state record `sequence`, which ends at `offset`, is durable.
+    """Returns the confirmation that state record `sequence`, which ends at `offset`, is durable.
 
-    It is shorter than any state record.
+    A confirmation is shorter than any state record, so the next record overwrites all of it.
     """
     return _head(stamp, offset, _Head(_CONFIRMATION, sequence, 0, 0))
 
@@ -138,7 +136,7 @@ def _head_crc(stamp: bytes, offset: int, start: bytes) -> int:
 
 
 def recover(log: bytes, name: str = "log") -> Recovered:
-    """Reads the last good record in `log`, the contents of file `name`.
+    """Returns the last good record in `log`, which is the contents of the file `name`.
 
     Raises:
         UsageError: the log has another version of this format.
@@ -148,7 +146,7 @@ def recover(log: bytes, name: str = "log") -> Recovered:
 
 
 def recover_all(log: bytes, name: str = "log") -> list[Recovered]:
-    """As `recover`, but reads every good record, in order. For logs whose records add to each other.
+    """Like `recover`, but returns every good record, in order. Use it for logs whose records are incremental.
 
     Raises:
         UsageError, DiskCorruption: as `recover`.
@@ -157,7 +155,7 @@ def recover_all(log: bytes, name: str = "log") -> list[Recovered]:
 
 
 def _replay(log: bytes, name: str) -> Iterator[Recovered]:
-    """Yields the good records in order, at least one. `dropped` of the last one counts the bytes behind it."""
+    """Yields the good records in order; there is always at least one. Only the last has a `dropped` other than 0."""
     stamp = _stamp(log, name)
     begin, last = HEADER_SIZE, _state_at(log, stamp, HEADER_SIZE)
     if last is None:  # a log gets its name once its first record is durable
@@ -215,7 +213,7 @@ def _head_at(log: bytes, stamp: bytes, offset: int) -> _Head | None:
 
 
 def _state_at(log: bytes, stamp: bytes, offset: int) -> _Head | None:
-    """The head of the state record at `offset`, or None if there is no whole record."""
+    """Returns the head of the state record at `offset`, or None if no intact state record starts there."""
     head = _head_at(log, stamp, offset)
     if head is None or head.kind != _STATE:
         return None
@@ -225,7 +223,7 @@ def _state_at(log: bytes, stamp: bytes, offset: int) -> _Head | None:
 
 
 def _heads(log: bytes, stamp: bytes, start: int) -> Iterator[tuple[int, _Head]]:
-    """Finds all heads from `start` on, at any offset. Yields each with its offset."""
+    """Yields (offset, head) for each valid record head from `start` on, whatever its alignment."""
     offset = log.find(_RECORD_MAGIC, start)
     while offset >= 0:
         if head := _head_at(log, stamp, offset):

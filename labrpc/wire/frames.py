@@ -1,4 +1,4 @@
-"""What the coordinator and a host send each other: inbox items to the host, timed effects back.
+"""The frames that the coordinator and a host exchange: inbox items to the host, and timed effects back.
 
     coordinator --inbox items--> host --effects, each at its own instant--> coordinator
 
@@ -50,7 +50,7 @@ class _Frame(msgspec.Struct, array_like=True, tag=True, gc=False):
 
 
 class StalledLine(msgspec.Struct, array_like=True, frozen=True):
-    """A line at which threads stall; see `labrpc.virtual.line_stalls`. Each `variant` draws other stalls."""
+    """A source line at which threads stall; see `labrpc.virtual.line_stalls`. `variant` varies the random stalls."""
 
     file: str
     line: int
@@ -60,9 +60,9 @@ class StalledLine(msgspec.Struct, array_like=True, frozen=True):
 class HostSettings(msgspec.Struct, array_like=True):
     """The settings of one incarnation of a host: its name, its random streams and how it is disturbed.
 
-    `key`, `path` and `calm` are for its `Streams`, and so are `overrides`, which are (stream, decision, value) triples.
-    `stretch_steps`, `changes`, `locks_between_stalls` and `stalls_calls_only` are for its `StallPlan`. A host
-    that `is_stormy` can be stalled at locks, and may wait for a lock for any time.
+    `key`, `path`, `calm` and `overrides` configure its `Streams`. Each override is a (stream, decision, value) triple.
+    `stretch_steps`, `changes`, `locks_between_stalls` and `stalls_calls_only` configure its `StallPlan`. If `is_stormy`
+    is set, threads can be stalled at locks, and may wait for a lock without a time limit.
     """
 
     name: str
@@ -82,9 +82,9 @@ class HostSettings(msgspec.Struct, array_like=True):
     stalls_calls_only: bool = False
     is_stormy: bool = False
     program: str = ""
-    """Unused. Stored inboxes have a value in this position."""
+    """Unused. It holds this position because recorded inboxes have a value here."""
     stalls_at_variables: bool = False
-    """False only in inboxes that were recorded without these preemption points."""
+    """Whether threads also stall at shared closure and global variables. False only in inboxes recorded without it."""
     stalled_line: StalledLine | None = None
 
 
@@ -92,7 +92,7 @@ class HostSettings(msgspec.Struct, array_like=True):
 
 
 class Boot(_Frame):
-    """Start the program, a module with `boot(host)`. `ends` are the names of the hosts it may call, in order.
+    """Starts `program`, a module with a function `boot(host)`. `ends` names the hosts that it may call, in order.
 
     `files` is the host's encoded `labrpc.storage.file_system.tree.Tree`, if its files survive crashes.
     """
@@ -106,7 +106,7 @@ class Boot(_Frame):
 
 
 class Request(_Frame):
-    """An RPC arrives: run handler `method` ("Raft.request_vote") on a thread of its own."""
+    """An incoming RPC. The host runs the handler `method`, such as "Raft.request_vote", on a new thread."""
 
     call: int
     method: str
@@ -114,7 +114,7 @@ class Request(_Frame):
 
 
 class Reply(_Frame):
-    """The outcome of a call that this host made. `payload` is None if the call was lost. `error` names its misuse."""
+    """The outcome of an RPC that this host made. `payload` is None if it was lost. `error` says why it was refused."""
 
     call: int
     payload: bytes | None
@@ -122,9 +122,10 @@ class Reply(_Frame):
 
 
 class Control(_Frame):
-    """The test calls the program's method `name` with the encoded tuple of arguments `payload`.
+    """A call from the test to the program's method `name`. `payload` is the encoded tuple of arguments.
 
-    The test has had the results of `answered` earlier calls to this incarnation, so those happen before this one.
+    `answered` counts the earlier calls to this incarnation that have returned. They happen before this call, as far as
+    the race detector is concerned.
     """
 
     control: int
@@ -141,7 +142,7 @@ class SetClock(_Frame):
 
 
 class Disturb(_Frame):
-    """A fault within the host; see `Coordinator.disturb`."""
+    """Injects a fault into the host; see `Coordinator.disturb`."""
 
     kind: str
     ns: int
@@ -149,21 +150,24 @@ class Disturb(_Frame):
 
 
 class Dump(_Frame, omit_defaults=True):
-    """Answer with a `Diagnosis` of kind `threads`: every thread, its stack, what it waits for and who holds it.
+    """Asks the host to list its threads, with their stacks and what they wait for, in a `Diagnosis` of kind `threads`.
 
-    `overdue` is the name of a call from the test that has not returned, if that is why the host is asked.
+    `overdue` names the call from the test that has not returned, if that is the reason for asking.
     """
 
     overdue: str = ""
 
 
 class Packet(_Frame):
-    """What sockets send, as an effect to host `peer` and as an inbox item from it. "" is whoever has bound `port`.
+    """A unit of socket traffic. As an effect it goes to host `peer`; as an inbox item it comes from `peer`.
 
-    TCP has the kinds `connect`, `accept`, `data`, `window` (`port` more bytes were read), `close`, `reset` and
-    `timeout`; `flow` names the connection. UDP has `datagram`. `sender` is the source's address as the target sees it.
-    The kinds `listen` and `bind` tell the coordinator that the host has a port of TCP or UDP. `address` goes with
-    `port`, if it is a loopback address other than 127.0.0.1.
+    An empty `peer` means the host that has bound `port`. `sender` is the source's address as the target sees it.
+    `address` qualifies `port` if it is a loopback address other than 127.0.0.1. The values of `kind` are:
+
+    - TCP: `connect`, `accept`, `data`, `window` (`port` more bytes were read), `close`, `reset` and `timeout`. `flow`
+      names the connection.
+    - UDP: `datagram`.
+    - `listen` and `bind`, which register a TCP or a UDP port of the host with the coordinator.
     """
 
     at: int
@@ -182,7 +186,7 @@ InboxItem = Boot | Request | Reply | Control | SetClock | Disturb | Dump | Packe
 
 
 class Consumed(_Frame):
-    """The program has read `count` bytes of connection `flow`. To accept the connection counts as one byte."""
+    """The program has read `count` bytes from connection `flow`. Accepting the connection counts as one byte."""
 
     at: int
     flow: str
@@ -200,7 +204,7 @@ class Call(_Frame):
 
 
 class Answer(_Frame):
-    """The handler of request `call` returned; `payload` is None when it died."""
+    """The handler of request `call` has finished. `payload` is its encoded reply, or None if the handler died."""
 
     at: int
     call: int
@@ -209,7 +213,7 @@ class Answer(_Frame):
 
 
 class Save(_Frame):
-    """Save `number` was handed to the disk. `snapshot` None keeps the one there is."""
+    """The host has started save `number`. A `snapshot` of None keeps the current snapshot."""
 
     at: int
     number: int
@@ -248,12 +252,12 @@ class Output(_Frame):
 
 
 LEAST_OUTPUT = 48
-"""Each piece of output counts as at least this many bytes. This keeps a step within its limit of effects."""
+"""Each piece of output counts as at least this many bytes, so the output limit also bounds the number of effects."""
 LONGEST_PATH = 200
 
 
 class FileChange(_Frame):
-    """The host has written `data` into a file that does not survive, at `offset`. With -1 the file is gone."""
+    """The host has written `data` at `offset` of a file that does not survive crashes. Offset -1 removes the file."""
 
     at: int
     path: str
@@ -262,11 +266,11 @@ class FileChange(_Frame):
 
 
 class DiskChange(_Frame):
-    """The host changes or syncs `inode`, one of the files that survive crashes. `path` and `target` are for people.
+    """The host changes or syncs `inode`, a file that survives crashes. `path` and `target` are only for display.
 
-    `number` is the offset of a `write`, the size of a `resize`, the mode of a `create` or a `stamp`, and pairs a
-    `synced` with its `sync`. A `create`, `link`, `rename` or `remove` has `entries`: a directory's inode, a name, and
-    whether the name now stands for the file or for nothing. `time_ns` becomes the time of the last change.
+    `number` depends on `action`: it is the offset of a `write`, the size of a `resize`, the mode of a `create` or a
+    `stamp`, or the id that pairs a `sync` with its `synced`. A `create`, `link`, `rename` or `remove` has `entries`,
+    each (directory's inode, name, whether the name is added or removed). `time_ns` is the new modification time.
     """
 
     at: int
@@ -281,7 +285,10 @@ class DiskChange(_Frame):
 
 
 class Annotation(_Frame):
-    """Annotation `number` of this incarnation, counted from 1. With `lasts` it continues until it is ended."""
+    """The host adds a note to the timeline. `number` counts this incarnation's annotations from 1.
+
+    If `lasts` is set, the annotation continues until an `AnnotationEnd` ends it.
+    """
 
     at: int
     number: int
@@ -323,7 +330,7 @@ class Diagnosis(_Frame, tag="Report", omit_defaults=True):  # stored recordings 
 
 
 class Raced(_Frame):
-    """The race detector's new findings. It is the last effect of a step, and no event of the run."""
+    """The data races that the detector has newly found. This is the last effect of a step, and is not journaled."""
 
     at: int
     races: list[Race]

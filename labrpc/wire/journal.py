@@ -8,7 +8,7 @@ diagnoses, are in the journal but not in the hash: they may hold addresses and p
 
 A journal's file begins with a line that names the format and its version. Frames follow: each is a length of four bytes
 (big-endian) and an event in MessagePack. An empty frame ends the file. docs/journal.md lists the events and their
-fields. Any change of the fields or of their meaning makes a new version. A reader takes its own version and earlier
+fields. Any change of the fields or of their meaning makes a new version. A reader accepts its own version and earlier
 ones.
 """
 
@@ -54,7 +54,7 @@ class _Event(msgspec.Struct, array_like=True, tag=True, gc=False):
 
 
 class Booted(_Event):
-    """A new incarnation of `host` starts; its disk holds this many bytes."""
+    """A new incarnation of `host` starts. The sizes are those of the raft state and snapshot on its disk, in bytes."""
 
     host: str
     incarnation: int
@@ -63,7 +63,7 @@ class Booted(_Event):
 
 
 class Stopped(_Event):
-    """The incarnation is over: `how` is `crash` or `shutdown`."""
+    """An incarnation of `host` ends. `how` is `crash` or `shutdown`."""
 
     host: str
     incarnation: int
@@ -71,7 +71,7 @@ class Stopped(_Event):
 
 
 class Sent(_Event):
-    """`source` sends message `message`: the reply to request `reply_to`, or a request if that is 0."""
+    """`source` sends message number `message`. It is the reply to request `reply_to`, or a request if that is 0."""
 
     message: int
     reply_to: int
@@ -123,7 +123,7 @@ class Applied(_Event):
 
 
 class Controlled(_Event):
-    """The test calls control `name` of `host` with the encoded tuple of arguments."""
+    """The test calls method `name` of `host`. `control` numbers the call, and `payload` encodes its arguments."""
 
     host: str
     control: int
@@ -132,7 +132,7 @@ class Controlled(_Event):
 
 
 class Returned(_Event):
-    """Control call `control` returns an encoded value."""
+    """The test's call number `control` returns. `payload` is the encoded result."""
 
     host: str
     control: int
@@ -157,8 +157,8 @@ class Printed(_Event):
 class Annotated(_Event):
     """`host` put a note on the timeline. Not hashed.
 
-    `AnnotationEnded` with the same `number` ends it; 0 means that no such event will come. If none comes, an annotation
-    with `lasts` continues to the end of the incarnation, and any other is an instant.
+    An `AnnotationEnded` with the same `number` ends the note; number 0 means that none will come. A note that is never
+    ended marks an instant, unless `lasts` is set: then it continues to the end of the incarnation.
     """
 
     host: str
@@ -169,7 +169,7 @@ class Annotated(_Event):
 
 
 class AnnotationEnded(_Event):
-    """Annotation `number` of `host`'s incarnation has lasted until now. Not hashed."""
+    """Annotation `number` of `host`'s current incarnation ends. Not hashed."""
 
     host: str
     number: int
@@ -237,13 +237,13 @@ class Journal:
 
     @property
     def kinds(self) -> list[type]:
-        """All kinds of events."""
+        """All event classes."""
         return list(self._subscribers)
 
     def subscribe(self, listener: Callable[[Any], None], kinds: Iterable[type], *, first: bool = False) -> None:
-        """Calls `listener` with each event of these `kinds` as it is appended, before the `listeners`.
+        """Calls `listener` with each event of these `kinds` as it is appended. Subscribers run before `listeners`.
 
-        With `first` it comes before earlier subscribers too, so it also gets an event at which they end the run.
+        With `first`, it also runs before earlier subscribers, so it sees an event even if they end the run on it.
         """
         for kind in kinds:
             self._subscribers[kind].insert(0 if first else len(self._subscribers[kind]), listener)
@@ -267,17 +267,16 @@ class Journal:
             listener(event)
 
     def __iter__(self) -> Iterator[Any]:
-        """The events in order, decoded one at a time."""
         for data in self.encoded():
             yield _decoder.decode(data)
 
     def digest(self) -> str:
-        """The hash of all hashed events so far, 32 hexadecimal digits."""
+        """Returns the hash of the events so far, as 32 hexadecimal digits. `UNHASHED` events are left out."""
         self._absorb()
         return self._hash.hexdigest()
 
     def write(self, file: IO[bytes]) -> None:
-        """Writes all events for `Journal.read`."""
+        """Writes all events to `file`, in the format that `Journal.read` reads."""
         file.write(_HEADER % VERSION)
         file.writelines(map(socket_messages.frame, self.encoded()))
         file.write(socket_messages.frame(b""))
@@ -287,12 +286,12 @@ class Journal:
         """Reads a journal that `write` wrote.
 
         Args:
-            partial: whether to accept a file that is cut short. The journal then has the whole events, and `cut_short`
+            partial: whether to accept a truncated file. The journal then has only the complete events, and `cut_short`
                 is set.
 
         Raises:
-            ValueError: the file is no journal, has a newer version, is damaged or is cut short. The text says after how
-                many events.
+            ValueError: the file is not a journal, has a newer version, is damaged or is truncated. The text says after
+                how many events.
         """
         journal = cls()
         has_header = _read_header(file)
@@ -311,19 +310,19 @@ class Journal:
         return journal
 
     def close(self) -> None:
-        """Frees the temporary file, if there is one."""
+        """Discards the events, and removes the temporary file if there is one."""
         if self._file is not None:
-            with contextlib.suppress(OSError):  # of a full disk, which an append has reported
+            with contextlib.suppress(OSError):  # the disk is full, and `append` has already reported it
                 self._file.close()
             self._file = None
         self._spilled = 0
         self._chunks.clear()
 
     def encoded(self) -> Iterator[bytes]:
-        """The events in order, in MessagePack."""
+        """Yields the events in order, each encoded in MessagePack."""
         # There may be several readers, and events may be appended and moved to the file between two steps of a reader.
-        # So each reader keeps its own position, and its position in the file also while it reads chunks. What is in the
-        # file never changes.
+        # So each reader keeps its own event count and file offset, and advances the offset even while it reads events
+        # from memory. Bytes in the file never change.
         done = place = 0
         block, begin = b"", 0
         while True:
@@ -354,7 +353,7 @@ class Journal:
         """Moves the events in memory to a temporary file.
 
         Raises:
-            HarnessError: it cannot be written.
+            HarnessError: the file cannot be written.
         """
         for data in self._unhashed_yet:  # one by one: joined, large events would need their memory twice
             self._hash.update(data)
@@ -376,10 +375,10 @@ class Journal:
 
 
 def _read_header(file: IO[bytes]) -> bool:
-    """Whether the header is whole.
+    """Reads the header line of a journal file. Returns False if the file ends inside the header.
 
     Raises:
-        ValueError: it is not a journal's header, or its version is newer than this code.
+        ValueError: the line is not a journal's header, or its version is newer than this code.
     """
     line = file.readline(_LONGEST_HEADER)
     found = re.fullmatch(rb"raftlab-journal ([1-9]\d*)\n", line)

@@ -2,8 +2,8 @@
 
     deque([1, 2], maxlen=5) --taken_apart--> ["collections:deque", [(), 5], None, [1, 2]] --put_together--> a copy
 
-It uses the protocol of `copy` and `pickle`. A class or function travels as its name, `module:qualified name`. Whoever
-decodes says what a name stands for, so bytes from elsewhere can call nothing that the reader has not allowed.
+It uses the protocol of `copy` and `pickle`. A class or function is encoded as its name, `module:qualified name`. The
+decoder's caller resolves these names, so untrusted bytes can call only what that caller allows.
 """
 
 from __future__ import annotations
@@ -27,28 +27,30 @@ EVERYWHERE = frozenset(
 
 _OF_ONE_HOST = frozenset({"threading", "_thread", "queue", "_queue", "concurrent", "labrpc"})
 _NEW = "+"
-"""A prefix of a class's name: make the object without calling its constructor."""
+"""A prefix of a class's name. It means that the object is created with `__new__`, without calling `__init__`."""
 
 
 class CannotTravel(Exception):
-    """`part` of a value cannot be encoded, for `reason`."""
+    """Raised when `part` of a value cannot be encoded. `reason` explains why."""
 
     def __init__(self, part: Any, reason: str) -> None:
         self.part, self.reason = part, reason
 
 
 def name_of(thing: Any) -> str:
-    """The name under which a class or function travels."""
+    """Returns the name under which a class or function is encoded: `module:qualified name`."""
     if thing.__name__ in ("set", "frozenset") and isinstance(thing, type):  # a virtual host has its own
         return f"builtins:{thing.__name__}"
     return f"{thing.__module__}:{thing.__qualname__}"
 
 
 def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
-    """[name] for a class or function. Else [name, arguments, state, items, pairs], without what is missing at the end.
+    """Splits `value` into [name, arguments, state, items, pairs], as `__reduce_ex__` does, without trailing Nones.
+
+    For a class or function, returns just [name].
 
     Args:
-        named: as `name_of`; it raises `LookupError` if no reader could find the thing by its name.
+        named: works like `name_of`, but raises `LookupError` if no reader could find the object by its name.
 
     Raises:
         CannotTravel: `value` cannot be copied, or means nothing on another host.
@@ -80,7 +82,7 @@ def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
 
 
 def put_together(parts: Sequence[Any], find: Callable[[str], Any]) -> Any:
-    """The inverse of `taken_apart`. `find` returns the class or function of a name."""
+    """Rebuilds a value from the `parts` that `taken_apart` returned. `find` looks up a class or function by name."""
     name, arguments, state, items, pairs = (*parts, None, None, None, None)[:5]
     make = find(name.removeprefix(_NEW))
     if arguments is None:

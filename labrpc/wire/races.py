@@ -8,7 +8,7 @@ __all__ = ["Access", "Caller", "Race"]
 
 
 class Caller(Struct, frozen=True, array_like=True):
-    """A call that was under way."""
+    """One frame of the call stack at the time of an access."""
 
     file: str
     line: int
@@ -16,14 +16,14 @@ class Caller(Struct, frozen=True, array_like=True):
 
 
 class Access(Struct, frozen=True, array_like=True):
-    """One read or write.
+    """One read or write of a variable.
 
     Attributes:
-        file: its short path; "" if the lab has read the variable on a thread that runs no code under test.
-        locks: the names of the locks that its thread held.
-        callers: the innermost first. They may be unknown for the earlier access of a race.
-        by_lab: whether the lab has read the variable, to send what `function` had returned.
-        epoch: equal for the accesses that a thread makes between two releases.
+        file: the short path of the source file, or "" if the lab read the variable on a thread without code under test.
+        locks: the names of the locks that the thread held.
+        callers: the call stack, innermost first. It may be unknown for the earlier access of a race.
+        by_lab: whether the lab itself read the variable, in order to send the value that `function` had returned.
+        epoch: a number shared by all accesses that a thread makes between two releases, such as of a lock.
     """
 
     file: str
@@ -41,12 +41,12 @@ class Access(Struct, frozen=True, array_like=True):
 
 
 class Race(Struct, frozen=True, array_like=True):
-    """Two accesses of different threads that nothing orders. At least one writes.
+    """Two accesses by different threads with no synchronization between them. At least one is a write.
 
     Attributes:
-        variable: such as `Raft.current_term`.
-        first, second: if only one of them holds a lock, that is the second.
-        guard: the lock under which the variable is used elsewhere; "" if there is none.
+        variable: its name, such as `Raft.current_term`.
+        first, second: the accesses. If only one of them holds a lock, that is `second`.
+        guard: the lock that protects the variable elsewhere, or "" if there is none.
         others: further variables that race for the same reason.
     """
 

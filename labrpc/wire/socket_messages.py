@@ -17,19 +17,19 @@ LONGEST = 1 << 28
 
 
 def frame(message: bytes) -> bytes:
-    """Puts the length before `message`."""
+    """Returns `message` with its 4-byte length in front."""
     return len(message).to_bytes(_HEADER, "big") + message
 
 
 def read(file: IO[bytes]) -> bytes | None:
-    """Reads one message from a buffered file or pipe; None if that ends before the message does."""
+    """Reads one message from a buffered file or pipe. Returns None if the input ends before the message is complete."""
     head = file.read(_HEADER)
     size = int.from_bytes(head, "big")
     return message if len(head) == _HEADER and len(message := file.read(size)) == size else None
 
 
 async def read_async(read_exactly: Callable[[int], Awaitable[bytes]]) -> bytes | None:
-    """As `read`, with the `readexactly` of an `asyncio.StreamReader`."""
+    """Like `read`, but asynchronous. `read_exactly` is the `readexactly` method of an `asyncio.StreamReader`."""
     try:
         return await read_exactly(int.from_bytes(await read_exactly(_HEADER), "big"))
     except EOFError:
@@ -47,7 +47,7 @@ def send(connection: socket.socket, message: bytes, files: list[int] | None = No
 
 
 def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float = math.inf) -> bytes | None:
-    """Receives one message, or None if the connection has ended.
+    """Receives one message. Returns None if the connection has closed.
 
     The other side must send nothing more until it is asked again, because this function may read beyond the message.
 
@@ -56,7 +56,7 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
 
     Raises:
         ValueError: the message claims more than `most` bytes.
-        BlockingIOError: nothing came within the socket's own time limit, or the message was not whole `within_s`.
+        BlockingIOError: the socket's own timeout expired, or the message was not complete after `within_s`.
     """
     head = connection.recv(65536)
     if int.from_bytes(head[:_HEADER], "big") == len(head) - _HEADER <= most:  # nearly all arrive in one piece
@@ -84,7 +84,7 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
 
 
 def _check(deadline: float, within_s: float) -> float:
-    """Checks the deadline of an incomplete message. The first call sets it."""
+    """Raises `BlockingIOError` if `deadline` has passed. Else returns it, or `within_s` from now if it is still inf."""
     now = time.monotonic()
     if now > deadline:
         raise BlockingIOError(f"a message was not whole within {within_s:g} s")
@@ -106,11 +106,11 @@ class Splitter:
 
     @property
     def left(self) -> int:
-        """Bytes received of a message that is not complete."""
+        """The number of buffered bytes, which belong to an incomplete message."""
         return len(self._data)
 
     def feed(self, piece: bytes) -> list[bytes]:
-        """Takes the next bytes. Returns the messages that they complete.
+        """Adds the next `piece` of the stream, and returns the messages that are now complete.
 
         Raises:
             ValueError: a message claims more than `most` bytes.

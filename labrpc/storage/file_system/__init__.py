@@ -4,8 +4,8 @@
                                               ^                                        |
                                               '------- the next start <-- a crash, perhaps with a loss of power
 
-A host runs ahead within a step, so its own tree may hold changes that a crash takes back. The coordinator's tree has
-only those that have happened. `labrpc.hosts.code.stdlib.files` builds Python's modules on the system calls.
+A host runs ahead within a step, so its own tree may hold changes that a crash undoes. The coordinator's tree has only
+the changes whose time has come. `labrpc.hosts.code.stdlib.files` builds Python's modules on the system calls.
 
 Files, pipes, sockets and the standard streams share one table of descriptors. A sync takes at least 0.2 ms, while other
 threads go on. `cluster.shutdown` detaches the files before it calls `kill()`. Timelines show changes under the topics
@@ -13,7 +13,7 @@ threads go on. `cluster.shutdown` detaches the files before it calls `kill()`. T
 
 Differences from Linux, besides those in the manual:
 
-- A server may have 509 open files. Holes take room. A full disk cuts a write short, and the next raises `ENOSPC`.
+- A server may have 509 open files. Holes in files use space. A full disk cuts a write short; the next raises `ENOSPC`.
 - Text is UTF-8 by default, and directories are listed in the order of names.
 - `/dev` has only `null`, `stdin`, `stdout` and `stderr`.
 - `chown` does nothing. A file has one time, that of its last change. A directory has size 0 and one link.

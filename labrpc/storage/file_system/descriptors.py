@@ -1,6 +1,6 @@
-"""A host's one table of descriptors, for files, pipes, sockets and the standard streams.
+"""A host's table of file descriptors, shared by files, pipes, sockets and the standard streams.
 
-`host.folder` is the table. Each kind of thing that can be open is a subclass of `Description`. Once it is added,
+`host.folder` is the table. Each kind of open object is a subclass of `Description`. Once an object is in the table,
 `os.read`, `os.write`, `os.close`, `os.dup`, `os.fstat`, `os.set_blocking`, `fcntl` and `open` work on it.
 """
 
@@ -25,13 +25,13 @@ _LIMIT = 1 << 20
 
 
 def failure(number: int, path: Any = None, hint: str = "") -> OSError:
-    """The error of a system call. It is of the subclass that `number` stands for."""
+    """Returns the `OSError` for the errno `number`, such as a `FileNotFoundError`. `hint` is added to its message."""
     text = os.strerror(number) + (hint and f" ({hint})")
     return OSError(number, text) if path is None else OSError(number, text, os.fspath(path))
 
 
 def fileno(file: Any) -> int:
-    """The descriptor for a call that also takes an open file."""
+    """Returns the descriptor of `file`, which is an int or an object with a `fileno` method."""
     fd = operator.index(file.fileno() if hasattr(file, "fileno") else file)
     if fd < 0:
         raise ValueError(f"file descriptor cannot be a negative integer ({fd})")
@@ -45,14 +45,14 @@ def natural(number: int) -> int:
 
 
 class Description:
-    """Something that is open. `os.dup` gives it a further descriptor."""
+    """An open file, pipe, socket or stream: POSIX's "open file description". Several descriptors may refer to it."""
 
     mode = stat.S_IFIFO | 0o600
-    """Its `st_mode`."""
+    """The `st_mode` that `os.fstat` reports."""
     flags = O_RDWR
-    """As for `F_GETFL`. The table checks the access mode, and the description obeys `O_NONBLOCK`."""
+    """The flags that `F_GETFL` returns. `Descriptors` enforces the access mode, and subclasses obey `O_NONBLOCK`."""
     references = 0
-    """How many descriptors it has."""
+    """How many descriptors refer to this description."""
 
     @property
     def is_readable(self) -> bool:
@@ -63,14 +63,14 @@ class Description:
         return self.flags & O_ACCMODE != O_RDONLY
 
     def read(self, size: int) -> bytes:
-        """Serves `os.read`. It may wait, and so may `write`."""
+        """Implements `os.read`. Both this method and `write` may block."""
         raise failure(errno.EINVAL)
 
     def write(self, data: bytes) -> int:
         raise failure(errno.EINVAL)
 
     def events(self) -> int:
-        """What `select.poll` reports now."""
+        """Returns the event mask that `select.poll` would report now."""
         return POLLIN | POLLOUT
 
     def release(self) -> None:
@@ -78,16 +78,16 @@ class Description:
 
 
 class Descriptors:
-    """The table of one incarnation. Methods that are named as in `os` must be called with `mu` held once."""
+    """The descriptor table of one incarnation. Call the methods named after `os` functions with `mu` held once."""
 
     def __init__(self) -> None:
         self.mu = threading.RLock()
-        """For real hosts. A virtual host is never preempted in a system call, except where that waits."""
+        """Needed on real hosts only: a virtual host is never preempted in a system call, unless the call blocks."""
         self.descriptions: dict[int, Description] = {}
         self._inheritable = {0, 1, 2}
 
     def add(self, description: Description, lowest: int = 0) -> int:
-        """Gives `description` the lowest free descriptor."""
+        """Adds `description` under the first free descriptor from `lowest` on, and returns that descriptor."""
         while lowest in self.descriptions:
             lowest += 1
         self.descriptions[lowest] = description
@@ -95,7 +95,7 @@ class Descriptors:
         return lowest
 
     def description(self, fd: Any) -> Description:
-        """What is open under a descriptor, or under that of an object with `fileno`."""
+        """Returns the description that is open under `fd`, which is an int or an object with a `fileno` method."""
         found = self.descriptions.get(fd if isinstance(fd, int) else fileno(fd))
         if found is None:
             raise failure(errno.EBADF)

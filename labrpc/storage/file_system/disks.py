@@ -18,12 +18,12 @@ DISK_SIZE = 64 << 20
 
 
 class Disks:
-    """Keeps a `ServerDisk` for each host, and makes the journal's events about them.
+    """Keeps a `ServerDisk` for each host, and creates the journal events for their changes and losses.
 
     Args:
-        power_loss: whether a crash may lose what is not synced.
+        power_loss: whether a crash may lose changes that are not synced.
         disk_size: how many bytes the files of one host may have together.
-        files: path -> contents of the files that each host finds at its first start.
+        files: the files that each host finds at its first start, as contents by path.
 
     Raises:
         UsageError: `files` has an invalid path or content, or does not fit into `disk_size`.
@@ -42,14 +42,17 @@ class Disks:
         return self._disks[host]
 
     def apply(self, now: int, host: str, change: DiskChange) -> Annotated:
-        """Makes `change`. Its event is not hashed, like other output: a path or a log may differ between machines."""
+        """Applies `change` to the disk of `host`, and returns the journal event that describes it.
+
+        The event is an annotation, which is not hashed, because a path or a log may differ between machines.
+        """
         self._disks[host].apply(change)
         return Annotated(
             now, host, SYNC_TOPIC if change.action in ("sync", "synced") else WRITE_TOPIC, in_words(change)
         )
 
     def crash(self, now: int, host: str, incarnation: int, streams: Streams) -> list[Faulted] | None:
-        """Crashes the disk of `host`. Returns an event for each loss, or None if it has kept its power."""
+        """Crashes the disk of `host`. Returns a journal event for each loss, or None if the power stayed on."""
         losses = self._disks[host].crash(streams.sub(host), incarnation)
         return None if losses is None else [Faulted(now, POWER_LOSS, f"{host} {loss}") for loss in losses]
 

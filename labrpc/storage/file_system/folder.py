@@ -1,4 +1,4 @@
-"""A host's whole file system, with the system calls on names. There are no symbolic links, owners or permissions."""
+"""A host's file system, with the system calls that take paths. It has no symbolic links, owners or permissions."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ SYSTEM_CALLS = (
     "utime", "write", "writev", "closerange", "dup2", "readv", "chown", "device_encoding", "fchdir", "fchown",
     "fstatvfs", "get_terminal_size",
 )  # fmt: skip
-"""The methods of `Folder` that stand for functions of `os`."""
+"""The methods of `Folder` that replace the `os` functions of the same names."""
 
 _BLOCK = 4096
 _LONGEST_NAME = 255
@@ -46,7 +46,10 @@ _STREAMS = ("/dev/stdin", "/dev/stdout", "/dev/stderr")
 
 
 class Folder(OpenFiles):
-    """One incarnation's files; see `OpenFiles`. If they do not survive, a file can be created in any directory."""
+    """The file system of one incarnation. It adds the system calls that take paths to `OpenFiles`.
+
+    If files do not survive crashes, creating a file also creates any missing directories above it.
+    """
 
     def __init__(self, host: FileHost, stored: bytes) -> None:
         super().__init__(host, stored)
@@ -115,7 +118,7 @@ class Folder(OpenFiles):
     fstatvfs = statvfs
 
     def listdir(self, path: Any = None) -> list[Any]:
-        """The names in a directory, sorted."""
+        """Returns the names in a directory, sorted."""
         path = "." if path is None else path
         directory = self._directory(path)
         beneath = self._installed(directory.path)
@@ -306,7 +309,7 @@ class Folder(OpenFiles):
             raise
 
     def _is_implied(self, directory: str) -> bool:
-        """Whether code may take it for granted that `directory` exists, as it does for that of its `__file__`."""
+        """Whether `directory` is created on demand because code may assume that it exists, like its source folder."""
         if not self.survives or self.host.has_source_in(directory):
             return True
         return (found := self._installed(directory)) is not None and found.is_directory
@@ -377,7 +380,7 @@ def _status(inode: Inode) -> os.stat_result:
 
 
 class DirEntry:
-    """See the standard library's `os.DirEntry`."""
+    """A stand-in for `os.DirEntry`."""
 
     __class_getitem__: Any = classmethod(GenericAlias)
 
@@ -413,8 +416,6 @@ class DirEntry:
 
 
 class _Entries(Iterator[DirEntry]):
-    """What `os.scandir` returns."""
-
     def __init__(self, entries: list[DirEntry]) -> None:
         self._entries = iter(entries)
 

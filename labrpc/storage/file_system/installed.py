@@ -1,4 +1,4 @@
-"""Real files that a project's host may read: code, and the data of packages. They lie beneath the host's own files."""
+"""Real files that a project's host may read: code and package data. A host's own file of the same path hides them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _MTIME_NS = 10**18
 
 
 class Installed(Inode):
-    """The real file or directory `name`. Its number, mode and time do not depend on the machine."""
+    """An inode for the real file or directory `name`. Its number, mode and time are the same on every machine."""
 
     path = ""
 
@@ -28,7 +28,7 @@ class Installed(Inode):
 
     @classmethod
     def find(cls, path: str, may_read: Callable[[str], bool]) -> Installed | None:
-        """What the real machine has at the host's absolute `path`, if the host may read it."""
+        """Returns the real file or directory at the host's absolute `path`, or None if it is missing or not allowed."""
         name = os.path.normpath(path[max(0, path.rfind(":") - 1) :] if os.name == "nt" else path)  # from the drive on
         try:
             mode = os.stat(name).st_mode if may_read(name) and "__pycache__" not in name else 0

@@ -1,4 +1,4 @@
-"""The system calls on a host's open files. `labrpc.storage.file_system.folder` adds those on names."""
+"""The system calls on a host's open files. `labrpc.storage.file_system.folder` adds the calls that take paths."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _LOCK_POLL_S = 0.001
 
 
 class FileHost(Protocol):
-    """A host as its files see it."""
+    """The interface that the file system needs from its host."""
 
     ended: bool
     has_mappings: bool
@@ -51,13 +51,13 @@ class FileHost(Protocol):
 
 
 class MemoryMap(Protocol):
-    """A part of a file in memory; see `labrpc.hosts.code.stdlib.mmap`."""
+    """A memory-mapped part of a file; see `labrpc.hosts.code.stdlib.mmap`."""
 
     def _store(self) -> None:
-        """Writes to the file what has changed in memory."""
+        """Writes the changes made in memory back to the file."""
 
     def _load(self, inode: Inode, offset: int, size: int) -> None:
-        """Reads these bytes anew, if it maps them."""
+        """Reloads `size` bytes at `offset` of `inode` into memory, if this mapping covers them."""
 
 
 class FileDescription(Description):
@@ -67,7 +67,7 @@ class FileDescription(Description):
         self._files, self.inode, self.flags = files, inode, flags
         self.place = 0
         self.lock = ""
-        """The `flock` that it holds: "shared", "exclusive" or none."""
+        """The `flock` held through this open file: "shared", "exclusive", or "" for none."""
 
     def release(self) -> None:
         if self.lock:
@@ -105,11 +105,11 @@ class _Output(Description):
 
 
 class OpenFiles(Descriptors):
-    """The descriptors of one incarnation, with the calls that only files have.
+    """The descriptor table of one incarnation, extended by the system calls that work only on files.
 
     Args:
-        stored: the encoded tree that the host starts with. Without one the files are for this incarnation only: calls
-            then take no time and are no effects, and the coordinator gets a copy that counts as output.
+        stored: the encoded tree that the host starts with. If it is empty, files last only for this incarnation. System
+            calls then take no time and are not effects, and the coordinator gets a copy of the files as output.
     """
 
     def __init__(self, host: FileHost, stored: bytes) -> None:
@@ -123,18 +123,18 @@ class OpenFiles(Descriptors):
         self._null = Inode(0, 0o020666)
         """/dev/null."""
         self._used = sum(len(inode.data) for inode in self.tree.inodes.values())
-        """Bytes of all files that have a name or are open."""
+        """The total size in bytes of all files that have a name or are open."""
         self._syncs = 0
 
     def file(self, fd: Any, otherwise: int = errno.EINVAL) -> FileDescription:
-        """Like `description`, but fails with the error `otherwise` if that is not a file."""
+        """Returns the open file `fd`. Raises an `OSError` with errno `otherwise` if `fd` is open but is not a file."""
         found = self.description(fd)
         if not isinstance(found, FileDescription):
             raise failure(otherwise)
         return found
 
     def is_redirected(self, fd: int) -> bool:
-        """Whether what is written to `fd` goes elsewhere than to the journal."""
+        """Whether `fd` is anything other than a standard output stream, which writes to the journal."""
         return not isinstance(self.descriptions.get(fd), _Output)
 
     def lseek(self, fd: int, position: int, whence: int, /) -> int:
@@ -191,7 +191,7 @@ class OpenFiles(Descriptors):
         self.sync_inode(*self.tree.inodes.values())
 
     def flock(self, fd: Any, kind: str, *, waits: bool) -> None:
-        """Takes a lock of this kind, or releases it; see `FileDescription.lock`."""
+        """Takes a "shared" or "exclusive" lock on the file, or releases the lock if `kind` is ""."""
         file = self.file(fd)
         file.lock = ""
         while kind and any(
@@ -204,10 +204,10 @@ class OpenFiles(Descriptors):
         file.lock = kind
         self.host.synchronize(file.inode)
 
-    # -------------------------------------------------------------- for mappings and for the calls on names
+    # -------------------------------------------------------------- for memory maps and for the calls that take paths
 
     def store(self, inode: Inode, offset: int, data: bytes) -> None:
-        """Writes `data`, for which there is room, and takes no time."""
+        """Writes `data` without letting time pass. The caller must have checked that the disk has room for it."""
         size = len(inode.data)
         self._used += max(0, offset + len(data) - size)
         if self.survives:
@@ -227,7 +227,7 @@ class OpenFiles(Descriptors):
         self._show(inode, min(old, size), max(old, size))
 
     def sync_inode(self, *inodes: Inode) -> None:
-        """Returns when the changes that these inodes have now are safe."""
+        """Blocks until all changes made to `inodes` so far are durable."""
         if not self.survives:
             return
         numbered = list(enumerate((inode for inode in inodes if inode.number in self.tree.inodes), self._syncs))
@@ -239,7 +239,7 @@ class OpenFiles(Descriptors):
             self._emit(DiskChange(0, "synced", inode.number, inode.path, number))
 
     def store_mappings(self) -> None:
-        """Writes what code has stored into the buffers of mappings."""
+        """Writes the changes in all memory maps back to their files."""
         with self.mu:
             for mapping in self._mapped():
                 mapping._store()
@@ -248,7 +248,7 @@ class OpenFiles(Descriptors):
         return [mapping for each in list(self.mappings.values()) if (mapping := each()) is not None]
 
     def _write(self, file: FileDescription, buffer: Any, offset: int | None = None) -> int:
-        """Writes as much as there is room for, at `offset` or else at the file's place."""
+        """Writes as much of `buffer` as fits on the disk, at `offset` or else at the file's current position."""
         data, inode = memoryview(buffer).tobytes(), file.inode
         if not file.is_writable:
             raise failure(errno.EBADF)
@@ -305,7 +305,7 @@ class OpenFiles(Descriptors):
         return [each for each in self.descriptions.values() if isinstance(each, FileDescription)]
 
     def _release(self, inode: Inode) -> None:
-        """Frees the room of a file if it has no name and is not open."""
+        """Frees the disk space of a file if it has no name and is not open."""
         if not inode.links and not any(file.inode is inode for file in self._open_files()):
             self._used -= len(inode.data)
 

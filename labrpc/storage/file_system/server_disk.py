@@ -1,12 +1,13 @@
 """The coordinator's copy of one host's files. It survives crashes, and tracks the changes that are not synced.
 
-A loss of power keeps what POSIX promises, and no more:
+A power loss keeps only what POSIX guarantees:
 
-- A file's data and size are safe once the file is synced. Of later changes it keeps all, none, or the first few. The
-  next write may then be torn: an append at any byte, an overwrite between sectors. Or some sectors miss later writes.
-- A creation, rename or removal is safe once its directory is synced. Until then it may be lost, as a whole. Later
-  changes of the same names are then lost too. So is the removal of a directory that is then not empty, and a rename
-  into a directory that is then not there.
+- A file's data and size are durable once the file is synced. Of the later changes, all, none or the first few survive.
+  The first lost write may be torn: an append at any byte, an overwrite at a sector boundary. Alternatively, the file
+  keeps its size but some sectors miss their later writes.
+- A creation, rename or removal is durable once its directory is synced. Until then it may be lost as a whole, and with
+  it every change that depends on it: later changes of the same names, the removal of a directory that is no longer
+  empty, and a rename into a directory that no longer exists.
 
 Each loss is one decision of a stream of random faults, and 0 loses nothing.
 """
@@ -26,21 +27,21 @@ from labrpc.wire.frames import DiskChange
 __all__ = ["POWER_LOSS", "SYNC_TOPIC", "WRITE_TOPIC", "ServerDisk", "in_words"]
 
 WRITE_TOPIC, SYNC_TOPIC = "file write", "file sync"
-"""The topics under which the journal notes the changes of files."""
+"""The tags of the journal annotations that record writes and syncs."""
 POWER_LOSS = "power loss"
-"""The kind of fault under which it notes each loss."""
+"""The `kind` of the `Faulted` event that records each loss."""
 
 SECTOR = 512
-"""Bytes that a disk overwrites in one piece."""
+"""The number of bytes that a disk overwrites atomically."""
 
 _BOUND = 1 << 30
 _SEVERITIES = ("none", "all", "some", "some")
-"""How much a crash is likely to lose. With "none" only the process dies, and the next crash may still lose it all."""
+"""How much unsynced data a crash loses. With "none" only the process dies, and the data stays unsynced."""
 _MOST_SHOWN = 4
 
 
 class _Write(NamedTuple):
-    """A write or a new size that is not synced, with the size that the file had and the bytes that it replaced."""
+    """An unsynced write or resize, with the file's previous size and the overwritten bytes, for undoing it."""
 
     sequence: int
     change: DiskChange
@@ -49,19 +50,19 @@ class _Write(NamedTuple):
 
 
 class _Naming(NamedTuple):
-    """A change of names that is not synced. `entries` has directory, name, old inode and new inode."""
+    """An unsynced create, link, rename or remove. Each item of `entries` is (directory, name, old inode, new inode)."""
 
     sequence: int
     change: DiskChange
     entries: list[tuple[Inode, str, Inode | None, Inode | None]]
     way: list[tuple[Inode, str]]
-    """For a rename into another directory, the entries that lead from there up to the root."""
+    """For a rename into another directory: the (parent, name) entries from that directory up to the root."""
     is_synced: bool = False
-    """Whether such a rename can only be lost with the name of that directory."""
+    """Whether this rename was synced, so that it is lost only if the target directory's own entry is lost."""
 
     @property
     def removed(self) -> Inode | None:
-        """What it has removed or replaced."""
+        """The inode that this change has removed or replaced, if any."""
         return self.entries[0][2]
 
 
@@ -71,11 +72,11 @@ class _Decision(NamedTuple):
 
 
 class ServerDisk:
-    """One host's files, with the changes that have happened so far.
+    """One host's files, and the unsynced changes that a power loss may undo.
 
     Args:
         tree: the files at the first start.
-        may_lose_power: whether a crash may lose what is not synced.
+        may_lose_power: whether a crash may lose changes that are not synced.
     """
 
     def __init__(self, tree: Tree, *, may_lose_power: bool) -> None:
@@ -85,14 +86,13 @@ class ServerDisk:
         self._writes: dict[Inode, list[_Write]] = {}
         self._namings: list[_Naming] = []
         self._syncs: dict[int, tuple[Inode, int]] = {}
-        """Number of a sync that has begun -> its inode, and the last change that it covers."""
+        """The syncs in progress, by number: the inode, and the sequence number up to which the sync covers changes."""
 
     def files(self) -> dict[str, bytes]:
-        """The contents of each file by its path."""
         return {path: bytes(inode.data) for path, inode in self._tree.walk() if not inode.is_directory}
 
     def mount(self) -> bytes:
-        """The encoded tree for the host's next start."""
+        """Returns the encoded tree for the host's next start."""
         return self._tree.encode()
 
     def apply(self, change: DiskChange) -> None:
@@ -138,7 +138,8 @@ class ServerDisk:
         for naming in reversed(self._namings):
             places = {(directory, name) for directory, name, _, _ in naming.entries}
             if naming.sequence < sequence and (places & needed or any(place[0] in directories for place in places)):
-                way = [] if naming.entries[0][3] in new_files else naming.way  # a safe name must not turn into none
+                # A file that had a durable name must keep one, so its rename also needs the path to the target.
+                way = [] if naming.entries[0][3] in new_files else naming.way
                 if way and way[0] in pending and not places & needed and naming.entries[1][0] not in directories:
                     unsafe.append(naming._replace(is_synced=True))
                     way = way[1:]
@@ -149,10 +150,12 @@ class ServerDisk:
         self._namings = unsafe[::-1]
 
     def crash(self, streams: Streams, incarnation: int) -> list[str] | None:
-        """Ends an incarnation. Returns what is lost, one sentence for each decision; None if the power has stayed on.
+        """Simulates a crash, which may lose unsynced changes.
+
+        Returns a sentence that describes each loss, or None if the power stayed on.
 
         Args:
-            streams: those of this host's crashes.
+            streams: the random streams for this host's crashes.
         """
         if not self._may_lose_power:
             return None
@@ -166,7 +169,7 @@ class ServerDisk:
             if writes and (decision := losses.draw(path, odds=2)):
                 draws = None if losses.is_total else Stream("", decision.value, None)
                 losses.record(decision, _lose_data(path, inode, writes, draws))
-        self._tree = Tree.decode(self._tree.encode())  # counts the links anew
+        self._tree = Tree.decode(self._tree.encode())  # recomputes the link counts
         self._writes, self._namings = {}, []
         return losses.sentences
 
@@ -194,7 +197,7 @@ class ServerDisk:
 
     @staticmethod
     def _obstacles(naming: _Naming, lost: Collection[tuple[Inode, str]]) -> list[tuple[Inode, str]]:
-        """Those of the `lost` entries without which `naming` cannot happen."""
+        """Returns the lost directory entries that `naming` depends on. If there are any, `naming` is lost too."""
         if stale := [(d, name) for d, name, old, _ in naming.entries if d.entries.get(name) is not old]:
             return stale
         if naming.removed is not None and naming.removed.entries:
@@ -207,7 +210,10 @@ def _creates_file(change: DiskChange) -> bool:
 
 
 class _Losses:
-    """The decisions of one loss of power. Each is numbered by its subject, so it holds in a run with fewer changes."""
+    """Draws and records the random decisions of one power loss.
+
+    A decision's number is a hash of its subject, so the decision still applies in a shrunk run with fewer changes.
+    """
 
     def __init__(self, streams: Streams, incarnation: int, *, is_total: bool) -> None:
         self.is_total = is_total
@@ -217,14 +223,14 @@ class _Losses:
         self._seen: Counter[str] = Counter()
 
     def draw(self, subject: str, *, odds: int) -> _Decision | None:
-        """None if `subject` survives. In a partial loss it is lost in one of `odds` cases."""
+        """Returns the decision to lose `subject`, or None if it survives. In a partial loss, 1 in `odds` is lost."""
         self._seen[subject] += 1
         number = zlib.crc32(f"{subject} {self._seen[subject]}".encode())
         value = self._stream.at(number, _BOUND, harmless=_BOUND)  # `record` records it, with its sentence
         return _Decision(number, value) if value >= (1 if self.is_total else _BOUND - _BOUND // odds) else None
 
     def record(self, decision: _Decision, sentence: str) -> None:
-        """Records the description of what `decision` has lost."""
+        """Records `decision`, with a `sentence` that describes the loss."""
         self.sentences.append(sentence)
         if self._ledger is not None:
             self._ledger.record(self._stream.name, *decision, detail=sentence)
@@ -238,7 +244,7 @@ def _set_entry(directory: Inode, name: str, inode: Inode | None) -> None:
 
 
 def _lose_data(path: str, inode: Inode, writes: list[_Write], draws: Stream | None) -> str:
-    """Takes some of `writes` back, or all if there are no `draws`. Returns what is lost, in words."""
+    """Undoes some of `writes` at random, or all of them if `draws` is None. Returns a description of the loss."""
     whole = bytes(inode.data)
     for write in reversed(writes):
         inode.resize(write.old_size)
@@ -264,7 +270,10 @@ def _lose_data(path: str, inode: Inode, writes: list[_Write], draws: Stream | No
 
 
 def _lose_sectors(path: str, inode: Inode, changes: list[DiskChange], draws: Stream, whole: bytes) -> str:
-    """Gives the file its latest size. About half of its sectors lose a random write and all later ones."""
+    """Replays `changes`, except that about half of the sectors miss a random write and all later ones.
+
+    The file gets its latest size. Returns a description of how it differs from `whole`, its contents before the crash.
+    """
     touched: dict[int, list[int]] = {}
     for place, change in enumerate(changes):
         for sector in _sectors(change):

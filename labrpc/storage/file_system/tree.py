@@ -1,4 +1,4 @@
-"""Files and directories in memory, and what each change does to them. A host and the coordinator both keep a tree."""
+"""An in-memory tree of files and directories, to which changes are applied. Host and coordinator each keep a copy."""
 
 from __future__ import annotations
 
@@ -15,14 +15,12 @@ DIRECTORY = stat.S_IFDIR | 0o755
 REGULAR = stat.S_IFREG | 0o644
 
 _Row = tuple[int, int, int, bytearray, dict[str, int]]
-"""An inode as it is sent: its number, mode, time of change, data and entries."""
+"""The encoded form of an inode: its number, mode, modification time, data and directory entries."""
 
 _decode = msgspec.msgpack.Decoder(tuple[int, int, list[_Row]]).decode
 
 
 class Inode:
-    """A file or a directory."""
-
     __slots__ = ("data", "entries", "is_directory", "links", "mode", "mtime_ns", "name", "number", "parent")
 
     def __init__(self, number: int, mode: int, mtime_ns: int = 0) -> None:
@@ -31,9 +29,9 @@ class Inode:
         self.data = bytearray()
         self.entries: dict[str, Inode] = {}
         self.links = 0
-        """How many entries name it."""
+        """How many directory entries refer to this inode."""
         self.parent, self.name = self, ""
-        """The directory and the name of its latest link. The root is its own parent."""
+        """The directory and the name of the inode's most recent link. The root is its own parent."""
 
     @property
     def path(self) -> str:
@@ -65,11 +63,11 @@ class Tree:
         self.inodes = {1: self.root}
         """The inodes that have a name, by number."""
         self.last_number = 1
-        """Numbers are never used again: a loss of power may bring a removed file back."""
+        """The highest inode number so far. Numbers are not reused, because a power loss may restore a removed file."""
         self._enter(self.root, "tmp", self._new(DIRECTORY))
 
     def apply(self, change: DiskChange, inode: Inode | None = None) -> None:
-        """Makes `change`. A host passes the `inode`, since it can change an open file that has no name any more."""
+        """Applies `change`. A host passes `inode`, because an open file that was unlinked is not in `inodes`."""
         if change.action == "create":
             inode = self._new(change.number, change.time_ns)
         inode = inode or self.inodes[change.inode]
@@ -97,7 +95,7 @@ class Tree:
         directory.entries[name].write(0, data)
 
     def walk(self) -> Iterator[tuple[str, Inode]]:
-        """The path and the inode of all that can be reached from the root, in the order of their names."""
+        """Yields (path, inode) for everything reachable from the root, depth first and sorted by name."""
         unvisited = [("", self.root)]
         while unvisited:
             path, inode = unvisited.pop()
@@ -132,7 +130,7 @@ class Tree:
         return inode
 
     def _enter(self, directory: Inode, name: str, inode: Inode | None) -> None:
-        """Links `name` in `directory` to `inode`. None removes the name."""
+        """Links `name` in `directory` to `inode`, or removes the name if `inode` is None."""
         old = directory.entries.pop(name, None)
         if inode is not None:
             directory.entries[name] = inode
