@@ -30,7 +30,7 @@ BLOCKED_LOOP = "blocked-loop"
 _PATIENCE_S, _POLL_S = 1.0, 0.001
 """How long a handler waits for the server to start its own loop before using `host_loop()`, and how often it checks."""
 
-_UNSEEN_S = 1.0
+_UNRETRIEVED_S = 1.0
 """How long a task's exception may stay unretrieved before the run fails."""
 
 
@@ -91,7 +91,7 @@ def _report_failures(host: Any, loop: Any, base: Any) -> None:
 
     def on_done(task: Any) -> None:
         if (error := python_internals.peek_exception(task)) is not None:
-            loop.call_later(_UNSEEN_S, report_if_unseen, task, error.__traceback__)
+            loop.call_later(_UNRETRIEVED_S, report_if_unseen, task, error.__traceback__)
 
     def report_if_unseen(task: Any, traceback: TracebackType) -> None:
         is_unseen = python_internals.is_exception_unretrieved(task)
@@ -122,7 +122,7 @@ def run_on_loop(host: Any, coroutine: Coroutine[Any, Any, Any]) -> Any:
     """Runs `coroutine` on the server's event loop and waits for it. Returns its result, or raises its exception."""
     asyncio, time = map(host.loader.import_module, ("asyncio", "time"))
     for _ in range(round(_PATIENCE_S / _POLL_S)):
-        own = (each for each in list(host.stdlib.get("loops", ())) if each.is_running())
+        own = (candidate for candidate in list(host.stdlib.get("loops", ())) if candidate.is_running())
         if (loop := host.stdlib.get("loop") or next(own, None)) is not None:
             break
         time.sleep(_POLL_S)
@@ -230,7 +230,7 @@ def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
         frame = frame.f_back
     if frame is None or not stack or host.is_server_file(frame.f_code.co_filename):
         return None
-    coroutines = [each for each in stack if each.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR)]
+    coroutines = [call for call in stack if call.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR)]
     culprit = coroutines[0] if coroutines else stack[-1]
     site, inner = site_of(host, culprit), site_of(host, stack[0])
     name = culprit.f_code.co_qualname.rpartition("<locals>.")[2]
@@ -241,7 +241,7 @@ def _tasks(modules: dict[str, Any]) -> list[Any]:
     tasks = modules.get("asyncio.tasks")
     ordered = getattr(tasks and python_internals.task_references(tasks), "_order", ())
     references = list(ordered)  # in one step: a real loop adds tasks meanwhile
-    return [task for each in references if (task := each()) is not None]
+    return [task for reference in references if (task := reference()) is not None]
 
 
 def _name_of(task: Any) -> str:

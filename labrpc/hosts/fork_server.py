@@ -57,7 +57,7 @@ _START_SANDBOXED = (
 READY = b"ready"
 """A sandboxed child sends this first, when it is confined and has not yet run any code under test."""
 
-_SIGNAL_NAMES = {each.value: each.name for each in signal.Signals}
+_SIGNAL_NAMES = {member.value: member.name for member in signal.Signals}
 
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -123,11 +123,11 @@ class ForkServer:
                 reason = f"bubblewrap does not work here: {lines[-1].partition(', likely')[0]}"
         root = str(Path(labrpc.__file__).parent.parent)
 
-        def open_to_view(descriptor: int) -> list[str]:
+        def without_bubblewrap(descriptor: int) -> list[str]:
             code = _START_SANDBOXED.format(root=root, descriptor=descriptor, view=reason)
             return [sys.executable, "-c", code]
 
-        self._start(open_to_view, bubblewrap.environment())
+        self._start(without_bubblewrap, bubblewrap.environment())
         if not self._receive_sandbox_report():
             raise HarnessError("the process that forks the servers does not start; see its standard error above")
 
@@ -156,7 +156,7 @@ class ForkServer:
             with memory_file() as brief:
                 brief.write(_encode((settings, bundle, arguments)))
                 brief.flush()
-                pid = self._demand("fork", role, files=[theirs.fileno(), errors.fileno(), brief.fileno()])
+                pid = self._require("fork", role, files=[theirs.fileno(), errors.fileno(), brief.fileno()])
             if isinstance(pid, str):
                 raise UsageError(
                     f"no process can be made for {settings.name}: {pid}; raise the limit (ulimit -u, memory)"
@@ -171,7 +171,7 @@ class ForkServer:
             patience_s: how long to wait for the child to exit by itself. If it takes longer, None is returned.
         """
         try:
-            status: int | None = self._ask("end", pid, patience_s, answer=answer)
+            status: int | None = self._request("end", pid, patience_s, answer=answer)
             return status
         except OSError:
             if not self.sandboxed:  # a sandboxed child dies with the fork server, and its pid is not valid here
@@ -188,21 +188,21 @@ class ForkServer:
     def signal(self, pid: int, number: int) -> None:
         """Sends signal `number` to child `pid`, if it is still running."""
         with contextlib.suppress(OSError):
-            self._ask("signal", pid, number, answer=False)
+            self._request("signal", pid, number, answer=False)
 
     def stop(self, pid: int) -> None:
         """Suspends child `pid` with SIGSTOP, and waits until it has stopped. SIGCONT resumes it."""
         with contextlib.suppress(OSError):
-            self._ask("stop", pid, answer=True)
+            self._request("stop", pid, answer=True)
 
     def remove_at_end(self, folder: str) -> None:
         """Makes the fork server remove `folder` when this process has ended, for whatever reason."""
-        self._demand("remove_at_end", folder)
+        self._require("remove_at_end", folder)
 
     def cpu_seconds(self) -> float:
         """Returns the CPU time used by the fork server and its finished children, or 0 if the fork server is gone."""
         try:
-            return float(self._ask("cpu_seconds", answer=True))
+            return float(self._request("cpu_seconds", answer=True))
         except OSError:
             return 0.0
 
@@ -211,14 +211,14 @@ class ForkServer:
         """Whether the fork server has died. Its children have died with it."""
         return self._connection.fileno() < 0 or self._process.poll() is not None
 
-    def _demand(self, method: str, *arguments: Any, files: list[int] | None = None) -> Any:
-        """Sends a request like `_ask` and returns the answer. Raises `HarnessError` if the fork server is gone."""
+    def _require(self, method: str, *arguments: Any, files: list[int] | None = None) -> Any:
+        """Sends a request like `_request` and returns the answer. Raises `HarnessError` if the fork server is gone."""
         try:
-            return self._ask(method, *arguments, answer=True, files=files)
+            return self._request(method, *arguments, answer=True, files=files)
         except OSError as error:
             raise HarnessError(f"the process that forks the servers is gone: {error}") from None
 
-    def _ask(self, method: str, *arguments: Any, answer: bool, files: list[int] | None = None) -> Any:
+    def _request(self, method: str, *arguments: Any, answer: bool, files: list[int] | None = None) -> Any:
         """Sends the fork server a request: "fork", or a method of its `_Children`. With `answer`, returns the result.
 
         Raises:
@@ -250,7 +250,7 @@ class ForkServer:
     def _set_affinity(self, cpus: set[int]) -> None:
         os.sched_setaffinity(0, cpus)
         with contextlib.suppress(OSError):
-            self._ask("set_affinity", sorted(cpus), answer=False)
+            self._request("set_affinity", sorted(cpus), answer=False)
 
     def close(self) -> None:
         """Ends the fork server and all its children."""

@@ -174,7 +174,7 @@ class HostBase:
         handler = handlers.get(item.method)
         if handler is None:
             service, _, method = item.method.partition(".")
-            for unmarked in (getattr(each, method, None) for each in self.services if service_name(each) == service):
+            for unmarked in (getattr(own, method, None) for own in self.services if service_name(own) == service):
                 if code := getattr(undecorated(unmarked), "__code__", None):
                     site = f"{self.short_path(code.co_filename)}:{code.co_firstlineno}"
                     raise UsageError(f"{item.method} is no handler: put @rpc above its definition ({site})")
@@ -333,11 +333,11 @@ class HostBase:
         The diagnosis says where the test's overdue call is stuck. If there is none, it names all threads but the lab's.
         """
         detail = "\n".join(filter(None, (objects, described(threads))))
-        called = next((each for each in threads if each.name.removeprefix("test calls ") == item.overdue), None)
-        main = next((each for each in threads if each.name in ("main", "MainThread") and each.stack), None)
+        called = next((thread for thread in threads if thread.name.removeprefix("test calls ") == item.overdue), None)
+        main = next((thread for thread in threads if thread.name in ("main", "MainThread") and thread.stack), None)
         site, in_constructor = "", False
         if not item.overdue:
-            text = "\n".join(each.name for each in threads if not each.name.startswith("lab "))
+            text = "\n".join(thread.name for thread in threads if not thread.name.startswith("lab "))
         elif called is not None:
             text = f"its thread {called.state}"
             if called.stack:

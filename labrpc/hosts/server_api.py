@@ -36,7 +36,7 @@ __all__ = [
 F = TypeVar("F", bound=Callable[..., Any])
 
 _MOST_DECORATORS = 20
-_OF_EVERY_CLASS = frozenset(dir(object))
+_OBJECT_ATTRIBUTES = frozenset(dir(object))
 
 
 class Handler(NamedTuple):
@@ -81,9 +81,9 @@ def _possible_handlers(cls: type) -> set[str]:
     return {
         name
         for base in cls.__mro__[:-1]
-        for name, each in vars(base).items()
-        if type(each) is not FunctionType or each.__closure__ or each.__dict__
-    } - _OF_EVERY_CLASS
+        for name, member in vars(base).items()
+        if type(member) is not FunctionType or member.__closure__ or member.__dict__
+    } - _OBJECT_ATTRIBUTES
 
 
 def service_name(service: object) -> str:
@@ -104,7 +104,7 @@ def _layers(function: Any) -> Iterator[Any]:
         inner = getattr(function, "__wrapped__", None)
         if inner is None and type(function) is FunctionType and function.__qualname__.split(".")[-2:-1] == ["<locals>"]:
             cells = (cell.cell_contents for cell in function.__closure__ or () if cell != CellType())
-            wrapped = [each for each in cells if type(each) is FunctionType and "." in each.__qualname__]
+            wrapped = [value for value in cells if type(value) is FunctionType and "." in value.__qualname__]
             inner = wrapped[0] if len(wrapped) == 1 else None
         if inner is None:
             return
@@ -114,7 +114,7 @@ def _layers(function: Any) -> Iterator[Any]:
 def _is_hidden_handler(function: Any) -> bool:
     """Whether `function` wraps an `@rpc` method. A decorator without `functools.wraps` hides the `@rpc` mark."""
     is_wrapper = type(function) is FunctionType and function.__closure__ is not None
-    return is_wrapper and any(getattr(each, "__rpc__", False) for each in _layers(function))
+    return is_wrapper and any(getattr(layer, "__rpc__", False) for layer in _layers(function))
 
 
 class Annotation:

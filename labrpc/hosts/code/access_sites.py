@@ -70,7 +70,7 @@ def flag_stores(nodes: list[ast.AST]) -> dict[ast.AST, int]:
     """
     found: dict[ast.AST, int] = {}
     no_flags: set[str] = set()
-    for function in (each for each in nodes if isinstance(each, _FUNCTIONS)):
+    for function in (node for node in nodes if isinstance(node, _FUNCTIONS)):
         tested = set(_tested(function.body))
         for node in ast.walk(function):  # a statement comes before its targets
             if isinstance(node, ast.Assign | ast.AnnAssign):
@@ -93,11 +93,11 @@ def _constants(target: ast.expr, value: ast.expr | None) -> Iterator[tuple[ast.e
 
 def _tested(statements: list[ast.stmt]) -> Iterator[str]:
     """Yields the names that `if` conditions test. Loops are skipped, because a test in a loop only polls the flag."""
-    for each in statements:
-        if isinstance(each, ast.If):
-            yield from map(_name, ast.walk(each.test))
-        if isinstance(each, ast.If | ast.With | ast.Try):
-            yield from _tested([*each.body, *getattr(each, "orelse", ())])
+    for statement in statements:
+        if isinstance(statement, ast.If):
+            yield from map(_name, ast.walk(statement.test))
+        if isinstance(statement, ast.If | ast.With | ast.Try):
+            yield from _tested([*statement.body, *getattr(statement, "orelse", ())])
 
 
 def _name(node: ast.AST) -> str:

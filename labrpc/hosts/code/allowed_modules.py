@@ -23,13 +23,13 @@ ALLOWED = frozenset(
 NETWORK = frozenset({"http", "select", "selectors", "socket", "socketserver", "urllib", "xmlrpc"})
 """Modules that only the code of a project may import, not a solution of the lab."""
 
-_OF_ASYNCIO = [each.name for each in pkgutil.iter_modules([str(Path(pkgutil.__file__).with_name("asyncio"))])]
+_ASYNCIO_MODULES = [module.name for module in pkgutil.iter_modules([str(Path(pkgutil.__file__).with_name("asyncio"))])]
 
 PRIVATE = frozenset(
     {
         "argparse",
         "asyncio",
-        *(f"asyncio.{name}" for name in _OF_ASYNCIO if not name.startswith(("_", "windows", "tools"))),
+        *(f"asyncio.{name}" for name in _ASYNCIO_MODULES if not name.startswith(("_", "windows", "tools"))),
         *(
             "http.client",
             "http.server",

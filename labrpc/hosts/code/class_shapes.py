@@ -43,9 +43,9 @@ def shapes_in(tree: ast.Module) -> Iterator[Shape]:
     for node in tree.body:
         if isinstance(node, ast.ClassDef) and node.decorator_list:
             fields = tuple(
-                (each.target.id, _kind_of_default(each.value))
-                for each in node.body
-                if isinstance(each, ast.AnnAssign) and isinstance(each.target, ast.Name)
+                (statement.target.id, _kind_of_default(statement.value))
+                for statement in node.body
+                if isinstance(statement, ast.AnnAssign) and isinstance(statement.target, ast.Name)
             )
             options = tuple(
                 (name, bool(value.value))
@@ -74,7 +74,7 @@ def _code_of(shape: Shape) -> dict[generated_code.Source, bytes]:
 
 
 def _keywords(node: ast.expr) -> dict[str, ast.expr]:
-    return {each.arg: each.value for each in node.keywords if each.arg} if isinstance(node, ast.Call) else {}
+    return {option.arg: option.value for option in node.keywords if option.arg} if isinstance(node, ast.Call) else {}
 
 
 def _kind_of_default(value: ast.expr | None) -> str:

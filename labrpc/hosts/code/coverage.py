@@ -23,7 +23,7 @@ Probes = tuple[int, list[tuple[int, int, str, int]]]
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _LOOPS = (ast.For, ast.AsyncFor, ast.While)
-_MAY_NOT_GO_ON = (ast.Return, ast.Raise, ast.Break, ast.Continue, ast.While)
+_MAY_JUMP = (ast.Return, ast.Raise, ast.Break, ast.Continue, ast.While)
 
 
 class Lines(NamedTuple):
@@ -70,7 +70,7 @@ class Coverage:
         """Returns the lines whose probes are not in `hit`, in order. Adjacent statements of a function are merged."""
         found = []
         for file, (_, statements) in sorted(self._files.items()):
-            for (function, has_run), group in itertools.groupby(statements, lambda each: (each[2], each[3] in hit)):
+            for (function, has_run), group in itertools.groupby(statements, lambda row: (row[2], row[3] in hit)):
                 if not has_run:
                     firsts, lasts, _, _ = zip(*group, strict=True)
                     found.append(Lines(file, min(firsts), max(lasts), function))
@@ -120,7 +120,7 @@ class _Prober:
                 continue
             if is_compound:
                 self._descend(statement, function, probe)
-            if _may_not_go_on([statement]):
+            if _may_jump([statement]):
                 probe = -1
         return result
 
@@ -153,10 +153,10 @@ def _is_constant(statement: ast.stmt) -> bool:
     return isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)
 
 
-def _may_not_go_on(nodes: Iterable[ast.AST]) -> bool:
+def _may_jump(nodes: Iterable[ast.AST]) -> bool:
     """Whether `nodes` may keep the next statement from running, by a jump or a `while` loop. Calls are ignored."""
     return any(
-        isinstance(node, _MAY_NOT_GO_ON)
-        or (not isinstance(node, (*_FUNCTIONS, ast.expr)) and _may_not_go_on(ast.iter_child_nodes(node)))
+        isinstance(node, _MAY_JUMP)
+        or (not isinstance(node, (*_FUNCTIONS, ast.expr)) and _may_jump(ast.iter_child_nodes(node)))
         for node in nodes
     )

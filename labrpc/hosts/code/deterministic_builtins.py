@@ -241,9 +241,9 @@ def _operator(function: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
         if type(right) in _NUMBERS:
             return function(left, right)
         if isinstance(left, _VIEWS):
-            right = _kept(right)
+            right = _reiterable(right)
         elif isinstance(right, _VIEWS):
-            left = _kept(left)
+            left = _reiterable(left)
         result = function(left, right)
         if type(result) is set and result is not left:  # between dict views
             return OrderedSet([item for item in dict.fromkeys([*left, *right]) if item in result])
@@ -255,7 +255,7 @@ def _operator(function: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
 _NUMBERS = frozenset({int, float, bool})
 
 
-def _kept(operand: Any) -> Any:
+def _reiterable(operand: Any) -> Any:
     """Returns `operand`, or a list of its items if it is an iterator and so can be read only once.
 
     The operators of dict views accept any iterable as the other operand.

@@ -21,14 +21,14 @@ _FILES = 4096
 _LARGEST = 1 << 18
 """The size in bytes of the largest result that is cached."""
 _CHECKSUM_BYTES = 32
-_WRITES_A_CLEANING = 64
+_WRITES_PER_CLEANUP = 64
 """The average number of writes between two removals of old files."""
 
 
 def cached(make: Callable[[], bytes], *inputs: bytes) -> bytes:
     """Returns `make()`, from the cache if possible. The result must depend only on `inputs` and Python's version."""
     python = f"{sys.version} {sys.flags.optimize}".encode()
-    key = hashlib.sha256(b"".join(hashlib.sha256(each).digest() for each in (python, *inputs))).digest()
+    key = hashlib.sha256(b"".join(hashlib.sha256(part).digest() for part in (python, *inputs))).digest()
     folder = cache_folder()
     if folder is None:
         return make()
@@ -41,7 +41,7 @@ def cached(make: Callable[[], bytes], *inputs: bytes) -> bytes:
     if len(result) <= _LARGEST:
         with contextlib.suppress(OSError):
             file.write_bytes(_checksum(key, result) + result)
-            if not key[-1] % _WRITES_A_CLEANING:
+            if not key[-1] % _WRITES_PER_CLEANUP:
                 _remove_oldest(folder)
     return result
 
@@ -50,7 +50,7 @@ def _remove_oldest(folder: Path) -> None:
     with os.scandir(folder) as entries:
         files = [entry for entry in entries if entry.is_file()]
     if len(files) > _FILES:
-        for entry in sorted(files, key=lambda each: each.stat().st_mtime_ns)[: -_FILES * 3 // 4]:
+        for entry in sorted(files, key=lambda file: file.stat().st_mtime_ns)[: -_FILES * 3 // 4]:
             os.unlink(entry)
 
 

@@ -32,10 +32,10 @@ _searched: set[str] = set()
 class _Modules(ChainMap[str, Any]):
     def __setitem__(self, name: str, module: Any) -> None:
         """Replaces a module in the map that holds it. Some packages do this to warn of deprecated names."""
-        next((each for each in self.maps if name in each), self.maps[-1])[name] = module
+        next((table for table in self.maps if name in table), self.maps[-1])[name] = module
 
     def __delitem__(self, name: str) -> None:
-        del next((each for each in self.maps if name in each), self.maps[-1])[name]
+        del next((table for table in self.maps if name in table), self.maps[-1])[name]
 
 
 class _Sys(ModuleType):
@@ -48,7 +48,7 @@ class _Sys(ModuleType):
     @property
     def modules(self) -> MutableMapping[str, ModuleType]:
         loader = getattr(context.here(), "loader", None)
-        own = [each for each in (self._fixed, loader and loader.modules) if each]
+        own = [table for table in (self._fixed, loader and loader.modules) if table]
         return _Modules(*own, sys.modules) if own else sys.modules
 
     def __getattr__(self, name: str) -> Any:
@@ -75,7 +75,7 @@ def adapt_standard_modules() -> None:
 
 def adapt_package(top: str) -> None:
     """Calls `adapt` on each imported module of the shared package `top` whose source mentions `sys.modules`."""
-    for name in [each for each in sys.modules if each.partition(".")[0] == top and each not in _searched]:
+    for name in [full for full in sys.modules if full.partition(".")[0] == top and full not in _searched]:
         _searched.add(name)
         module = sys.modules[name]
         file = getattr(module, "__dict__", {}).get("__file__") or ""

@@ -53,7 +53,7 @@ def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Mo
 
 def order_sets(tree: ast.Module) -> ast.Module:
     """Adds ordered sets, but no preemption points, to the `tree` of library code that runs on a host, in place."""
-    return order_targets(ast.fix_missing_locations(_OfLibrary(steps=False).visit(tree)))
+    return order_targets(ast.fix_missing_locations(_LibraryExpressions(steps=False).visit(tree)))
 
 
 def order_targets(tree: ast.Module) -> ast.Module:
@@ -114,7 +114,7 @@ class _Steps:
         """Instruments the body of a module or class. Its own statements run at import, and get no preemption points."""
         for statement in statements:
             self._descend(statement)
-        return [_untimed(each) if each in self._output_only else each for each in statements]
+        return [_untimed(node) if node in self._output_only else node for node in statements]
 
     def _descend(self, statement: ast.stmt) -> None:
         """Instruments the blocks inside `statement`."""
@@ -159,9 +159,9 @@ class _Steps:
 
     def _first_timed(self, statements: list[ast.stmt]) -> ast.stmt | None:
         """Returns the first statement that is not output-only. It also looks inside `with annotate(...)` blocks."""
-        timed = (each for each in statements if each not in self._output_only)
+        timed = (node for node in statements if node not in self._output_only)
         return next(
-            filter(None, (self._first_timed(each.body) if is_annotating(each) else each for each in timed)), None
+            filter(None, (self._first_timed(node.body) if is_annotating(node) else node for node in timed)), None
         )
 
     def _timed_header(self, statement: ast.stmt) -> list[ast.AST]:
@@ -268,7 +268,7 @@ class _Expressions(ast.NodeTransformer):
     visit_ListComp = visit_DictComp = visit_GeneratorExp = _comprehension
 
 
-class _OfLibrary(_Expressions):
+class _LibraryExpressions(_Expressions):
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
         """Leaves `x in {1, 2}` unchanged, because Python builds that set only once."""
         if isinstance(node.ops[-1], ast.In | ast.NotIn) and isinstance(node.comparators[-1], ast.Set):

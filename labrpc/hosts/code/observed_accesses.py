@@ -75,11 +75,11 @@ def observe_accesses(tree: ast.Module, source: bytes, file: str) -> ast.Module:
 class _Accesses(ast.NodeTransformer):
     def __init__(self, tree: ast.Module, nodes: list[ast.AST], marked: set[int], file: str) -> None:
         self._file, self._marked, self._flags = file, marked, flag_stores(nodes)
-        self._fields = {it.attr for it in nodes if isinstance(it, ast.Attribute) and isinstance(it.ctx, ast.Store)}
+        self._fields = {n.attr for n in nodes if isinstance(n, ast.Attribute) and isinstance(n.ctx, ast.Store)}
         self._shared = possibly_shared_uses(tree)
         self._deliberate = self._marked_definitions(tree.body)
-        self._own = {it.name for it in nodes if isinstance(it, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef)}
-        self._own_globals = {getattr(it, "name", None) for it in tree.body}
+        self._own = {n.name for n in nodes if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef)}
+        self._own_globals = {getattr(node, "name", None) for node in tree.body}
         self.assigned: set[str] = set()
         self._path: list[str] = []
         self._class = ""
@@ -98,7 +98,7 @@ class _Accesses(ast.NodeTransformer):
         if isinstance(node, ast.ClassDef):
             self._class = name
         else:
-            node.args.defaults = [self.visit(each) for each in node.args.defaults]
+            node.args.defaults = [self.visit(default) for default in node.args.defaults]
             self._deliberate = self._deliberate | self._marked_definitions(ast.iter_child_nodes(node))
         self._path, self._is_in_function = [*self._path, name], not isinstance(node, ast.ClassDef)
         if isinstance(node, ast.Lambda):
@@ -110,9 +110,9 @@ class _Accesses(ast.NodeTransformer):
 
     def _marked_definitions(self, body: Iterable[ast.AST]) -> set[str]:
         """Returns the variables that `body` defines on a `# race: ok` line. All races on them count as deliberate."""
-        marked = (it for it in body if isinstance(it, ast.Assign | ast.AnnAssign) and it.lineno in self._marked)
-        targets = (each for it in marked for each in (it.targets if isinstance(it, ast.Assign) else [it.target]))
-        return {name.id for each in targets for name in _names_in(each) if name not in self._shared}
+        marked = (node for node in body if isinstance(node, ast.Assign | ast.AnnAssign) and node.lineno in self._marked)
+        targets = (t for node in marked for t in (node.targets if isinstance(node, ast.Assign) else [node.target]))
+        return {name.id for target in targets for name in _names_in(target) if name not in self._shared}
 
     def _inside(self, node: N) -> N:
         self.generic_visit(node)
@@ -126,7 +126,7 @@ class _Accesses(ast.NodeTransformer):
         site: Any = tuple(Site(traits, self._file, node.lineno, ".".join(self._path), text))
         return ast.Constant(site)
 
-    def _through(self, hook: str, node: ast.expr) -> ast.expr:
+    def _wrapped(self, hook: str, node: ast.expr) -> ast.expr:
         """Wraps `node` in a call of `hook`, unless its value cannot be a shared container. The caller visits `node`."""
         is_new = not isinstance(node, _MAY_BE_SHARED) or _is_scalar(node)
         return node if is_new else call_node(hook, node, node, self._site(node))
@@ -156,14 +156,15 @@ class _Accesses(ast.NodeTransformer):
         return call_node(hook, name, value, holder, ast.Constant(name.id), self._site(name))
 
     def _stores(self, *targets: ast.expr | None) -> list[ast.stmt]:
-        names = (name for each in targets for name in _names_in(each) if name in self._shared)
+        names = (name for target in targets for name in _names_in(target) if name in self._shared)
         return [
-            ast.copy_location(ast.Expr(self._variable("__writes_name__", it, ast.Constant(None))), it) for it in names
+            ast.copy_location(ast.Expr(self._variable("__writes_name__", name, ast.Constant(None))), name)
+            for name in names
         ]
 
     def visit_Assign(self, node: ast.Assign) -> list[ast.stmt]:
         if isinstance(node.targets[0], ast.Tuple | ast.List):
-            node.value = self._through("__contents__", node.value)
+            node.value = self._wrapped("__contents__", node.value)
         return [self._inside(node), *self._stores(*node.targets)]
 
     def visit_Delete(self, node: ast.Delete) -> list[ast.stmt]:
@@ -178,7 +179,7 @@ class _Accesses(ast.NodeTransformer):
     def visit_AugAssign(self, node: ast.AugAssign) -> list[ast.stmt]:
         target, traits = node.target, 0 if _is_scalar(node.value) else IN_PLACE
         after = self._stores(target)
-        node.value = self.visit(self._through("__contents__", node.value))
+        node.value = self.visit(self._wrapped("__contents__", node.value))
         if isinstance(target, ast.Attribute):
             self.visit_Attribute(target, traits)
         elif isinstance(target, ast.Subscript):
@@ -193,7 +194,7 @@ class _Accesses(ast.NodeTransformer):
         return self._variable("__writes_name__", node.target, node) if node.target in self._shared else node
 
     def visit_With(self, node: ast.With | ast.AsyncWith) -> ast.AST:
-        self._inside(node).body[:0] = self._stores(*(each.optional_vars for each in node.items))
+        self._inside(node).body[:0] = self._stores(*(item.optional_vars for item in node.items))
         return node
 
     visit_AsyncWith = visit_With
@@ -205,21 +206,21 @@ class _Accesses(ast.NodeTransformer):
         self._inside(node)
         if not isinstance(node.ctx, ast.Load):
             node.value = call_node("__items__", node, node.value, site)
-        elif any(isinstance(each, ast.Slice) for each in getattr(node.slice, "elts", [node.slice])):
+        elif any(isinstance(index, ast.Slice) for index in getattr(node.slice, "elts", [node.slice])):
             node.value = call_node("__contents__", node, node.value, site)
         else:
             return call_node("__item__", node, node.value, node.slice, site)
         return node
 
     def visit_For(self, node: ast.For | ast.AsyncFor) -> ast.AST:
-        node.iter = self._through("__each__", node.iter)
+        node.iter = self._wrapped("__each__", node.iter)
         self._inside(node).body[:0] = self._stores(node.target)
         return node
 
     visit_AsyncFor = visit_For
 
     def visit_comprehension(self, node: ast.comprehension) -> ast.AST:
-        node.iter, node.ifs = self._through("__each__", node.iter), list(map(self._condition, node.ifs))
+        node.iter, node.ifs = self._wrapped("__each__", node.iter), list(map(self._condition, node.ifs))
         return self._inside(node)
 
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
@@ -229,28 +230,28 @@ class _Accesses(ast.NodeTransformer):
                 has = self._inside(call_node("__has__", node, *operands, self._site(operands[1])))
                 return has if isinstance(node.ops[0], ast.In) else ast.copy_location(ast.UnaryOp(ast.Not(), has), node)
         elif not isinstance(node.ops[0], ast.Is | ast.IsNot) and not any(map(_is_scalar, operands)):
-            node.left, *node.comparators = (self._through("__contents__", each) for each in operands)
+            node.left, *node.comparators = (self._wrapped("__contents__", operand) for operand in operands)
         return self._inside(node)
 
     def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
         if not _is_scalar(node):
-            node.left, node.right = self._through("__contents__", node.left), self._through("__contents__", node.right)
+            node.left, node.right = self._wrapped("__contents__", node.left), self._wrapped("__contents__", node.right)
         return self._inside(node)
 
     def visit_Starred(self, node: ast.Starred | ast.FormattedValue | ast.YieldFrom | ast.keyword) -> ast.AST:
         if not isinstance(getattr(node, "ctx", None), ast.Store) and not getattr(node, "arg", None):
-            node.value = self._through("__contents__", node.value)
+            node.value = self._wrapped("__contents__", node.value)
         return self._inside(node)
 
     visit_FormattedValue = visit_YieldFrom = visit_keyword = visit_Starred
 
     def visit_Dict(self, node: ast.Dict) -> ast.AST:
         pairs = zip(node.keys, node.values, strict=True)
-        node.values = [value if key else self._through("__contents__", value) for key, value in pairs]
+        node.values = [value if key else self._wrapped("__contents__", value) for key, value in pairs]
         return self._inside(node)
 
     def visit_Match(self, node: ast.Match) -> ast.AST:
-        node.subject = self._through("__contents__", node.subject)
+        node.subject = self._wrapped("__contents__", node.subject)
         return self._inside(node)
 
     def visit_If(self, node: ast.If | ast.While | ast.IfExp | ast.Assert) -> ast.AST:
@@ -271,15 +272,15 @@ class _Accesses(ast.NodeTransformer):
         # A call around `a and b` would make Python test the truth of `a` twice.
         if isinstance(node, ast.BoolOp):
             node.values[-1] = self._condition(node.values[-1])
-        return node if isinstance(node, ast.BoolOp | ast.IfExp) else self._through("__size__", node)
+        return node if isinstance(node, ast.BoolOp | ast.IfExp) else self._wrapped("__size__", node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
         function, name = node.func, getattr(node.func, "id", "")
         if name.startswith("__set_"):  # an operator; see `instrument`
             first = "__changes__" if name.startswith("__set_i") else "__contents__"
-            node.args = [self._through(first, node.args[0]), self._through("__contents__", node.args[1])]
+            node.args = [self._wrapped(first, node.args[0]), self._wrapped("__contents__", node.args[1])]
         if name == "len":
-            node.args = [self._through("__size__", each) for each in node.args]
+            node.args = [self._wrapped("__size__", arg) for arg in node.args]
         if name.endswith("__") or name in _NOT_READING or name in self._own_globals:
             return self._inside(node)
         if isinstance(function, ast.Attribute) and function.attr in self._own and text_of(function.value) == "self":
@@ -325,5 +326,5 @@ def _is_scalar(node: ast.expr) -> bool:
 def _names_in(target: ast.expr | None) -> Iterator[ast.Name]:
     if isinstance(target, ast.Name):
         yield target
-    for each in [target.value] if isinstance(target, ast.Starred) else getattr(target, "elts", ()):
-        yield from _names_in(each)
+    for element in [target.value] if isinstance(target, ast.Starred) else getattr(target, "elts", ()):
+        yield from _names_in(element)

@@ -58,7 +58,7 @@ class Outline(NamedTuple):
 def outline_of(source: bytes) -> Outline:
     """Returns the outline of `source`, or an empty outline if it is not valid Python. The result is cached on disk."""
     return msgspec.msgpack.decode(
-        cached(lambda: msgspec.msgpack.encode(_read(source)), source, _reader()), type=Outline
+        cached(lambda: msgspec.msgpack.encode(_read(source)), source, _own_source()), type=Outline
     )
 
 
@@ -72,8 +72,8 @@ def helpers_of(root: Path, files: Iterable[Path], known: Container[str]) -> dict
     found: dict[str, Path] = {}
     waiting = [] if is_installed(root) else list(files)
     while waiting:
-        for each in outline_of(waiting.pop().read_bytes()).imports:
-            name = "" if each.level else each.module.partition(".")[0]
+        for imported in outline_of(waiting.pop().read_bytes()).imports:
+            name = "" if imported.level else imported.module.partition(".")[0]
             if may_be_a_helper(name) and name not in found and name not in known:
                 is_file = (root / f"{name}.py").is_file() and not (root / name / "__init__.py").is_file()
                 place = root / (f"{name}.py" if is_file else name)
@@ -96,7 +96,7 @@ def _read(source: bytes) -> Outline:
         node.name
         for node in nodes
         if isinstance(node, ast.ClassDef)
-        and any(getattr(each, "id", getattr(each, "attr", "")) == "message" for each in node.decorator_list)
+        and any(getattr(mark, "id", getattr(mark, "attr", "")) == "message" for mark in node.decorator_list)
     ]
     names = variables | {node.attr for node in nodes if isinstance(node, ast.Attribute)}
     imports = tuple(_imports(nodes, set(tree.body), variables))
@@ -114,7 +114,7 @@ def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> I
 
 
 @functools.cache
-def _reader() -> bytes:
+def _own_source() -> bytes:
     """Returns the source of the modules that make outlines. It is part of the cache key."""
     return b"".join(
         Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "output_only.py", "class_shapes.py")

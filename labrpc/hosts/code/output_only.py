@@ -65,15 +65,15 @@ class Vocabulary(NamedTuple):
 def vocabulary_of(functions: Iterable[Function]) -> Vocabulary:
     """Classifies a program's function names. A name is `acting` if any function of that name has side effects."""
     rest = list(functions)
-    showing = ({each.name for each in rest} - {each.name for each in rest if each.has_a_purpose}) | _OUTPUT
-    showing -= {each.name for each in rest if each.name in each.calls} - _OUTPUT  # def put(self, x): self.queue.put(x)
+    showing = ({func.name for func in rest} - {func.name for func in rest if func.has_a_purpose}) | _OUTPUT
+    showing -= {func.name for func in rest if func.name in func.calls} - _OUTPUT  # def put(self, x): self.queue.put(x)
     acting = set(_ACTIONS)
     while found := {
-        each.name for each in rest if each.acts or not acting.isdisjoint(each.uses) or not showing >= {*each.calls}
+        func.name for func in rest if func.acts or not acting.isdisjoint(func.uses) or not showing >= {*func.calls}
     }:
         acting |= found
         showing -= found
-        rest = [each for each in rest if each.name not in found]
+        rest = [func for func in rest if func.name not in found]
     return Vocabulary(frozenset(acting), frozenset(showing))
 
 
@@ -90,8 +90,8 @@ def functions_in(tree: ast.Module) -> Iterator[Function]:
             )
         elif isinstance(node, ast.Assign):
             options = [node.value.body, node.value.orelse] if isinstance(node.value, ast.IfExp) else [node.value]
-            values = [_callee(each.body) if isinstance(each, ast.Lambda) else each for each in options]
-            if any((isinstance(each, ast.Name) and each.id == "print") or reader.is_output(each) for each in values):
+            values = [_callee(option.body) if isinstance(option, ast.Lambda) else option for option in options]
+            if any((isinstance(expr, ast.Name) and expr.id == "print") or reader.is_output(expr) for expr in values):
                 yield from (Function(_name(target)) for target in node.targets)
 
 
@@ -118,7 +118,7 @@ class OutputOnly:
         spare -= {name for node in nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names}
         while True:
             found = list(self._among(_inner(function), spare))
-            inside = {node for each in found for node in ast.walk(each)}
+            inside = {node for statement in found for node in ast.walk(statement)}
             used = {node.id for node in nodes if _is_read(node) and node not in inside}
             if spare.isdisjoint(used):
                 return found
@@ -202,7 +202,7 @@ class _Reader:
         elif isinstance(statement, (ast.Assign, ast.AnnAssign, ast.AugAssign, ast.Pass, *_BLOCKS, *_JUMPS)):
             effects.jumps |= isinstance(statement, _JUMPS)
             effects.returns |= isinstance(statement, ast.Return) and value is not None
-            headers = (each for each in ast.iter_child_nodes(statement) if isinstance(each, ast.expr | ast.withitem))
+            headers = (child for child in ast.iter_child_nodes(statement) if isinstance(child, ast.expr | ast.withitem))
             for node in (node for header in headers for node in ast.walk(header)):
                 _read_expression(node, effects)
         else:

@@ -31,7 +31,7 @@ class Project(NamedTuple):
     def modules(self) -> Iterator[tuple[str, Path]]:
         """Yields the full name and the file of each module under test."""
         for name, place in self.sources:
-            yield from (each for each in modules_in(name, Path(place)) if not is_within(each[0], self.imports))
+            yield from (module for module in modules_in(name, Path(place)) if not is_within(module[0], self.imports))
 
 
 def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
@@ -56,4 +56,4 @@ def is_installed(place: Path) -> bool:
 
 def is_within(module: str, packages: Iterable[str]) -> bool:
     """Whether `module` is one of `packages`, or a part of one."""
-    return any(module == each or module.startswith(f"{each}.") for each in packages)
+    return any(module == package or module.startswith(f"{package}.") for package in packages)

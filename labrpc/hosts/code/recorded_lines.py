@@ -45,7 +45,7 @@ class _Lines(ast.NodeTransformer):
     def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             return self._definition(node)
-        if isinstance(node, ast.With) and _is_ours(node.items[0].context_expr):  # an output-only statement
+        if isinstance(node, ast.With) and _is_untimed(node.items[0].context_expr):  # an output-only statement
             return self._statement(node) if self._is_in_function else node
         self.generic_visit(node)
         if not self._is_in_function:
@@ -58,8 +58,8 @@ class _Lines(ast.NodeTransformer):
         if node.name != "__del__":
             before, self._is_in_function = self._is_in_function, not isinstance(node, ast.ClassDef)
             node.body = self.generic_visit(ast.Module(node.body, [])).body  # type: ignore[attr-defined]
-            if self._is_in_function and not any(isinstance(it, ast.Yield | ast.YieldFrom) for it in ast.walk(node)):
-                enter, leave = (ast.Expr(call_node("__ran__", node, ast.Constant(it))) for it in (ENTER, LEAVE))
+            if self._is_in_function and not any(isinstance(sub, ast.Yield | ast.YieldFrom) for sub in ast.walk(node)):
+                enter, leave = (ast.Expr(call_node("__ran__", node, ast.Constant(mark))) for mark in (ENTER, LEAVE))
                 first = int(ast.get_docstring(node) is not None)
                 node.body[first:] = [
                     ast.Try(
@@ -83,7 +83,7 @@ class _Lines(ast.NodeTransformer):
         if isinstance(node, ast.While) and not isinstance(node.test, ast.Constant):  # record the test in each iteration
             node.test = ast.copy_location(ast.BoolOp(ast.Or(), [ran.value, node.test]), node.test)
             return [node]
-        owners = sum(map(_note_owners, _targets(node)))
+        owners = sum(map(_wrap_owners, _targets(node)))
         if not owners:
             return [ran, node]
         wrote = call_node("__wrote__", node, ast.Constant(None), ast.Constant(owners))
@@ -99,13 +99,13 @@ def _targets(node: ast.stmt) -> list[ast.expr]:
     return [node.target] if isinstance(node, ast.AugAssign | ast.AnnAssign) and node.value else []
 
 
-def _note_owners(target: ast.expr) -> int:
+def _wrap_owners(target: ast.expr) -> int:
     """Wraps in `__owner__` each object that a store into `target` changes. Returns the number of wrapped objects."""
     if isinstance(target, ast.Tuple | ast.List):
-        return sum(map(_note_owners, target.elts))
+        return sum(map(_wrap_owners, target.elts))
     if not isinstance(target, ast.Attribute | ast.Subscript):
         return 0
-    above = _note_owners(target.value) if isinstance(target.value, ast.Subscript) else 0  # it may be a defaultdict
+    above = _wrap_owners(target.value) if isinstance(target.value, ast.Subscript) else 0  # it may be a defaultdict
     target.value = call_node("__owner__", target.value, target.value)
     return above + 1
 
@@ -113,7 +113,7 @@ def _note_owners(target: ast.expr) -> int:
 def _recorded_call(call: ast.Call) -> ast.expr:
     name = _name(call)
     if name in CHANGING_METHODS and isinstance(call.func, ast.Attribute):
-        return call_node("__wrote__", call, call, ast.Constant(_note_owners(call.func)))
+        return call_node("__wrote__", call, call, ast.Constant(_wrap_owners(call.func)))
     if name in _CHANGING_FUNCTIONS and call.args and not isinstance(call.args[0], ast.Starred):
         call.args[0] = call_node("__owner__", call, call.args[0])
         return call_node("__wrote__", call, call, ast.Constant(1))
@@ -125,5 +125,5 @@ def _name(call: ast.Call) -> str:
     return function.id if isinstance(function, ast.Name) else getattr(function, "attr", "")
 
 
-def _is_ours(node: ast.expr) -> bool:
+def _is_untimed(node: ast.expr) -> bool:
     return isinstance(node, ast.Name) and node.id == "__untimed__"

@@ -116,7 +116,7 @@ def _children(node: ast.AST, place: _Place) -> Iterable[tuple[ast.AST, _Place]]:
     if isinstance(node, (*_FUNCTIONS, ast.ClassDef, ast.Lambda)):
         scope = _Scope(node, place.scope, place.loop or node.lineno)
         if not isinstance(node, ast.ClassDef):
-            scope.bound.update(each.arg for each in ast.iter_child_nodes(node.args) if isinstance(each, ast.arg))
+            scope.bound.update(arg.arg for arg in ast.iter_child_nodes(node.args) if isinstance(arg, ast.arg))
         if isinstance(node, ast.Lambda):  # usually called on the spot, as by `wait_for`
             children[node.body] = _Place(scope, place.withs)
         else:
@@ -137,7 +137,7 @@ def _exposed(owner: _Scope, uses: list[_Use], functions: tuple[type, ...]) -> li
     for use in uses:
         scopes = use.place.scope.outwards()
         between = scopes[: scopes.index(owner)]
-        if any(isinstance(each.node, functions) for each in between):
+        if any(isinstance(scope.node, functions) for scope in between):
             foreign[use.node] = between[-1].since
     if not foreign or owner.parent is None:  # an import is never preempted
         return [use for use in uses if use.node in foreign]

@@ -46,7 +46,7 @@ PROTECTIONS = {
 
 _PR_SET_DUMPABLE, _PR_CAPBSET_DROP, _PR_SET_NO_NEW_PRIVS = 4, 24, 38
 _CAPABILITIES_VERSION = 0x20080522
-_FIRST_TO_GO = "1000"
+_MAX_OOM_SCORE = "1000"
 
 
 class Confinement:
@@ -83,7 +83,7 @@ class Confinement:
         """
         os.setsid()  # a signal to its process group must not reach its siblings
         with contextlib.suppress(OSError):
-            write_setting("/proc/self/oom_score_adj", _FIRST_TO_GO)  # should the machine run out of memory
+            write_setting("/proc/self/oom_score_adj", _MAX_OOM_SCORE)  # should the machine run out of memory
         if not self.no_namespaces:
             namespaces.map_ids(self._user, self._group)
             namespaces.cover_mounts()
@@ -105,7 +105,7 @@ class Confinement:
     def _try_steps(self) -> dict[str, str]:
         """Tries each step in a throwaway child. Returns, for each step, why it failed, or "" if it worked."""
         failed = {"limits": "", "capabilities": "", "system calls": seccomp.unavailable()}
-        reading, writing = os.pipe()
+        read_end, write_end = os.pipe()
         pid = self.fork()
         if pid == 0:
             try:
@@ -116,11 +116,11 @@ class Confinement:
                         try:
                             step()
                         except (OSError, ValueError, AttributeError) as error:
-                            os.write(writing, f"{name}\t{error}\n".encode())
+                            os.write(write_end, f"{name}\t{error}\n".encode())
             finally:
                 os._exit(0)
-        os.close(writing)
-        with os.fdopen(reading) as file:
+        os.close(write_end)
+        with os.fdopen(read_end) as file:
             for line in file:
                 name, _, reason = line.rstrip("\n").partition("\t")
                 failed[name] = reason

@@ -40,5 +40,5 @@ def refuse_everything() -> None:
 
 
 def _system_call(number: int, *arguments: int | bytes | None) -> int:
-    passed = [ctypes.c_long(each) if isinstance(each, int) else each for each in arguments]
+    passed = [ctypes.c_long(argument) if isinstance(argument, int) else argument for argument in arguments]
     return call("syscall", ctypes.c_long(number), *passed)

@@ -52,7 +52,7 @@ class Libraries:
         """Packages that cannot be imported without native code, so that the host uses the process's copy."""
         self._places = {place for _, place in project.sources}
         """The paths of the project's code and of imported packages. An editable install may be anywhere."""
-        self._places |= {os.path.join(it, name) for it in project.folders for name in ("static", "templates")}
+        self._places |= {os.path.join(root, name) for root in project.folders for name in ("static", "templates")}
         real_machine.watch()
         adapted.ignore_errors_of_garbage()
 
@@ -89,7 +89,7 @@ class Libraries:
             if not is_outermost or top not in self._native:
                 raise
             self._shared.add(top)
-            for name in [each for each in modules if is_within(each, [top])]:
+            for name in [loaded for loaded in modules if is_within(loaded, [top])]:
                 del modules[name]
             if top not in _ONLY_COMPUTE:
                 text = f"{top} needs native code, so it is not simulated: its clock, randomness and I/O are real"
@@ -119,7 +119,7 @@ class Libraries:
     def load(self, full: str) -> ModuleType:
         top, modules = full.partition(".")[0], self._host.loader.modules
         is_standard = top in sys.stdlib_module_names
-        if self.is_shared(full) or (not is_standard and any(is_within(it, [full]) for it in self._project.imports)):
+        if self.is_shared(full) or (not is_standard and any(is_within(name, [full]) for name in self._project.imports)):
             return self.real(full)
         if full in ("datetime", "queue", "secrets", "uuid"):  # the real clock does not replace them
             return self.real(full)
@@ -152,7 +152,7 @@ class Libraries:
         path = getattr(loader.import_module(parent), "__path__", ()) if parent else getattr(own_sys, "path", self.path)
         found = None if full in refused.ABSENT else _search(full, tuple(map(str, path)), self._project)
         if found is None:
-            return next(filter(None, (it.find_spec(full, path) for it in getattr(own_sys, "meta_path", ()))), None)
+            return next(filter(None, (hook.find_spec(full, path) for hook in getattr(own_sys, "meta_path", ()))), None)
         origin, folders = found
         spec = self.spec_of(full, origin) if origin else ModuleSpec(full, None)
         spec.submodule_search_locations = list(folders) or None
@@ -198,7 +198,7 @@ def _search(full: str, path: tuple[str, ...], project: Project) -> tuple[str | N
     if full in sys.builtin_module_names:
         return "built-in", ()
     name = full.rpartition(".")[2]
-    spec = PathFinder.find_spec(name, [os.path.abspath(os.path.join(*project.folders[:1], each)) for each in path])
+    spec = PathFinder.find_spec(name, [os.path.abspath(os.path.join(*project.folders[:1], entry)) for entry in path])
     for finder in sys.meta_path:
         if spec is None and name == full and "editable" in finder.__module__:
             spec = finder.find_spec(full, None)

@@ -44,11 +44,11 @@ _FLAGS = {"r": 0, "w": O_CREAT | O_TRUNC, "a": O_CREAT | O_APPEND, "x": O_CREAT 
 class _Collector(threading.local):
     """Tracks whether this thread is collecting garbage. Finalizers then run outside any host, or on the wrong one."""
 
-    is_at_work = False
+    is_active = False
     nowhere: Folder | None = None
 
-    def note(self, phase: str, info: object) -> None:
-        self.is_at_work, self.nowhere = phase == "start", None
+    def on_phase(self, phase: str, info: object) -> None:
+        self.is_active, self.nowhere = phase == "start", None
 
 
 _collector = _Collector()
@@ -56,7 +56,7 @@ _collector = _Collector()
 
 @functools.cache
 def _watch_collector() -> None:
-    gc.callbacks.append(_collector.note)
+    gc.callbacks.append(_collector.on_phase)
 
 
 class _Nowhere(Folder):
@@ -73,7 +73,7 @@ class _Nowhere(Folder):
 
 def current_folder(what: str) -> Folder:
     """Returns the running host's folder. `what` names the calling function, for the error if no host is running."""
-    if _collector.is_at_work:
+    if _collector.is_active:
         _collector.nowhere = _collector.nowhere or _Nowhere()
         return _collector.nowhere
     _watch_collector()
@@ -87,12 +87,12 @@ def current_folder(what: str) -> Folder:
 def is_collecting() -> bool:
     """Whether this thread is collecting garbage. Collections are tracked only from the first call on."""
     _watch_collector()
-    return _collector.is_at_work
+    return _collector.is_active
 
 
 def is_running(folder: Folder) -> bool:
     """Whether the caller is code of the incarnation that has `folder`."""
-    return folder is (_collector.nowhere if _collector.is_at_work else getattr(context.here(), "used_folder", None))
+    return folder is (_collector.nowhere if _collector.is_active else getattr(context.here(), "used_folder", None))
 
 
 def on_host(name: str) -> Callable[..., Any]:
@@ -116,18 +116,18 @@ class FileIO(io.RawIOBase):
     _blksize = 4096
 
     def __init__(self, file: Any, mode: str = "r", closefd: bool = True, opener: Any = None) -> None:
-        way = str.replace(mode, "b", "", 1).replace("+", "", 1)
-        if way not in _FLAGS:
+        access = str.replace(mode, "b", "", 1).replace("+", "", 1)
+        if access not in _FLAGS:
             advice = "Must have exactly one of create/read/write/append mode and at most one plus"
             raise ValueError(f"invalid mode: {mode}" if mode.strip("rwaxb+") else advice)
-        self._reads, self._writes = way == "r" or "+" in mode, way != "r" or "+" in mode
+        self._reads, self._writes = access == "r" or "+" in mode, access != "r" or "+" in mode
         self._folder = folder = current_folder("open")
         if is_given := hasattr(file, "__index__"):
             fd = operator.index(file)
         elif not closefd:
             raise ValueError("Cannot use closefd=False with file name")
         else:
-            flags = _FLAGS[way] | O_CLOEXEC | (O_RDWR if "+" in mode else O_WRONLY if self._writes else O_RDONLY)
+            flags = _FLAGS[access] | O_CLOEXEC | (O_RDWR if "+" in mode else O_WRONLY if self._writes else O_RDONLY)
             file = os.fspath(file)
             if opener is not None:
                 fd = opener(file, flags)
@@ -143,10 +143,10 @@ class FileIO(io.RawIOBase):
                 if not is_given:
                     _close(fd)
                 raise failure(errno.EISDIR, None if is_given else file)
-            if way == "a":
+            if access == "a":
                 opened.place = len(opened.inode.data)
         self.name = file
-        self._fd, self._closefd, self._mode = fd, closefd, f"{way}b" + "+" * ("+" in mode)
+        self._fd, self._closefd, self._mode = fd, closefd, f"{access}b" + "+" * ("+" in mode)
         if self._mode == "wb+" and sys.version_info < (3, 15):
             self._mode = "rb+"
 

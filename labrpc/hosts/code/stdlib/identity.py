@@ -59,7 +59,7 @@ def _uname() -> Any:
 
 def _database(prefix: str, number: str, entry: Any) -> dict[str, Any]:
     lookups = {"nam": {"root": entry}.__getitem__, number: {0: entry}.__getitem__, "all": lambda: [entry]}
-    return {type(entry).__name__: type(entry), **{prefix + name: each for name, each in lookups.items()}}
+    return {type(entry).__name__: type(entry), **{prefix + name: lookup for name, lookup in lookups.items()}}
 
 
 PWD = _database("getpw", "uid", struct_passwd("root", "x", 0, 0, "root", "/", "/bin/sh"))

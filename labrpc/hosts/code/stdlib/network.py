@@ -54,7 +54,7 @@ def _adapt_tasks(host: Any, module: ModuleType) -> None:
     python_internals.before_task_step(module, host.begin_task_step)
 
 
-def _note_loops(host: CodeHost, module: ModuleType) -> None:
+def _record_loops(host: CodeHost, module: ModuleType) -> None:
     """Records each event loop that starts in `host.stdlib["loops"]`, where `labrpc.hosts.coroutines` finds it."""
     python_internals.before_loop_start(module, lambda loop: host.stdlib.setdefault("loops", {}).setdefault(loop))
 
@@ -77,7 +77,7 @@ def _adapt_loops(host: Any, module: ModuleType) -> None:
 AFTER_IMPORT: dict[str, Callable[[Any, ModuleType], None]] = {
     "asyncio": lambda host, module: watch_for_missing_awaits(),
     "asyncio.base_events": _adapt_loops,
-    "asyncio.events": _note_loops,
+    "asyncio.events": _record_loops,
     "asyncio.tasks": _adapt_tasks,
     "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # ignore the real machine's proxies
 }

@@ -35,13 +35,13 @@ def advising(module: str, advice: Mapping[str, str], default: str) -> Callable[[
 
 # ------------------------------------------------------------------ os
 
-_OF_PROCESSES = (
+_PROCESS_FUNCTIONS = (
     "execl", "execle", "execlp", "execlpe", "execv", "execve", "execvp", "execvpe", "killpg", "popen", "setsid",
     "spawnl", "spawnv", "system", "wait", "waitid", "waitpid",
 )  # fmt: skip
 """A project may import these, but calling one raises. `fork` is left out, since libraries test whether it exists."""
 _OS_ADVICE = {
-    **dict.fromkeys((*_OF_PROCESSES, "fork", "forkpty", "posix_spawn", "register_at_fork"), _USE_THREADS),
+    **dict.fromkeys((*_PROCESS_FUNCTIONS, "fork", "forkpty", "posix_spawn", "register_at_fork"), _USE_THREADS),
     **dict.fromkeys(("_exit", "abort", "kill", "killpg"), _USE_KILL),
     **dict.fromkeys(("times", "wait3", "wait4"), "use time.monotonic()"),
 }
@@ -99,10 +99,10 @@ def os_namespace(
         "urandom": urandom,
     }
     if host.bundle.project:
-        own |= {name: functools.partial(_refuse, name) for name in _OF_PROCESSES}
+        own |= {name: functools.partial(_refuse, name) for name in _PROCESS_FUNCTIONS}
         own["kill"] = functools.partial(_kill, host)
         own["pidfd_open"] = _pidfd_open
-    contents = {**_shared_os(), **{name: staticmethod(each) for name, each in own.items()}, "path": path}
+    contents = {**_shared_os(), **{name: staticmethod(function) for name, function in own.items()}, "path": path}
     advise = advising("os", _OS_ADVICE, "it is not simulated")
     contents["__getattr__"] = lambda name: host.loader.import_module(name) if name == "sys" else advise(name)
     contents["__all__"] = [name for name in (*contents["__all__"], *own) if name in contents]

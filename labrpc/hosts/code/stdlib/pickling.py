@@ -84,7 +84,7 @@ def dumps(obj: Any, protocol: int | None = None, **options: Any) -> bytes:
 def namespace(host: CodeHost) -> dict[str, Any]:
     host.registry.intern_keys()
     public = {name: getattr(pickle, name) for name in pickle.__all__}
-    own = {each.__name__: each for each in (Pickler, Unpickler, dump, dumps, load, loads)}
+    own = {member.__name__: member for member in (Pickler, Unpickler, dump, dumps, load, loads)}
     in_python = python_internals.python_unpickler()  # programs patch its dispatch table to read old pickles
     changeable = type("_Unpickler", (in_python,), {"dispatch": dict(in_python.dispatch), "find_class": _find_class})
     private = {

@@ -21,7 +21,7 @@ _NAMES = ("stdin", "stdout", "stderr")
 _read, _write = map(on_host, ("read", "write"))
 
 
-class _Standard(io.RawIOBase):
+class _RawStream(io.RawIOBase):
     """The raw standard stream `fd` of a host. Unless it is redirected, each written line goes to the host's output."""
 
     def __init__(self, host: Any, fd: int) -> None:
@@ -31,7 +31,7 @@ class _Standard(io.RawIOBase):
         self.name, self.mode = f"<{_NAMES[fd]}>", "wb" if fd else "rb"
 
     @property
-    def raw(self) -> _Standard:
+    def raw(self) -> _RawStream:
         return self
 
     def fileno(self) -> int:
@@ -75,7 +75,7 @@ class _Standard(io.RawIOBase):
 def _stream(fd: int, host: CodeHost) -> Any:
     stream = host.stdlib.get(_NAMES[fd])
     if stream is None:
-        buffer: Any = _Standard(host, fd) if fd else BUFFERS["BufferedReader"](_Standard(host, fd), 1)
+        buffer: Any = _RawStream(host, fd) if fd else BUFFERS["BufferedReader"](_RawStream(host, fd), 1)
         stream = io.TextIOWrapper(buffer, "utf-8", "backslashreplace", "\n", write_through=True)
         stream.mode = "w" if fd else "r"  # type: ignore[misc]
         host.stdlib[_NAMES[fd]] = stream

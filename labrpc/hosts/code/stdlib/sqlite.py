@@ -65,13 +65,13 @@ def _connections(host: Any, native: Any) -> dict[str, Any]:
             classes = _in_memory(native, reason)
         else:
             classes = _on_disk(host, native, Vfs(host))
-    for each in classes:
-        each.__module__, each.__qualname__ = "sqlite3", each.__name__
+    for cls in classes:
+        cls.__module__, cls.__qualname__ = "sqlite3", cls.__name__
 
     def connect(database: Any, *args: Any, **options: Any) -> Any:
         return _named(args, options).get("factory", classes[0])(database, *args, **options)
 
-    return {"connect": connect, **{each.__name__: each for each in classes}}
+    return {"connect": connect, **{cls.__name__: cls for cls in classes}}
 
 
 def _named(args: tuple[Any, ...], options: dict[str, Any]) -> dict[str, Any]:
@@ -154,7 +154,7 @@ def _guarded(real: type, find: Callable[[Any], tuple[_Guard, Any]], *bases: type
         return functools.wraps(method)(call)
 
     names = (name for name in vars(real) if name in _SPECIAL or not name.startswith(("_", "interrupt")))
-    return type(real.__name__, bases, {name: guarded(it) for name in names if callable(it := vars(real)[name])})
+    return type(real.__name__, bases, {name: guarded(attr) for name in names if callable(attr := vars(real)[name])})
 
 
 def _refuse_vfs(host: Any) -> NoReturn:
@@ -179,9 +179,9 @@ def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
     close_cursor, close_blob = native.Cursor.close, native.Blob.close
     lock_of_shared_caches = functools.cache(new_lock)
     unopened = SimpleNamespace(call=lambda method, *args, **options: method(*args, **options), drop=lambda *_: None)
-    connection = _guarded(real, lambda it: (it._lab_guard, it), real)
-    cursor = _guarded(native.Cursor, lambda it: ((it.connection or Connection)._lab_guard, it), native.Cursor)
-    blob = _guarded(native.Blob, lambda it: it._parts)
+    connection = _guarded(real, lambda self: (self._lab_guard, self), real)
+    cursor = _guarded(native.Cursor, lambda self: ((self.connection or Connection)._lab_guard, self), native.Cursor)
+    blob = _guarded(native.Blob, lambda self: self._parts)
 
     def checked(sql: Any, *parameters: Any) -> tuple[Any, ...]:
         if re.search(r"(?i)(^|[;/\n])\s*(attach|vacuum)\b", str(sql)) and re.search("[?&]vfs=", f"{sql}{parameters}"):

@@ -29,7 +29,7 @@ def test_results_do_not_displace_each_other():
 
 def test_the_oldest_results_are_removed_when_there_are_too_many(folder, monkeypatch):
     monkeypatch.setattr(disk_cache, "_FILES", 4)
-    monkeypatch.setattr(disk_cache, "_WRITES_A_CLEANING", 1)
+    monkeypatch.setattr(disk_cache, "_WRITES_PER_CLEANUP", 1)
     for n in range(4):
         cached(lambda: b"old", b"%d" % n)
     for file in folder.iterdir():
