@@ -137,7 +137,7 @@ def _calls_of(operations: Sequence[Operation], reading: Reading) -> list[Call]:
 
 def _undecided(history: Sequence[Operation], limit: str, option: str) -> Undecided:
     unknown = sum(operation.return_time is None for operation in history)
-    remedies = ["check keys apart with key=", "do fewer operations at a time", f"or allow more time with {option}"]
+    remedies = ["check each key alone with key=", "do fewer operations at a time", f"or allow more time with {option}"]
     if unknown:
         remedies.insert(0, "let clients retry, or raise labrpc.NoEffect where an operation certainly failed")
     return Undecided(

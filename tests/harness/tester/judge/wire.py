@@ -15,9 +15,7 @@ __all__ = ["MS", "OTHER_FIELDS", "RaftWire"]
 MS = 1_000_000
 """Nanoseconds in a millisecond."""
 
-OTHER_FIELDS = (
-    "Raft.append_entries has other fields than the handout's, so nobody judged the rules of logs and commitment"
-)
+OTHER_FIELDS = "Raft.append_entries lacks the handout's fields, so the rules of logs and commitment were not checked"
 """The warning that `RaftWire.heartbeat` causes."""
 
 
