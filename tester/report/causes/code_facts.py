@@ -33,9 +33,9 @@ class Uses(NamedTuple):
 
 @functools.lru_cache(maxsize=4096)
 def uses_of(*expressions: ast.expr) -> Uses:
-    nodes = [it for each in expressions for it in ast.walk(each)]
-    taken = {it.value: it.attr for it in nodes if isinstance(it, ast.Attribute)}
-    variables = {(it.id, taken.get(it, "")) for it in nodes if isinstance(it, ast.Name) and it.id != "self"}
+    nodes = [node for expression in expressions for node in ast.walk(expression)]
+    taken = {node.value: node.attr for node in nodes if isinstance(node, ast.Attribute)}
+    variables = {(node.id, taken.get(node, "")) for node in nodes if isinstance(node, ast.Name) and node.id != "self"}
     return Uses(tuple(sorted(variables)), frozenset({*taken.values(), *(name for name, _ in variables)}))
 
 
@@ -70,20 +70,20 @@ class Code:
     @cached_property
     def nodes(self) -> list[ast.AST]:
         """The syntax nodes of the statement's own expressions, without those of nested blocks."""
-        return [it for each in expressions_of(self.node) for it in ast.walk(each)]
+        return [node for expression in expressions_of(self.node) for node in ast.walk(expression)]
 
     @cached_property
     def inputs(self) -> tuple[ast.expr, ...]:
         """The statement's expressions, without the variables that it only assigns."""
         own = expressions_of(self.node)
-        stored = (each for each in own if isinstance(each, ast.Name | ast.Tuple) and isinstance(each.ctx, ast.Store))
+        stored = (node for node in own if isinstance(node, ast.Name | ast.Tuple) and isinstance(node.ctx, ast.Store))
         left_out = () if isinstance(self.node, ast.AugAssign) else (*stored, getattr(self.node, "annotation", None))
-        return tuple(each for each in own if each not in left_out)
+        return tuple(node for node in own if node not in left_out)
 
     @cached_property
     def assigns(self) -> frozenset[str]:
         """The names of the local variables that the statement assigns."""
-        return frozenset(it.id for it in self.nodes if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Store))
+        return frozenset(n.id for n in self.nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
 
     @cached_property
     def changes(self) -> frozenset[str]:
@@ -102,12 +102,12 @@ class Code:
     @cached_property
     def computes(self) -> bool:
         """Whether the statement computes something, rather than only passing values on."""
-        return any(isinstance(it, _COMPUTING) for it in self.nodes)
+        return any(isinstance(node, _COMPUTING) for node in self.nodes)
 
     @cached_property
     def may_leave(self) -> bool:
         """Whether the statement may skip the code after it: it is a `while`, or contains a jump such as `return`."""
-        return isinstance(self.node, ast.While) or any(isinstance(it, _EXITS) for it in ast.walk(self.node))
+        return isinstance(self.node, ast.While) or any(isinstance(node, _EXITS) for node in ast.walk(self.node))
 
     def contains(self, other: Code) -> bool:
         return self.node.lineno < other.node.lineno <= (self.node.end_lineno or 0)
@@ -122,21 +122,21 @@ class Code:
         match self.node:
             case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
                 return next(
-                    (it for target, it in zip(targets, values, strict=False) if _name(target) == variable), None
+                    (value for target, value in zip(targets, values, strict=False) if _name(target) == variable), None
                 )
         return None
 
     def argument(self, function: str, parameters: list[str], parameter: str) -> ast.expr | None:
         """Returns the expression that this statement passes for `parameter` when it calls `function`."""
         for call in self.calls.get(function, ()):
-            given = dict(zip(parameters, call.args, strict=False)) | {it.arg or "": it.value for it in call.keywords}
+            given = dict(zip(parameters, call.args, strict=False)) | {kw.arg or "": kw.value for kw in call.keywords}
             return given.get(parameter, call.func)
         return None
 
     @cached_property
     def calls(self) -> dict[str, list[ast.Call]]:
         found: dict[str, list[ast.Call]] = {}
-        for call in (it for it in self.nodes if isinstance(it, ast.Call)):
+        for call in (node for node in self.nodes if isinstance(node, ast.Call)):
             found.setdefault(_name(call.func), []).append(call)
         return found
 
@@ -144,7 +144,7 @@ class Code:
     def parameters(self) -> list[str]:
         """The parameter names of the enclosing function, without `self` and `cls`."""
         arguments = ast.iter_child_nodes(self.definition.args) if self.definition else ()
-        return [it.arg for it in arguments if isinstance(it, ast.arg) and it.arg not in ("self", "cls")]
+        return [node.arg for node in arguments if isinstance(node, ast.arg) and node.arg not in ("self", "cls")]
 
 
 class CodeFacts:
@@ -195,9 +195,9 @@ class CodeFacts:
     def governs(self, decision: Code) -> frozenset[str]:
         """Returns the attributes whose change depends on which branch `decision` takes."""
         if decision not in self._governed:
-            later = (it for it in self.body_around(decision) if it.node.lineno > decision.node.lineno)
+            later = (code for code in self.body_around(decision) if code.node.lineno > decision.node.lineno)
             self._governed[decision] = self._changed_by(
-                it for it in later if decision.may_leave or decision.contains(it)
+                code for code in later if decision.may_leave or decision.contains(code)
             )
         return self._governed[decision]
 

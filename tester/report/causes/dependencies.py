@@ -55,7 +55,7 @@ class Dependencies:
 
     def __init__(self, trails: Sequence[Trail], source: CodeFacts) -> None:
         self.source = source
-        self.incarnations = [Steps(each, source) for each in trails]
+        self.incarnations = [Steps(trail, source) for trail in trails]
         self._constants: dict[str, Step] = {}
         self._deciding: dict[tuple[Steps, str], list[Code]] = {}
         self._edges: dict[Question, dict[Edge, list[Question]]] = {}
@@ -87,7 +87,7 @@ class Dependencies:
                 yield from self._of_variable(
                     step, variable, field if attribute in step.code.calls else attribute or field
                 )
-        for frame in {it.steps[0].code: it for it in step.callees if it.steps}.values():
+        for frame in {callee.steps[0].code: callee for callee in step.callees if callee.steps}.values():
             last = frame.steps[-1]
             if expression is None or _called_name(frame) in uses.names:
                 if isinstance(last.code.node, ast.Return) or last.code.decides:
@@ -112,7 +112,7 @@ class Dependencies:
             if (name and name not in uses.names) or (writes and key and not isinstance(step.code.node, ast.AugAssign)):
                 continue
             keys = (key, MADE) if type(key) is str else (None, key or ANY_ITEM)
-            own, other = (steps.last_write(owner, each, position) for each in keys)
+            own, other = (steps.last_write(owner, slot, position) for slot in keys)
             written = max(own, other)
             if type(key) is str and other > own:
                 made = steps.trail[other]
@@ -130,25 +130,25 @@ class Dependencies:
     def _unchanged(self, steps: Steps, attribute: str, since: range) -> Edges:
         """Yields edges to the last conditions that kept `attribute` from changing in the trail positions `since`."""
         if (steps, attribute) not in self._deciding:
-            decisions = (each for each in steps.statements if each.decides)
-            self._deciding[steps, attribute] = [each for each in decisions if attribute in self.source.governs(each)]
+            decisions = (code for code in steps.statements if code.decides)
+            self._deciding[steps, attribute] = [code for code in decisions if attribute in self.source.governs(code)]
         for code in self._deciding[steps, attribute]:
             position = steps.last_run(code, since.stop)
             if position > since.start and (step := steps.before(position + 1)) is not None:
                 following = step.frame.steps[step.number + 1 : step.number + 2]
-                if any(code.contains(each.code) for each in following) == code.may_leave:
+                if any(code.contains(later.code) for later in following) == code.may_leave:
                     yield Edge.UNCHANGED, Question(step)
 
     def _of_variable(self, step: Step, variable: str, field: str) -> Edges:
         frame, code = step.frame, step.code
-        if any(variable in each.assigns for each in self.source.body_around(code)):
+        if any(variable in other.assigns for other in self.source.body_around(code)):
             for earlier in reversed(frame.steps[: step.number]):
                 if variable in earlier.code.assigns:
                     yield Edge.LOCAL, Question(earlier, earlier.code.value_of(variable), field)
                     return
         if variable not in code.parameters:
             known = self.source.constants.get(variable, [])
-            for constant in [each for each in known if each.file == code.file] or known[:1]:
+            for constant in [other for other in known if other.file == code.file] or known[:1]:
                 defining = Step(step.of, constant, Frame(None, 0, None), step.position)
                 yield Edge.CONSTANT, Question(self._constants.setdefault(constant.site, defining))
         elif frame.caller is not None:

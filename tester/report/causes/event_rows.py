@@ -30,7 +30,7 @@ __all__ = ["DETAIL", "KEY", "ROUTINE", "Row", "rows_of"]
 
 ROUTINE, DETAIL, KEY = range(3)
 
-_QUESTIONS = (
+_READ_ONLY_CALLS = (
     "counter", "decs", "done", "get_state", "outputs", "persist_bytes", "read_raft_state", "record", "snapshot_bytes",
     "threads",
 )  # fmt: skip
@@ -141,7 +141,7 @@ def _mark_second_votes(rows: Iterable[Row]) -> None:
 
 def _roles(reading: Reading) -> Iterator[Row]:
     before: dict[str, str] = {}
-    heard = _arrivals(reading, lambda it: it.arrivals if not it.reply_to and it.method in (APPEND, INSTALL) else ())
+    heard = _arrivals(reading, lambda msg: msg.arrivals if not msg.reply_to and msg.method in (APPEND, INSTALL) else ())
     for span in reading.roles:
         was = before.get(span.lane, "F")
         before[span.lane] = span.role
@@ -162,7 +162,7 @@ def _arrivals(reading: Reading, wanted: Callable[[Message], Sequence[int]]) -> d
     for message in reading.messages.values():
         for at in wanted(message):
             found.setdefault(message.target, []).append((at, message.source))
-    return {host: sorted(each) for host, each in found.items()}
+    return {host: sorted(arrivals) for host, arrivals in found.items()}
 
 
 def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
@@ -340,7 +340,7 @@ def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Describ
 
 
 def _calls(reading: Reading) -> Iterator[Row]:
-    answers = _arrivals(reading, lambda it: it.arrivals[:1] if it.reply_to and it.is_of_the_lab else ())
+    answers = _arrivals(reading, lambda msg: msg.arrivals[:1] if msg.reply_to and msg.is_of_the_lab else ())
     holds = {hold.order: hold for hold in holds_of(reading)}
     for call in reading.calls:
         if call.name == "send" and call.host.startswith("k") and reading.holdings:
@@ -379,7 +379,7 @@ def _control(call: Call) -> Row:
     text = f"test: {call_text(call.name, call.args)}"
     if call.end is None:
         return Row(call.start, call.order, call.host, f"{text} …", DETAIL)
-    is_routine = call.name in _QUESTIONS or (call.name == "start" and _is_refused(call.result))
+    is_routine = call.name in _READ_ONLY_CALLS or (call.name == "start" and _is_refused(call.result))
     weight = ROUTINE if is_routine else DETAIL
     return Row(call.end, call.end_order, call.host, f"{text} -> {words(call.result)}", weight)
 

@@ -48,12 +48,12 @@ def holds_of(reading: Reading) -> list[Hold]:
             continue
         (lock,) = call.args
         if call.name == "release":
-            for hold in [each for each in held if (each.clerk, each.lock) == (call.host, lock)]:
+            for hold in [other for other in held if (other.clerk, other.lock) == (call.host, lock)]:
                 held.remove(hold)
                 _end(hold, at, order, held)
                 hold.released = True
             continue
-        others = tuple(each.clerk for each in held if each.lock == lock)
+        others = tuple(other.clerk for other in held if other.lock == lock)
         hold = Hold(call.host, lock, at, reading.end, order, reading.events, others=others)
         holds.append(hold)
         held.append(hold)
@@ -68,6 +68,6 @@ def _end(hold: Hold, at: int, order: int, held: list[Hold]) -> None:
     for other in held:
         if other.lock == hold.lock:
             both = max(hold.start, other.start), at
-            for each in (hold, other):
-                start, end = each.shared or both
-                each.shared = min(start, both[0]), max(end, both[1])
+            for sharer in (hold, other):
+                start, end = sharer.shared or both
+                sharer.shared = min(start, both[0]), max(end, both[1])

@@ -269,14 +269,14 @@ def _merged(rows: Iterable[Row]) -> list[Row]:
         # them. Otherwise index 7 could be shown as applied before the append that brought it.
         most = 1 if row.kind in ("apply", "commit") else _MERGED_ROWS
         for earlier in merged[-1 : -most - 1 : -1]:
-            if row.at - earlier.at <= _MERGED_NS and _joins(earlier, row):
+            if row.at - earlier.at <= _MERGED_NS and _try_merge(earlier, row):
                 break
         else:
             merged.append(replace(row))
     return merged
 
 
-def _joins(earlier: Row, row: Row) -> bool:
+def _try_merge(earlier: Row, row: Row) -> bool:
     """Merges `row` into `earlier` if their texts allow it. Returns whether it did."""
     if earlier.cited or earlier.actor != row.actor or earlier.kind != row.kind:
         return False

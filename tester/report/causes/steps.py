@@ -86,7 +86,7 @@ class Step:
 
     @property
     def changes(self) -> list[Change]:
-        return [it for it in map(self.of.trail.__getitem__, self.entries) if type(it) is Change]
+        return [entry for entry in map(self.of.trail.__getitem__, self.entries) if type(entry) is Change]
 
     def callers(self) -> list[Step]:
         """Returns the call stack: this step, its caller, and so on outwards."""
@@ -122,7 +122,7 @@ class Steps:
         if not number:
             return None
         last, code = self._owners.get(position - 1, steps[number - 1]), self._source.at.get(site)
-        return next((it for it in steps[number - 1].callers() if it.code is code), last)
+        return next((step for step in steps[number - 1].callers() if step.code is code), last)
 
     def last_write(self, owner: int, key: object, position: int) -> int:
         """Returns the position of the last write to `key` of `owner` before `position`, or -1 if there is none."""
@@ -136,7 +136,7 @@ class Steps:
         steps = self.of_thread(self.trail.turns[self.turn_at(position)].thread)
         first, found = bisect_left(steps, position, key=attrgetter("position")), []
         lines = (
-            {it.frame: it.code.node.lineno for it in self._owners[position].callers()}
+            {caller.frame: caller.code.node.lineno for caller in self._owners[position].callers()}
             if position in self._owners
             else {}
         )
@@ -152,7 +152,7 @@ class Steps:
         If there is none, returns the request that the step's call handles.
         """
         turn = self.trail[self._starts[self.turn_at(step.position)] : step.position]
-        return next((each for each in reversed(turn) if type(each) is Received), step.frame.received)
+        return next((entry for entry in reversed(turn) if type(entry) is Received), step.frame.received)
 
     def last_run(self, code: Code, position: int) -> int:
         """Returns the position of the last execution of `code` before `position`, or -1 if there is none."""
@@ -193,8 +193,8 @@ class Steps:
         """Returns the current step of each thread that has not ended, the latest first."""
         trail, found = self.trail, []
         for thread, turns in self.turns.items():
-            parts = [trail[each.start : each.stop] for each in turns]
-            if sum(each.count(ENTER) - each.count(LEAVE) for each in parts) and self.of_thread(thread):
+            parts = [trail[turn.start : turn.stop] for turn in turns]
+            if sum(part.count(ENTER) - part.count(LEAVE) for part in parts) and self.of_thread(thread):
                 found += [step for frame in self._open[thread] for step in frame.steps[-1:]][-1:]
         return sorted(found, key=lambda step: -step.position)
 
@@ -208,7 +208,7 @@ class Steps:
         steps: list[Step] = []
         stack = self._open[thread] = []
         step = received = None
-        for position in (each for turn in self.turns[thread] for each in turn):
+        for position in (position for turn in self.turns[thread] for position in turn):
             entry = trail[position]
             if type(entry) is Seen:
                 if stack and entry.site in codes:

@@ -55,7 +55,7 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
         if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in run.clerks.exchanges:
             continue
         attempts = list(run.clerks.during(call))
-        earlier = [each for each in attempts[:-1] if each.error in ("", "WRONG_LEADER")]
+        earlier = [attempt for attempt in attempts[:-1] if attempt.error in ("", "WRONG_LEADER")]
         if earlier and call.end is not None:
             how = "answered WRONG_LEADER" if earlier[0].error else "not answered"
             yield Clue(

@@ -39,8 +39,8 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
         return
     if run.reading.end - appends[-1].message.sent > _LATE_NS:
         return
-    answered = [each for each in appends if each.accepted and each.reply is not None and each.reply.arrivals]
-    if not any(each.first <= index <= each.last for each in appends):
+    answered = [append for append in appends if append.accepted and append.reply is not None and append.reply.arrivals]
+    if not any(append.first <= index <= append.last for append in appends):
         yield Clue(
             f"server {server} had sent index {index} to nobody in term {term}",
             (appends[-1].message.order,),
@@ -52,7 +52,7 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
             (appends[0].message.order,),
         )
     else:
-        owners = sorted({each.message.target for each in answered if each.last >= index})
+        owners = sorted({append.message.target for append in answered if append.last >= index})
         who = f"only server {owners[0]} has" if len(owners) == 1 else f"{len(owners) or 'no'} servers have"
         yield Clue(
             f"of the {len(run.servers) - 1} others, {who} acknowledged index {index} to server {server} in term {term}"
@@ -65,12 +65,12 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
         had: dict[str, int] = {}
         since: tuple[int, int, int] | None = None
         answers = sorted(
-            (each.reply.arrival_orders[0], each.reply.arrivals[0], each.reply.source, each.last)
-            for each in appends
-            if each.accepted and each.reply is not None and each.reply.arrivals and not each.is_snapshot
+            (append.reply.arrival_orders[0], append.reply.arrivals[0], append.reply.source, append.last)
+            for append in appends
+            if append.accepted and append.reply is not None and append.reply.arrivals and not append.is_snapshot
         )
-        own = min((each.own_from for each in appends if each.own_from), default=0)
-        commits = [(each.message.order, each.commit) for each in appends]
+        own = min((append.own_from for append in appends if append.own_from), default=0)
+        commits = [(append.message.order, append.commit) for append in appends]
         for order, at, peer, index in answers:
             had[peer] = max(had.get(peer, 0), index)
             held = sorted(had.values(), reverse=True)[run.majority - 2] if len(had) >= run.majority - 1 else 0
@@ -93,11 +93,11 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that accepted a command but never sent its entry to anybody."""
     for call, index, term in run.starts:
         appends = run.appends_by_leader.get((call.host, term), [])
-        if any(each.first <= index <= each.last or (each.is_snapshot and index <= each.last) for each in appends):
+        if any(rpc.first <= index <= rpc.last or (rpc.is_snapshot and index <= rpc.last) for rpc in appends):
             continue
-        due = (each for each in appends if each.accepted and each.last >= index - 1)  # other followers are catching up
-        later = [each for each in due if each.message.sent > call.start + _LATE_NS]
-        if len({each.message.target for each in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
+        due = (rpc for rpc in appends if rpc.accepted and rpc.last >= index - 1)  # other followers are catching up
+        later = [append for append in due if append.message.sent > call.start + _LATE_NS]
+        if len({append.message.target for append in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
             yield Clue(
                 f"start returned index {index} on leader {call.host} at {seconds(call.start)}, and it has sent nobody "
                 f"that entry in term {term}, though {len(later)} later messages were accepted",
@@ -115,7 +115,7 @@ def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
         return
     for (leader, term), appends in run.appends_by_leader.items():
         for append in appends:
-            nobody = [each for each in range(append.own_from, append.last + 1) if (leader, term, each) not in started]
+            nobody = [new for new in range(append.own_from, append.last + 1) if (leader, term, new) not in started]
             if append.own_from and nobody and leader not in waiting:
                 yield Clue(
                     f"leader {leader} of term {term} sent a new entry at index {nobody[0]} at "

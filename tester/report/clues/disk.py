@@ -28,7 +28,7 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
         since, began = request.arrival_orders[0], request.arrivals[0]
     else:
         candidacy = run.candidacy(server, run.term) or last
-        before = [each for each in sent if each.order < candidacy.order]
+        before = [message for message in sent if message.order < candidacy.order]
         since, began = (before[-1].order, before[-1].sent) if before else (0, 0)
     saves = [note for note in run.notes(server, "save") if note.order < last.order]
     begun = [note for note in saves if note.order > since]

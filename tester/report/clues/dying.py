@@ -40,7 +40,7 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
 
 
 def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
-    arrived = [each for each in run.arrivals_at(server) if each.message.service == RAFT]
+    arrived = [arrival for arrival in run.arrivals_at(server) if arrival.message.service == RAFT]
     if not arrived:
         return
     order, at, last = arrived[-1]

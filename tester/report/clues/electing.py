@@ -98,10 +98,10 @@ def not_asked(run: JudgedRun) -> Iterator[Clue]:
 def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that keeps saving its state but sends no requests."""
     for server in run.verdict.hosts if run.facts.get("overdue") else ():
-        sent = [each for each in run.sent_by(server) if not each.reply_to]
+        sent = [message for message in run.sent_by(server) if not message.reply_to]
         last = sent[-1] if sent else None
         saves = [note for note in run.notes(server, "save") if last is None or note.order > last.order]
-        heard = any(last is None or each.order > last.order for each in run.arrivals_at(server))
+        heard = any(last is None or arrival.order > last.order for arrival in run.arrivals_at(server))
         if len(saves) >= _OFTEN and not heard:
             since = f"since {seconds(last.sent)}" if last else "at all"
             yield Clue(
@@ -114,10 +114,10 @@ def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
 def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that started an election too soon, and whose leader had lately sent it only snapshots."""
     server, leader = run.host, run.facts.get("leader")
-    sent = {each.message.number: each for each in run.appends_to(server) if each.message.source == leader}
-    came = [each for each in run.arrivals_at(server) if each.message.number in sent]
-    recent = [each for each in came if run.reading.end - each.at < _LATE_NS]
-    if recent and all(sent[each.message.number].is_snapshot for each in recent):
+    sent = {append.message.number: append for append in run.appends_to(server) if append.message.source == leader}
+    came = [arrival for arrival in run.arrivals_at(server) if arrival.message.number in sent]
+    recent = [arrival for arrival in came if run.reading.end - arrival.at < _LATE_NS]
+    if recent and all(sent[arrival.message.number].is_snapshot for arrival in recent):
         yield Clue(
             f"in the last {_LATE_NS // 1_000_000} ms server {server} had heard of leader {leader} through snapshots "
             "alone",
@@ -139,13 +139,13 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
         if has_led and not run.knows_all_starts:  # it may have entries that it has sent to nobody
             continue
         offered = vote.last_term, vote.last_index
-        logs = (each for each in run.reading.progress if each.lane == reply.source)
+        logs = (log for log in run.reading.progress if log.lane == reply.source)
         # The trace shows an entry only once `start` has returned, which may be after the refusal.
-        ends = ((each.last_term, each.last_index) for each in logs if each.at < reply.sent + _PATIENT_NS)
+        ends = ((log.last_term, log.last_index) for log in logs if log.at < reply.sent + _PATIENT_NS)
         if (reply.source, vote.term) in run.appends_by_leader or offered < max(ends, default=(0, 0)):
             continue
-        granted = [each for each in run.votes if each.granted and each.message.target == reply.source]
-        earlier = [each for each in granted if each.reply is not None and each.reply.order < reply.order]
+        granted = [other for other in run.votes if other.granted and other.message.target == reply.source]
+        earlier = [other for other in granted if other.reply is not None and other.reply.order < reply.order]
         last = f"; its latest vote was for {earlier[-1].message.source} in term {earlier[-1].term}" if earlier else ""
         yield Clue(
             f"server {reply.source} refused server {vote.message.source} its vote in term {vote.term} at "
@@ -159,9 +159,9 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
 def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that does not adopt the newer terms of candidates, long after it last led or heard a leader."""
     for server in run.servers:
-        appends = (each.message for each in run.appends if server in (each.message.source, each.message.target))
-        since = max((at for each in appends for at in each.arrivals), default=0) + _LONG_AFTER_NS
-        votes = [it for it in run.votes if it.message.target == server and it.reply and it.message.sent > since]
+        appends = (append.message for append in run.appends if server in (append.message.source, append.message.target))
+        since = max((at for message in appends for at in message.arrivals), default=0) + _LONG_AFTER_NS
+        votes = [rpc for rpc in run.votes if rpc.message.target == server and rpc.reply and rpc.message.sent > since]
         # A reply may carry the term from before its request. So the next reply shows whether the term was entered.
         ignored = [(vote, later) for vote, later in pairwise(votes) if later.reply_term < vote.term < later.term]
         if len(ignored) >= _OFTEN and (reply := ignored[-1][1].reply) is not None:
@@ -208,9 +208,9 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
         candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
         end = min([heard, incarnation.end if incarnation else last.sent, *(candidacies[:1])])
         answers = {
-            each.message.target
-            for each in appends
-            if each.reply is not None and each.reply.arrivals and last.sent - each.reply.arrivals[0] < 2 * _LATE_NS
+            rpc.message.target
+            for rpc in appends
+            if rpc.reply is not None and rpc.reply.arrivals and last.sent - rpc.reply.arrivals[0] < 2 * _LATE_NS
         }
         if len(answers) >= len(run.servers) // 2 and end - last.sent > 2 * _LATE_NS:
             ended.append((server, term, appends[0].message, last))
@@ -231,10 +231,10 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
         if incarnation.number == 1:
             continue
         asked = [vote.message for vote in run.votes_asked_by(incarnation.server)]
-        candidacy = next((each for each in asked if each.order > incarnation.order), None)
-        wrote = [each.message for each in run.appends_to(incarnation.server)]
-        before = [each for each in wrote if each.order < incarnation.order]
-        first = next((each for each in wrote if each.order > incarnation.order), None)
+        candidacy = next((message for message in asked if message.order > incarnation.order), None)
+        wrote = [append.message for append in run.appends_to(incarnation.server)]
+        before = [message for message in wrote if message.order < incarnation.order]
+        first = next((message for message in wrote if message.order > incarnation.order), None)
         if candidacy is not None and before and (first is None or first.order > candidacy.order):
             yield Clue(
                 f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
@@ -255,10 +255,8 @@ def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
         if leader == server:
             continue
         appends = run.appends_by_leader[leader, max(terms)]
-        sent = [each.message.sent for each in appends if each.message.target == server and each.message.sent < at]
-        others = {
-            each.message.target for each in appends if at - each.message.sent < _LATE_NS and each.message.sent < at
-        }
+        sent = [rpc.message.sent for rpc in appends if rpc.message.target == server and rpc.message.sent < at]
+        others = {rpc.message.target for rpc in appends if at - rpc.message.sent < _LATE_NS and rpc.message.sent < at}
         if at - max(sent, default=appends[0].message.sent) < _LATE_NS:
             continue
         since = f"since {seconds(max(sent))}" if sent else "in its term"

@@ -34,7 +34,7 @@ def command_moved(run: JudgedRun) -> Iterator[Clue]:
     places: dict[int, Message] = {}
     for append in run.appends_to(server):
         if append.message.arrivals:
-            places |= {place: append.message for place, each in append.commands if short_repr(each) == command}
+            places |= {place: append.message for place, sent in append.commands if short_repr(sent) == command}
     if places and index not in places:
         place, message = next(iter(places.items()))
         yield Clue(

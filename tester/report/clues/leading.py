@@ -33,8 +33,8 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
     for incarnation in run.incarnations:
         if incarnation.end - incarnation.start < _LONG_NS:
             continue
-        requests = [each for each in run.sent_by(incarnation.server) if not each.reply_to]
-        sent = Counter(each.target for each in requests if incarnation.order <= each.order <= incarnation.end_order)
+        requests = [request for request in run.sent_by(incarnation.server) if not request.reply_to]
+        sent = Counter(msg.target for msg in requests if incarnation.order <= msg.order <= incarnation.end_order)
         most = max(sent.values(), default=0)
         for peer in run.servers:
             if peer != incarnation.server and not sent[peer] and most >= 10:
@@ -48,7 +48,7 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
 @about(SNAPSHOT_STATE)
 def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that sent a snapshot whose size differs from the one that it saved last."""
-    sent = [each for each in run.appends if each.is_snapshot and each.message.arrivals]
+    sent = [append for append in run.appends if append.is_snapshot and append.message.arrivals]
     if not sent:
         return
     leader, order = sent[-1].message.source, sent[-1].message.order
@@ -99,10 +99,10 @@ def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that sent an entry of its own term at an index that its log had already filled at its election."""
     last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
     for (leader, term), appends in run.appends_by_leader.items():
-        own = [(each.own_from, each.message) for each in appends if each.own_from]
+        own = [(append.own_from, append.message) for append in appends if append.own_from]
         had = last_indices.get((leader, term), 0)
         if own and min(index for index, _ in own) <= had:
-            index, message = min(own, key=lambda each: (each[0], each[1].order))
+            index, message = min(own, key=lambda pair: (pair[0], pair[1].order))
             yield Clue(
                 f"server {leader} started the election for term {term} with a log up to index {had}, and at "
                 f"{seconds(message.sent)} sent an entry of term {term} as index {index}",
@@ -115,9 +115,9 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
     for (leader, peer, term), appends in run.conversations.items():
         acknowledged, again, with_entries, last = 0, 0, 0, None
         replies = sorted(
-            (each.reply.arrival_orders[0], each.last)
-            for each in appends
-            if each.accepted and each.reply is not None and each.reply.arrival_orders
+            (append.reply.arrival_orders[0], append.last)
+            for append in appends
+            if append.accepted and append.reply is not None and append.reply.arrival_orders
         )
         for append in appends:
             while replies and replies[0][0] < append.message.order:
@@ -145,12 +145,12 @@ def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
             if not append.is_snapshot or append.reply is not None:
                 continue
             later = appends[place + 1 :]
-            if any(each.is_snapshot for each in later):
+            if any(other.is_snapshot for other in later):
                 continue
             refused = [
-                each
-                for each in later
-                if each.first > append.last and each.reply is not None and not each.accepted and each.reply_term == term
+                rpc
+                for rpc in later
+                if rpc.first > append.last and rpc.reply is not None and not rpc.accepted and rpc.reply_term == term
             ]
             if len(refused) >= 3:
                 yield Clue(

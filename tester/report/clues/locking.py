@@ -18,13 +18,11 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
     for call in _calls(run.clerks, "acquire"):
         if call.end is None:
             continue
-        answered = [
-            each for each in run.clerks.during(call) if each.answer_order and each.answer_order < call.end_order
-        ]
-        answered.sort(key=lambda each: each.answer_order)
+        answered = [rpc for rpc in run.clerks.during(call) if rpc.answer_order and rpc.answer_order < call.end_order]
+        answered.sort(key=lambda request: request.answer_order)
         if not answered:
             continue
-        last, puts = answered[-1], {each.value for each in run.clerks.during(call) if each.is_put}
+        last, puts = answered[-1], {request.value for request in run.clerks.during(call) if request.is_put}
         name = f"clerk {call.host[1:]}'s acquire returned at {seconds(call.end)}"
         if last.is_put and last.error not in ("OK", ""):
             yield Clue(
@@ -36,7 +34,7 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
                 f"{name}, though the last answer that it had got was {last.value!r}, which that call had not put",
                 (last.answer_order, call.end_order),
             )
-        seen = [each for each in answered[:-1] if not each.is_put and each.key == last.key]
+        seen = [request for request in answered[:-1] if not request.is_put and request.key == last.key]
         if last.is_put and seen and (last.key, seen[-1].value) in marks and seen[-1].value not in puts:
             yield Clue(
                 f"{name} by {last.asked}, though it had just been told that the lock holds {seen[-1].value!r}, "
@@ -48,13 +46,13 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
 def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
     """Finds a `release` that retried a refused put with another version."""
     for call in _calls(run.clerks, "release"):
-        puts = [each for each in run.clerks.during(call) if each.is_put]
-        other = next((each for each in puts if each.version != puts[0].version), None)
+        puts = [put for put in run.clerks.during(call) if put.is_put]
+        other = next((put for put in puts if put.version != puts[0].version), None)
         if other is not None:
             yield Clue(
                 f"clerk {call.host[1:]}'s release, called at {seconds(call.start)}, put {puts[0].value!r} at version "
                 f"{puts[0].version}, and then {other.value!r} at version {other.version}",
-                tuple(each.request.order for each in puts),
+                tuple(put.request.order for put in puts),
             )
 
 
@@ -63,15 +61,15 @@ def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
     marks = _marks(run.clerks)
     first: dict[tuple[str, str], ClerkRequest] = {}
     for call in _calls(run.clerks, "acquire"):
-        for each in run.clerks.during(call):
-            if not each.is_put or (each.key, each.value) not in marks:
+        for put in run.clerks.during(call):
+            if not put.is_put or (put.key, put.value) not in marks:
                 continue
-            other = first.setdefault((each.key, each.value), each)
-            if other.request.source != each.request.source:
+            other = first.setdefault((put.key, put.value), put)
+            if other.request.source != put.request.source:
                 yield Clue(
-                    f"clerks {other.request.source[1:]} and {each.request.source[1:]} both write {each.value!r} into "
+                    f"clerks {other.request.source[1:]} and {put.request.source[1:]} both write {put.value!r} into "
                     "the lock to acquire it",
-                    (other.request.order, each.request.order),
+                    (other.request.order, put.request.order),
                 )
 
 

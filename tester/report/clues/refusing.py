@@ -31,7 +31,7 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
             arrived = append.message.arrival_orders
             if not arrived or arrived[0] < before.reply.order or run.has_snapshot(reply.source, reply.order):
                 continue
-            if any(each.sender_term > append.term for each in run.sent_by(reply.source) if each.order < reply.order):
+            if any(sent.sender_term > append.term for sent in run.sent_by(reply.source) if sent.order < reply.order):
                 continue
             yield Clue(
                 f"server {reply.source} accepted a heartbeat after index {before.first - 1} at "
@@ -49,9 +49,9 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
         return
     term = max((term for name, term in run.appends_by_leader if name == leader), default=0)
     appends = run.appends_by_leader.get((leader, term), [])
-    accepted = [each for each in run.appends_to(str(follower)) if each.message.source == leader and each.accepted]
-    earlier = [(each.term, each.last) for each in accepted if not each.is_snapshot]
-    snapshot = next((each for each in accepted if each.is_snapshot and (each.term, each.last) == (term, index)), None)
+    accepted = [rpc for rpc in run.appends_to(str(follower)) if rpc.message.source == leader and rpc.accepted]
+    earlier = [(append.term, append.last) for append in accepted if not append.is_snapshot]
+    snapshot = next((rpc for rpc in accepted if rpc.is_snapshot and (rpc.term, rpc.last) == (term, index)), None)
     if snapshot is not None and snapshot.reply is not None:
         yield Clue(
             f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, and since "
@@ -59,8 +59,8 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
             (snapshot.reply.order,),
         )
         return
-    in_this_term = [last for each, last in earlier if each == term]
-    before = [(each, last) for each, last in earlier if each < term and last >= index]
+    in_this_term = [last for old_term, last in earlier if old_term == term]
+    before = [(old_term, last) for old_term, last in earlier if old_term < term and last >= index]
     if before and not in_this_term:
         yield Clue(
             f"server {follower} had acknowledged index {before[-1][1]} to leader {leader} in term {before[-1][0]}, and "
@@ -125,12 +125,12 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
 def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that lacks entries which it had as a leader, though no append has replaced them since."""
     server, index = run.host, run.index
-    led = [each for each in run.appends if each.message.source == server and each.last >= index]
+    led = [append for append in run.appends if append.message.source == server and append.last >= index]
     if not led:
         return
     last = led[-1]
-    since = [each for each in run.appends_to(server) if each.reply and each.reply.order > last.message.order]
-    if not any(each.accepted and each.first <= min(index, each.last) for each in since):
+    since = [append for append in run.appends_to(server) if append.reply and append.reply.order > last.message.order]
+    if not any(append.accepted and append.first <= min(index, append.last) for append in since):
         yield Clue(
             f"server {server} had index {index} when it led term {last.term}, until {seconds(last.message.sent)}, and "
             "has accepted no entry at or before that index since",

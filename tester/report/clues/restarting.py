@@ -138,7 +138,8 @@ def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
     for order, server, index, at, is_applied in sorted(events):
         incarnation = run.incarnation_at(server, order) if is_applied and index > known.get(server, 0) else None
         has_led = incarnation and any(
-            each.message.source == server and incarnation.order < each.message.order < order for each in run.appends
+            append.message.source == server and incarnation.order < append.message.order < order
+            for append in run.appends
         )
         if incarnation is not None and incarnation.number > 1 and len(run.servers) > 1 and not has_led:
             yield Clue(

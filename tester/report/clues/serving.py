@@ -39,7 +39,7 @@ def mixed_get(run: JudgedRun) -> Iterator[Clue]:
         if type(version) is not int:
             continue
         right = values.get((key, version), value)
-        other = next((each for each in (version - 1, version + 1) if values.get((key, each)) == value), None)
+        other = next((other for other in (version - 1, version + 1) if values.get((key, other)) == value), None)
         if right == value or other is None:
             continue
         restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
@@ -78,7 +78,7 @@ def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
         if sent is not None and applied is not None and came <= sent <= applied <= answered:
             stages.append((sent - came, applied - sent, answered - applied))
     if len(stages) >= 10:
-        first, second, third = (median(each) / 1e6 for each in zip(*stages, strict=True))
+        first, second, third = (median(times) / 1e6 for times in zip(*stages, strict=True))
         yield Clue(
             f"in the median, the leader sends entries {first:.1f} ms after a put has come, applies one {second:.1f} ms "
             f"later, and answers {third:.1f} ms after that"

@@ -23,16 +23,16 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
     host, reading = run.host, run.reading
     if not is_clerk(host):
         return
-    recent = [each for each in reading.messages.values() if each.sent >= reading.end - _LAST_NS]
-    sent = {each.number: (group_of(each.target), request_text(each)) for each in recent if each.source == host}
-    for (group, text), times in Counter(each for each in sent.values() if each[0]).most_common(1):
-        answers = [each for each in recent if each.arrivals and sent.get(each.reply_to) == (group, text)]
-        leaders = [each for each in answers if err_of(each.body) != "WRONG_LEADER"][-1:]
+    recent = [msg for msg in reading.messages.values() if msg.sent >= reading.end - _LAST_NS]
+    sent = {msg.number: (group_of(msg.target), request_text(msg)) for msg in recent if msg.source == host}
+    for (group, text), times in Counter(pair for pair in sent.values() if pair[0]).most_common(1):
+        answers = [msg for msg in recent if msg.arrivals and sent.get(msg.reply_to) == (group, text)]
+        leaders = [answer for answer in answers if err_of(answer.body) != "WRONG_LEADER"][-1:]
         errors = Counter(err_of(answer.body) for answer in answers)
         heard = f"got {listed(f'{count} {err}' for err, count in errors.most_common()) or 'no answer'}"
-        reads = "" if any(not each[0] for each in sent.values()) else "; it did not read the configuration in that time"
+        reads = "" if any(not pair[0] for pair in sent.values()) else "; it did not read the configuration in that time"
         yield Clue(
             f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}"
             f"{reads if host.startswith('c') else ''}",
-            tuple(each.order for each in leaders),
+            tuple(answer.order for answer in leaders),
         )

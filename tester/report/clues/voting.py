@@ -29,7 +29,7 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
             for incarnation in run.incarnations
             if incarnation.server == server and first < incarnation.order < last
         ]
-        for append in appends[:1] + [each for each in appends if each.message.order > max(restarts, default=last)][:1]:
+        for append in appends[:1] + [rpc for rpc in appends if rpc.message.order > max(restarts, default=last)][:1]:
             order = append.message.order
             incarnation = run.incarnation_at(server, order)
             if incarnation is None or candidacies.get((server, term), -1) >= incarnation.order:
@@ -48,7 +48,7 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
 
 def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]:
     """Returns (time in ns, term) for each message that reached `server` before event `order`."""
-    return [(each.at, each.message.sender_term) for each in run.arrivals_at(server) if each.order < order]
+    return [(arrival.at, arrival.message.sender_term) for arrival in run.arrivals_at(server) if arrival.order < order]
 
 
 @about(ONE_VOTE)
@@ -86,9 +86,9 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
     candidacy = run.candidacy(server, term)
     if candidacy is None:
         led = [
-            (each, appends[-1].message)
-            for (name, each), appends in run.appends_by_leader.items()
-            if name == server and each < term
+            (old_term, appends[-1].message)
+            for (name, old_term), appends in run.appends_by_leader.items()
+            if name == server and old_term < term
         ]
         if led and run.verdict.breaks(TRUE_ROLE):
             before, message = led[-1]
@@ -140,8 +140,8 @@ def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
     if candidacy is None:
         return
     replies = [vote.reply for vote in run.votes_asked_by(server) if vote.reply is not None and not vote.granted]
-    refusals = [each for each in replies if each.arrival_orders and each.arrival_orders[0] < candidacy.order]
-    reply = max(refusals, key=lambda each: each.arrival_orders[0], default=None)
+    refusals = [reply for reply in replies if reply.arrival_orders and reply.arrival_orders[0] < candidacy.order]
+    reply = max(refusals, key=lambda reply: reply.arrival_orders[0], default=None)
     if reply is not None and candidacy.sent - reply.arrivals[0] < _RACE_NS:
         yield Clue(
             f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after the "

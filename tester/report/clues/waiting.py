@@ -28,14 +28,14 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
     if not exchanges:
         return
     kinds: Counter[str] = Counter()
-    written = {each.value for each in run.clerks.exchanges[run.host] if each.is_put}
-    for each in exchanges:
-        answer = f"answered {each.error}" if each.answer_order else "not answered"
-        if each.answer_order and not each.is_put and each.error == "OK":
-            own = " that it has put itself" if each.value and each.value in written else ""
-            answer = f"answered {each.value!r}{own}"
-        asked = f"put({each.key!r}, …, version {each.version})" if each.is_put else each.asked
-        kinds[f"{asked} to server {each.request.target}, {answer}"] += 1
+    written = {exchange.value for exchange in run.clerks.exchanges[run.host] if exchange.is_put}
+    for exchange in exchanges:
+        answer = f"answered {exchange.error}" if exchange.answer_order else "not answered"
+        if exchange.answer_order and not exchange.is_put and exchange.error == "OK":
+            own = " that it has put itself" if exchange.value and exchange.value in written else ""
+            answer = f"answered {exchange.value!r}{own}"
+        asked = f"put({exchange.key!r}, …, version {exchange.version})" if exchange.is_put else exchange.asked
+        kinds[f"{asked} to server {exchange.request.target}, {answer}"] += 1
     text = "; ".join(f"{f'{count} times' if count > 1 else 'once'} {kind}" for kind, count in kinds.most_common(3))
     since = seconds(exchanges[0].request.sent)
     last = exchanges[-1]
@@ -72,7 +72,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
             text += f"; {returned} of {len(waited)} submits that waited then have returned"
         yield Clue(text, (call.order,))
         return
-    commit = max((each.commit for each in run.appends if each.message.source == server), default=0)
+    commit = max((append.commit for append in run.appends if append.message.source == server), default=0)
     last_index = run.highest_applied(server, run.reading.events)
     done = f"has put the commands up to index {last_index} into apply_ch"
     if last_index < commit:

@@ -35,7 +35,7 @@ def register(app: typer.Typer) -> None:
 def _with_failures(folder: Path) -> Path:
     """Returns the nearest folder, from `folder` upwards, that holds kept failures, or else `folder` itself."""
     above = [folder, *folder.absolute().parents]
-    return next((each for each in above if (each / failures.FOLDER).is_dir()), folder)
+    return next((path for path in above if (path / failures.FOLDER).is_dir()), folder)
 
 
 def _finite(seconds: float | None) -> float | None:
@@ -86,7 +86,7 @@ def failures_command(root: Root = Path()) -> None:
         console.print(f"no failing run is kept in {root / failures.FOLDER}")
         return
     runs = [
-        failure_kinds.FailedRun(each.failure.test, each.failure.seed_text, each.failure.verdict, each) for each in found
+        failure_kinds.FailedRun(kept.failure.test, kept.failure.seed_text, kept.failure.verdict, kept) for kept in found
     ]
     for test, kinds in failure_kinds.group_by_kind(runs).items():
         count = sum(len(kind.runs) for kind in kinds)

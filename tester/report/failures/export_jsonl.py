@@ -95,15 +95,15 @@ def _value(value: Any) -> Any:
         case bytes():
             return {"bytes": _base64(value)}
         case list():
-            return [_value(each) for each in value]
+            return [_value(item) for item in value]
         case tuple():
-            return {"tuple": [_value(each) for each in value]}
+            return {"tuple": [_value(item) for item in value]}
         case dict():
-            return {"dict": [[_value(key), _value(each)] for key, each in value.items()]}
+            return {"dict": [[_value(key), _value(item)] for key, item in value.items()]}
         case EnumRecord(type_name=str() as name, member=member):
             return {"enum": name, "member": str(member)}
         case Record(type_name=str() as name, fields=dict() as fields) if all(type(field) is str for field in fields):
-            return {"type": name, "fields": {field: _value(each) for field, each in fields.items()}}
+            return {"type": name, "fields": {field: _value(item) for field, item in fields.items()}}
         case _:
             raise _NoValue
 

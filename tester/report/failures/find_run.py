@@ -107,7 +107,7 @@ def find_run(name: str | None, root: Path) -> KeptRun:
         UsageError: there is no such run. The message lists the runs that are kept.
     """
     if name is None:
-        folders = [each.folder for each in kept(root)]
+        folders = [run.folder for run in kept(root)]
         if not folders:
             raise UsageError(f"no failing run is kept in {root / FOLDER}; run pytest first, or name a journal")
         return _run_in(folders[0])
@@ -119,12 +119,12 @@ def find_run(name: str | None, root: Path) -> KeptRun:
             return KeptRun(path, failure_in(path.parent) if path.name == JOURNAL else None)
         if (root / FOLDER / name).is_dir():
             return _run_in(root / FOLDER / name)
-        of_test = [each.folder for each in kept(root) if each.failure.test == name]
+        of_test = [run.folder for run in kept(root) if run.failure.test == name]
         if of_test:
             return _run_in(of_test[0])
     except (OSError, ValueError) as error:  # the name is too long, or contains NUL
         raise UsageError(f"cannot look for run {name!r}: {error}") from error
-    raise UsageError(f"there is no run {name!r}: no journal, no folder of one, {_those_kept(root)}")
+    raise UsageError(f"there is no run {name!r}: no journal, no folder of one, {_kept_runs_text(root)}")
 
 
 def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
@@ -190,8 +190,8 @@ def _run_in(folder: Path) -> KeptRun:
     return KeptRun(path, failure_in(folder))
 
 
-def _those_kept(root: Path) -> str:
-    names = [each.folder.name for each in kept(root)]
+def _kept_runs_text(root: Path) -> str:
+    names = [run.folder.name for run in kept(root)]
     if not names:
         return f"and no failing run is kept in {root / FOLDER}"
     return f"and in {root / FOLDER} there are {some(names)}"

@@ -216,7 +216,7 @@ def kept(root: Path) -> list[Kept]:
         if failure is not None:
             with contextlib.suppress(OSError):
                 found.append((path.stat().st_mtime, Kept(path.parent, failure)))
-    return [each for _, each in sorted(found, key=lambda pair: (-pair[0], str(pair[1].folder)))]
+    return [run for _, run in sorted(found, key=lambda pair: (-pair[0], str(pair[1].folder)))]
 
 
 def failure_in(folder: Path) -> Failure | None:
@@ -235,13 +235,13 @@ li { margin: 0 0 1.1rem; } code { font-size: 90%; overflow-wrap: anywhere; } p {
 
 def _index(failures: list[Kept]) -> str:
     rows = []
-    for each in failures:
+    for run in failures:
         links = [
-            tag("a", text, href=f"{each.folder.name}/{name}")
+            tag("a", text, href=f"{run.folder.name}/{name}")
             for name, text in (("timeline.html", "timeline"), ("history.html", "history"), ("report.txt", "report"))
-            if (each.folder / name).exists()
+            if (run.folder / name).exists()
         ]
-        failure = each.failure
+        failure = run.failure
         when = f", seed {failure.seed}, at {failure.virtual_seconds:.3f} s: "
         heading = tag("p", tag("b", failure.test), when, join(links, ", "))
         rows.append(tag("li", heading, tag("p", failure.text), tag("p", tag("code", failure.replay))))

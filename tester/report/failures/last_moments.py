@@ -18,9 +18,9 @@ def last_moments(reading: Reading) -> str:
 
     This exposes a server that sends in an endless loop: it sends thousands of requests in a few milliseconds.
     """
-    last = [each for each in reading.messages.values() if not each.reply_to][-_REQUESTS:]
+    last = [message for message in reading.messages.values() if not message.reply_to][-_REQUESTS:]
     if not last:
         return ""
-    (host, method), count = Counter((each.source, each.method) for each in last).most_common(1)[0]
+    (host, method), count = Counter((message.source, message.method) for message in last).most_common(1)[0]
     took = (reading.end - last[0].sent) / 1e9
     return f"in the last {took:.4f} s of the run {host_title(host)} sent {count:,} {method} requests"

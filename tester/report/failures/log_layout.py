@@ -60,12 +60,12 @@ class _Paint:
         return f"\x1b[{code}m{text}\x1b[0m" if self._is_on and text else text
 
     def server(self, text: str, host: str) -> str:
-        return self(text, f"1;{self._PALETTE[int(host) % 10 if host.isdecimal() else _number(host)]}")
+        return self(text, f"1;{self._PALETTE[int(host) % 10 if host.isdecimal() else _colour_index(host)]}")
 
     def label(self, text: str, line: LogLine) -> str:
         if line.kind == "print":
             return self(text, 2)
-        return self(text, "1;31" if line.kind == "report" else self._PALETTE[_number(line.topic)])
+        return self(text, "1;31" if line.kind == "report" else self._PALETTE[_colour_index(line.topic)])
 
     def text(self, text: str, line: LogLine, *, labelled: bool) -> str:
         """Colours `text`, which is all or part of the text of `line`.
@@ -81,7 +81,7 @@ class _Paint:
         return self.label(text[:size], line) + text[size:]
 
 
-def _number(name: str) -> int:
+def _colour_index(name: str) -> int:
     return zlib.crc32(name.encode("utf-8", "replace")) % 10
 
 
@@ -146,9 +146,9 @@ class LogColumns:
                 yield f"{' ' * self._time if nth else time}  {self._paint.text(part, line, labelled=not nth)}"
             return
         for nth, part in enumerate(_wrapped(text, self.column)):
-            said = self._paint.text(part, line, labelled=line.kind != "print" and not nth)
+            painted = self._paint.text(part, line, labelled=line.kind != "print" and not nth)
             yield self._row(
-                " " * self._time if nth else time, (said if host == line.host else "" for host in self._hosts)
+                " " * self._time if nth else time, (painted if host == line.host else "" for host in self._hosts)
             )
 
     def _row(self, time: str, cells: Iterable[str]) -> str:

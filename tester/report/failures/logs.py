@@ -27,7 +27,7 @@ from tester.report.failures.log_lines import LogLine, Survey, log_lines
 
 __all__ = ["show_logs"]
 
-_HOW = (
+_HINT = (
     "to see lines here, let the code under test call print(...), the logging module, or "
     'labrpc.annotate("topic", "text"); with annotate("topic", "text"): ... also shows how long something lasted'
 )
@@ -88,7 +88,7 @@ def show_logs(
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             return
     if not survey.count:
-        err.print(Text(f"the run has no lines; {_HOW}"), soft_wrap=not err.is_terminal)
+        err.print(Text(f"the run has no lines; {_HINT}"), soft_wrap=not err.is_terminal)
     elif not shown:
         err.print(Text(f"none of the run's {survey.count:,} lines is of those asked for"), soft_wrap=True)
 

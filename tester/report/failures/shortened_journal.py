@@ -47,13 +47,13 @@ def shortened(journal: Journal, most_bytes: int) -> Journal:
     """
     events = journal.encoded()
     first = [_decode(data) for data in _up_to(most_bytes // 4, events)]
-    unended = _Unended(first)
+    still_open = _OpenEvents(first)
     middle, last = _Latest(most_bytes // 4), _Latest(most_bytes // 2)
     begin, left_out = None, 0
     for data in events:
         for earlier in last.add(data):
             event = _decode(earlier)
-            is_kept = isinstance(event, _LASTING) or unended.is_ended_by(event)
+            is_kept = isinstance(event, _LASTING) or still_open.is_ended_by(event)
             dropped = middle.add(earlier) if is_kept else [earlier]
             left_out += len(dropped)
             if dropped and begin is None:
@@ -94,7 +94,7 @@ class _Latest:
         return dropped
 
 
-class _Unended:
+class _OpenEvents:
     """Tracks the messages still in flight, and the annotations still open, after the events `first`."""
 
     def __init__(self, first: Iterable[Any]) -> None:

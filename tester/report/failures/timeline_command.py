@@ -104,7 +104,7 @@ def _watch(
             f"{found.title} has no recorded fields; run the failing test again under pytest, "
             "on the virtual clock and with --servers threads"
         )
-    hosts = hosts_named(servers, sorted({each.origin.host for each in recording.changes}))
+    hosts = hosts_named(servers, sorted({change.origin.host for change in recording.changes}))
     if start < recording.begin:
         err.print(f"the run is long: its fields are recorded from {recording.begin / 1e9:.3f} s on")
     _print_rows(out, watch_lines(recording, names, width=out.width, hosts=hosts, start=start, end=end))

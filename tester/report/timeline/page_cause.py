@@ -50,16 +50,20 @@ def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | N
     """
     stops = _Stops(recording or Recording())
     findings = [
-        {"text": each.text, "is_cause": each.is_cause, "stops": [stops.origin(it) for it in each.origins if it.stack]}
-        for each in cause.findings
+        {
+            "text": finding.text,
+            "is_cause": finding.is_cause,
+            "stops": [stops.origin(origin) for origin in finding.origins if origin.stack],
+        }
+        for finding in cause.findings
     ]
     races = [
-        {"text": describe(race), "stops": [stops.access(race, it) for it in (race.first, race.second) if it.file]}
+        {"text": describe(race), "stops": [stops.access(race, use) for use in (race.first, race.second) if use.file]}
         for race in cause.races
     ]
     return {
         "named": verdict.events if verdict else (),
-        "marked": [*(event for each in cause.findings for event in each.events), *cause.marked],
+        "marked": [*(event for finding in cause.findings for event in finding.events), *cause.marked],
         "chain": [stops.link(link) for link in cause.chain],
         "findings": findings,
         "races": races,

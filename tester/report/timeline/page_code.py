@@ -30,15 +30,15 @@ def code_of(recording: Recording | None, hosts: Sequence[str]) -> dict[str, Any]
 
     changes = [
         [
-            each.origin.at,
-            numbers[each.origin.host],
-            texts(each.field),
-            -1 if each.value is None else texts(each.value),
-            texts(each.items),
-            place(each.origin),
+            change.origin.at,
+            numbers[change.origin.host],
+            texts(change.field),
+            -1 if change.value is None else texts(change.value),
+            texts(change.items),
+            place(change.origin),
         ]
-        for each in recording.changes
-        if each.origin.host in numbers
+        for change in recording.changes
+        if change.origin.host in numbers
     ]
     origins = {order: place(origin) for order, origin in recording.origins.items()}
     rows = [[thread, *map(sites, stack)] for thread, stack in places.all]

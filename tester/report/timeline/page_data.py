@@ -56,7 +56,7 @@ def data_of(
         "servers": columns.servers,
         "has_raft": reading.has_raft,
         "shards": SHARDS,
-        "holdings": [dataclasses.asdict(each) for each in reading.holdings],
+        "holdings": [dataclasses.asdict(holding) for holding in reading.holdings],
         "events": reading.events,
         "end": reading.end,
         "verdict_at": verdict_at,
@@ -220,7 +220,7 @@ class _Columns:
     def logs(self) -> list[Any]:
         """Returns a row for each log edit: [time, host, first index, the terms from there on, snapshot index]."""
         edits = self._reading.log_edits
-        return [[each.at, self._host(each.lane), each.first, each.terms, each.snapshot_index] for each in edits]
+        return [[edit.at, self._host(edit.lane), edit.first, edit.terms, edit.snapshot_index] for edit in edits]
 
     def band(self, band: Band) -> dict[str, Any]:
         groups = [group.split() for group in band.detail.split("|")] if band.kind == "partition" else []

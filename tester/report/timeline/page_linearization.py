@@ -75,6 +75,6 @@ def _states(model: Model, operations: Sequence[Operation], order: Sequence[int])
 
 def _name(operations: Sequence[Operation], number: int) -> str:
     """Names a partition by the key that all its inputs share, or else by its number."""
-    keys = {getattr(each.input, "key", None) for each in operations}
+    keys = {getattr(operation.input, "key", None) for operation in operations}
     key = keys.pop() if len(keys) == 1 else None
     return f"partition {number + 1}" if key is None else f"key {words(key)}"

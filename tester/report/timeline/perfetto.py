@@ -121,18 +121,18 @@ class _Trace:
             self._add(_RUN, "verdict", reading.end, None, verdict.text, "verdict", **fields)
 
     def events(self) -> list[dict[str, Any]]:
-        _spread(self._slices)
+        _assign_lanes(self._slices)
         pids = {host: pid for pid, host in enumerate(self._hosts(), 1)}
-        tracks = {each.track for each in self._slices}
+        tracks = {slice_.track for slice_ in self._slices}
         ordered = sorted(tracks, key=lambda track: (pids[track[0]], _ROWS.index(track[1]), track[2]))
         ids = {track: (pids[track[0]], tid) for tid, track in enumerate(ordered, len(pids) + 1)}
         titles = {_RUN: "run", _NETWORK: _NETWORK}
         names = []
         for host, pid in pids.items():
-            names += _named("process", pid, pid, titles.get(host) or host_title(host))
+            names += _name_events("process", pid, pid, titles.get(host) or host_title(host))
         for (_, row, lane), (pid, tid) in ids.items():
-            names += _named("thread", pid, tid, f"{row} {lane + 1}" if lane else row)
-        timed = [(each.start, event) for each in self._slices for event in _drawn(each, *ids[each.track])]
+            names += _name_events("thread", pid, tid, f"{row} {lane + 1}" if lane else row)
+        timed = [(slice_.start, event) for slice_ in self._slices for event in _drawn(slice_, *ids[slice_.track])]
         timed += self._counters(pids)
         timed.sort(key=lambda pair: pair[0])  # a stable sort: the end of an arrow stays right behind its slice
         return names + [event for _, event in timed]
@@ -142,7 +142,7 @@ class _Trace:
         return self._slices[-1]
 
     def _hosts(self) -> list[str]:
-        hosts = {each.host for each in self._slices} | {each.lane for each in self._reading.progress}
+        hosts = {slice_.host for slice_ in self._slices} | {progress.lane for progress in self._reading.progress}
         special = (_RUN, _NETWORK)
         named = sorted(hosts - set(special), key=host_order)
         return [host for host in special if host in hosts] + named
@@ -171,9 +171,9 @@ class _Trace:
             row = _NOTE_ROWS.get(note.kind, "notes")
             topic = {"topic": note.topic} if note.topic else {}
             self._add(note.host, row, note.at, None, note.text or note.kind, note.kind, **topic)
-        for each in self._reading.intervals:
-            name = f"{each.topic}: {each.text}" if each.text else each.topic
-            self._add(each.lane, "annotations", each.start, each.end, name, "annotate", ended_by=each.ended_by)
+        for span in self._reading.intervals:
+            name = f"{span.topic}: {span.text}" if span.text else span.topic
+            self._add(span.lane, "annotations", span.start, span.end, name, "annotate", ended_by=span.ended_by)
         for held in self._reading.holdings:
             name = f"shard {held.shard}{', frozen' if held.is_frozen else ''}"
             self._add(f"group {held.group}", "shards", held.start, held.end, name, "shard", number=held.number)
@@ -200,7 +200,7 @@ class _Trace:
         label = label_of(request, kind)
         end = self._end_of_call(request, replies)
         call = self._add(
-            request.source, "calls", request.sent, end + 1, f"{label} → {request.target}", kind, **_said(request)
+            request.source, "calls", request.sent, end + 1, f"{label} → {request.target}", kind, **_fields(request)
         )
         if request.dropped is not None:
             call.args["lost"] = request.reason or "lost"
@@ -238,7 +238,7 @@ class _Trace:
         kind = kind_of(message, None)
         label = label_of(message, kind)
         name = f"{label} → {message.target}"
-        sending = self._add(message.source, "handlers", message.sent, message.sent + 1, name, kind, **_said(message))
+        sending = self._add(message.source, "handlers", message.sent, message.sent + 1, name, kind, **_fields(message))
         for arrival in message.arrivals:
             name = f"{label} ← {message.source}"
             place = self._add(message.target, "calls", arrival, arrival + 1, name, kind, message=message.number)
@@ -283,49 +283,49 @@ class _Trace:
             self._add(_NETWORK, "faults", band.start, band.end, name, band.kind, hosts=" ".join(band.hosts))
 
     def _counters(self, pids: dict[str, int]) -> Iterator[tuple[int, dict[str, Any]]]:
-        for each in self._reading.progress:
-            values = {"last": each.last_index, "commit": each.commit_index, "applied": each.applied_index}
-            pid = pids[each.lane]
+        for progress in self._reading.progress:
+            values = {"last": progress.last_index, "commit": progress.commit_index, "applied": progress.applied_index}
+            pid = pids[progress.lane]
             yield (
-                each.at,
-                {"name": "index", "ph": "C", "ts": _microseconds(each.at), "pid": pid, "tid": pid, "args": values},
+                progress.at,
+                {"name": "index", "ph": "C", "ts": _microseconds(progress.at), "pid": pid, "tid": pid, "args": values},
             )
 
 
-def _spread(slices: list[_Slice]) -> None:
+def _assign_lanes(slices: list[_Slice]) -> None:
     """Gives each slice the first lane of its row in which it overlaps no other slice. Instants stay in lane 0."""
     rows: dict[tuple[str, str], list[_Slice]] = defaultdict(list)
-    for each in slices:
-        if each.end is not None and each.inside is None:
-            rows[each.host, each.row].append(each)
+    for slice_ in slices:
+        if slice_.end is not None and slice_.inside is None:
+            rows[slice_.host, slice_.row].append(slice_)
     for row in rows.values():
         busy: list[tuple[int, int]] = []  # (end of the lane's last slice, lane)
         free: list[int] = []
-        for each in sorted(row, key=lambda each: each.start):
-            while busy and busy[0][0] <= each.start:
+        for slice_ in sorted(row, key=lambda slice_: slice_.start):
+            while busy and busy[0][0] <= slice_.start:
                 heapq.heappush(free, heapq.heappop(busy)[1])
-            each.lane = heapq.heappop(free) if free else len(busy)
-            heapq.heappush(busy, (each.end or each.start, each.lane))
+            slice_.lane = heapq.heappop(free) if free else len(busy)
+            heapq.heappush(busy, (slice_.end or slice_.start, slice_.lane))
 
 
-def _drawn(each: _Slice, pid: int, tid: int) -> Iterator[dict[str, Any]]:
-    place = {"ts": _microseconds(each.start), "pid": pid, "tid": tid}
-    event: dict[str, Any] = {"name": each.name, "cat": each.category, **place, "args": each.args}
-    if each.end is None:
-        yield {**event, "ph": "i", "s": "g" if each.row == "verdict" else "t"}
+def _drawn(slice_: _Slice, pid: int, tid: int) -> Iterator[dict[str, Any]]:
+    place = {"ts": _microseconds(slice_.start), "pid": pid, "tid": tid}
+    event: dict[str, Any] = {"name": slice_.name, "cat": slice_.category, **place, "args": slice_.args}
+    if slice_.end is None:
+        yield {**event, "ph": "i", "s": "g" if slice_.row == "verdict" else "t"}
     else:
-        yield {**event, "ph": "X", "dur": _microseconds(each.end - each.start)}
-    for arrow in each.arrows:
+        yield {**event, "ph": "X", "dur": _microseconds(slice_.end - slice_.start)}
+    for arrow in slice_.arrows:
         yield {**arrow, **place}
 
 
-def _named(what: str, pid: int, tid: int, name: str) -> list[dict[str, Any]]:
+def _name_events(what: str, pid: int, tid: int, name: str) -> list[dict[str, Any]]:
     """Returns the metadata events that set the name and the sort order of a process or a thread."""
-    said = {f"{what}_name": {"name": name}, f"{what}_sort_index": {"sort_index": tid}}
-    return [{"name": kind, "ph": "M", "ts": 0, "pid": pid, "tid": tid, "args": args} for kind, args in said.items()]
+    metadata = {f"{what}_name": {"name": name}, f"{what}_sort_index": {"sort_index": tid}}
+    return [{"name": kind, "ph": "M", "ts": 0, "pid": pid, "tid": tid, "args": args} for kind, args in metadata.items()]
 
 
-def _said(message: Message) -> dict[str, Any]:
+def _fields(message: Message) -> dict[str, Any]:
     type_name, names, values = fields_of(message)
     return {
         "message": message.number,

@@ -24,17 +24,19 @@ def watch_lines(
     Raises:
         UsageError: there is no such field.
     """
-    fields = sorted({each.field for each in recording.changes} - {""})
+    fields = sorted({change.field for change in recording.changes} - {""})
     wanted = set()
     for name in names:
-        found = [each for each in fields if f".{each}".endswith(f".{name}")]
+        found = [field for field in fields if f".{field}".endswith(f".{name}")]
         if not found:
             raise UsageError(f"no host has a field {name}; there are {some(fields, 60) or 'none'}")
         wanted.update(found)
-    changes = [each for each in recording.changes if each.field in wanted and (not hosts or each.origin.host in hosts)]
-    changes.sort(key=lambda each: each.origin.at)
+    changes = [
+        change for change in recording.changes if change.field in wanted and (not hosts or change.origin.host in hosts)
+    ]
+    changes.sort(key=lambda change: change.origin.at)
     source = SourceLines(recording.sources)
-    room = max(24, min(width // 3, max((len(each.text) for each in changes), default=0)))
+    room = max(24, min(width // 3, max((len(change.text) for change in changes), default=0)))
     for change in changes:
         origin = change.origin
         if origin.at < start or (end is not None and origin.at > end):

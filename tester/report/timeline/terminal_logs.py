@@ -41,7 +41,7 @@ def log_lines(reading: Reading, verdict: Verdict, *, width: int) -> Iterator[Tex
     longest = max((len(terms) - 1 for terms, _ in logs.values()), default=0)
     if not longest:
         return
-    commits = {each.lane: each.commit_index for each in reading.progress}
+    commits = {progress.lane: progress.commit_index for progress in reading.progress}
     titles = max(len(host_title(name)) for name in logs) + 2
     cell = len(str(max(longest, *(max(terms) for terms, _ in logs.values())))) + 2
     columns = max(1, min(_MOST_COLUMNS, (width - titles - 2) // cell))
@@ -51,7 +51,7 @@ def log_lines(reading: Reading, verdict: Verdict, *, width: int) -> Iterator[Tex
     yield Text(f"{'index':<{titles}}{''.join(heads)}".rstrip(), style="dim")
     for name, (terms, snapshot) in logs.items():
         line = Text(f"{host_title(name):<{titles}}")
-        for index in (each for each in indices if each < len(terms)):
+        for index in (index for index in indices if index < len(terms)):
             term = terms[index]
             text, style = f"{term or '?':>{cell - 1}}", f"black on {_COLOURS[term % len(_COLOURS)]}" if term else ""
             line.append(*(("▒" * (cell - 1), "dim") if index <= snapshot else (text, style)))

@@ -32,4 +32,4 @@ def compare(reading: Reading, verdict: Verdict, recorder: Recorder | None) -> li
     waits = seen.waits()
     if verdict.breaks(CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN):
         waits = waits | {host: seen.dumps[host] for host in verdict.hosts[:1] if host in seen.dumps}
-    return [each for each in (state, stuck_work(reading, verdict, waits, source)) if each is not None]
+    return [finding for finding in (state, stuck_work(reading, verdict, waits, source)) if finding is not None]

@@ -42,8 +42,8 @@ class SourceFacts:
 
     def comes_after(self, site: str, name: str) -> bool:
         """Whether the function at `site` uses `name` in an earlier line."""
-        nodes = (node for each in self._functions(site, self.function(site)) for node in ast.walk(each))
-        return any(_name(it) == name and getattr(it, "lineno", 0) < int(site.rpartition(":")[2]) for it in nodes)
+        nodes = (node for function in self._functions(site, self.function(site)) for node in ast.walk(function))
+        return any(_name(node) == name and getattr(node, "lineno", 0) < int(site.rpartition(":")[2]) for node in nodes)
 
     def is_used(self, attribute: str) -> bool:
         """Whether any code reads `attribute`, other than to update or print it. A counter for statistics is unused."""
@@ -55,9 +55,9 @@ class SourceFacts:
         found: set[str] = set()
         for function in self._functions(site, self.function(site)):
             nodes = list(ast.walk(function))
-            assignments = (each for each in nodes if isinstance(each, ast.Assign))
-            values = {it.id: each.value for each in assignments for it in each.targets if isinstance(it, ast.Name)}
-            pending: list[ast.AST] = [it for it in nodes if isinstance(it, ast.Call) and _name(it.func) in _ENCODERS]
+            assignments = (node for node in nodes if isinstance(node, ast.Assign))
+            values = {var.id: node.value for node in assignments for var in node.targets if isinstance(var, ast.Name)}
+            pending: list[ast.AST] = [n for n in nodes if isinstance(n, ast.Call) and _name(n.func) in _ENCODERS]
             for node in pending:
                 if isinstance(node, ast.Attribute):
                     found.add(node.attr)
@@ -72,7 +72,7 @@ class SourceFacts:
         level, seen = {self.function(site)}, {"__init__", "start"}  # `start` is usually `Thread.start`
         for calls in range(_MOST_CALLS):
             seen |= level
-            level = {it for name in level for each in self._functions(site, name) for it in self._names_in(each)}
+            level = {used for name in level for func in self._functions(site, name) for used in self._names_in(func)}
             if not level.isdisjoint(names):
                 return calls
             level -= seen
@@ -82,13 +82,13 @@ class SourceFacts:
         package = site.rpartition("/")[0]
         if (package, name) not in self._definitions:
             texts = (text for path, text in self._sources.items() if path.rpartition("/")[0] == package)
-            found = (each for text in texts if f"def {name}(" in text for each in _functions_in(parsed(text)))
-            self._definitions[package, name] = [each for each in found if each.name == name]
+            found = (func for text in texts if f"def {name}(" in text for func in _functions_in(parsed(text)))
+            self._definitions[package, name] = [func for func in found if func.name == name]
         return self._definitions[package, name]
 
     def _names_in(self, function: _Function) -> set[str]:
         if function not in self._names:
-            self._names[function] = {_name(node) for each in function.body for node in ast.walk(each)} - {""}
+            self._names[function] = {_name(node) for statement in function.body for node in ast.walk(statement)} - {""}
         return self._names[function]
 
 

@@ -48,20 +48,20 @@ def lost_in_a_snapshot(
         for loss in losses:
             if keys := _lost_keys(loss, request, reply):
                 return _describe(loss, keys[0], reply, reading, verdict, source)
-    losses.sort(key=lambda each: (each.after.origin.at > end, each.after.origin.host not in verdict.hosts))
+    losses.sort(key=lambda loss: (loss.after.origin.at > end, loss.after.origin.host not in verdict.hosts))
     return _describe(losses[0], None, None, reading, verdict, source) if losses else None
 
 
 def _repeated_and_refused(reading: Reading) -> Iterator[tuple[Message, Message]]:
     """Yields (first attempt, refusal) for each put that was retried and refused, though a get read its value."""
     requests = list(ClerkRun(reading).all())
-    read = {(it.key, it.value, it.version - 1) for it in requests if not it.is_put}
+    read = {(get.key, get.value, get.version - 1) for get in requests if not get.is_put}
     firsts: dict[object, Message] = {}
-    for each in requests:
-        if each.is_put and (put := (each.key, each.value, each.version)) in read:
-            first = firsts.setdefault((each.request.source, put), each.request)
-            if first is not each.request and each.reply is not None and each.error == "VERSION":
-                yield first, each.reply
+    for attempt in requests:
+        if attempt.is_put and (put := (attempt.key, attempt.value, attempt.version)) in read:
+            first = firsts.setdefault((attempt.request.source, put), attempt.request)
+            if first is not attempt.request and attempt.reply is not None and attempt.error == "VERSION":
+                yield first, attempt.reply
 
 
 def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]:
@@ -71,7 +71,7 @@ def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]
     is_between = request.sent < before.origin.at and after.origin.at < reply.sent
     if not (is_between and after.origin.host == reply.source and type(had) is type(has) is dict):
         return []
-    return [it for it in request.body.fields.values() if type(it) in (int, str) and had.get(it) != has.get(it)]
+    return [key for key in request.body.fields.values() if type(key) in (int, str) and had.get(key) != has.get(key)]
 
 
 def _describe(
@@ -88,7 +88,7 @@ def _describe(
         text += ", and then refused a repeated put that had taken effect"
         events += (refusal.order,)
     methods, names = {"snapshot": before.origin, "restore": after.origin}, (attribute_of(field), *_INDIRECT)
-    if blind := [name for name, it in methods.items() if source.distance(it.stack[0], names) is None]:
+    if blind := [name for name, origin in methods.items() if source.distance(origin.stack[0], names) is None]:
         verb = "does" if len(blind) == 1 else "do"
         text += f"; do_op changes {field if refusal else 'it'}, but {listed(blind)} {verb} not name it"
     elif refusal is not None:
@@ -114,8 +114,8 @@ def diverged_replicas(
                 f"replicas differ at index {one.log_index}: {found.path} is {found.one} on "
                 f"{host_title(one.origin.host)}, and {found.other} {second}"
             )
-            origins = tuple(_last_change(changes, field, each.origin) for each in (other, one))
-            events = (it for each in (one, other) for it in _latest(reading, each.origin, ("apply",), one.log_index))
+            origins = tuple(_last_change(changes, field, state.origin) for state in (other, one))
+            events = (n for state in (one, other) for n in _latest(reading, state.origin, ("apply",), one.log_index))
             return Finding(text, origins, tuple(events), _is_about_the_service(verdict))
     return None
 
@@ -126,7 +126,7 @@ def _field_finder(states: MachineStates, source: SourceFacts) -> Callable[[Machi
 
     def differing(one: MachineState, other: MachineState) -> str:
         fields = () if one.fields is other.fields else one.fields.items()
-        return next((name for name, it in fields if other.fields.get(name, it) != it and is_replicated(name)), "")
+        return next((name for name, own in fields if other.fields.get(name, own) != own and is_replicated(name)), "")
 
     return differing
 
@@ -136,10 +136,13 @@ def _is_about_the_service(verdict: Verdict) -> bool:
 
 
 def _last_change(changes: Sequence[Change], field: str, before: Origin) -> Origin:
-    origins = (each.origin for each in reversed(changes) if each.field == field)
-    return next((it for it in origins if it.trail == before.trail and it.step <= before.step and it.stack), before)
+    origins = (change.origin for change in reversed(changes) if change.field == field)
+    return next(
+        (origin for origin in origins if origin.trail == before.trail and origin.step <= before.step and origin.stack),
+        before,
+    )
 
 
 def _latest(reading: Reading, before: Origin, kinds: Sequence[str], index: int | None = None) -> tuple[int, ...]:
-    notes = (it for it in reversed(reading.notes) if it.host == before.host and it.at <= before.at)
-    return next(((it.order,) for it in notes if it.kind in kinds and index in (None, it.value)), ())
+    notes = (note for note in reversed(reading.notes) if note.host == before.host and note.at <= before.at)
+    return next(((note.order,) for note in notes if note.kind in kinds and index in (None, note.value)), ())

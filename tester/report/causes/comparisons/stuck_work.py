@@ -72,19 +72,19 @@ class _EndOfRun:
     ) -> None:
         self._reading, self._verdict, self._waits, self._source = reading, verdict, waits, source
         self._run = RaftRun(reading)
-        self._roles = {each.lane: each for each in reading.roles}
-        self._progress = {each.lane: each for each in reading.progress}
+        self._roles = {span.lane: span for span in reading.roles}
+        self._progress = {progress.lane: progress for progress in reading.progress}
         down = {name for name, span in self._roles.items() if span.role == "-"}
-        self._hosts = [it for it in dict.fromkeys((*verdict.hosts, *waits)) if it in waits and it not in down]
+        self._hosts = [host for host in dict.fromkeys((*verdict.hosts, *waits)) if host in waits and host not in down]
         """The running hosts. Those that the verdict names come first."""
 
     # -------------------------------------------------------------- steps
 
     def not_applied(self) -> Iterator[Finding]:
         """Finds servers that have long known of a committed entry, but whose Raft or service has not applied it."""
-        known = {each.lane: each for each in self._reading.progress if self._is_old(each.at)}
+        known = {progress.lane: progress for progress in self._reading.progress if self._is_old(progress.at)}
         for host in self._hosts:
-            last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda it: it.order, default=None)
+            last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda note: note.order, default=None)
             if host not in known or (last and not self._is_old(last.at)) or self._is_paused(host):
                 continue
             committed, applied = known[host].commit_index, self._progress[host].applied_index
@@ -101,25 +101,25 @@ class _EndOfRun:
 
     def not_replicated(self) -> Iterator[Finding]:
         """Finds out whether the newest leader's last entry is missing on a follower, or is not yet committed."""
-        leaders = [it for it in self._servers() if self._roles[it].role == "L" and it in self._progress]
+        leaders = [host for host in self._servers() if self._roles[host].role == "L" and host in self._progress]
         if not leaders or self._verdict.breaks(LEADER_IN_TIME, SAME_TERM):
             return
-        leader = max(leaders, key=lambda each: self._roles[each].term or 0)
+        leader = max(leaders, key=lambda host: self._roles[host].term or 0)
         term, own = self._roles[leader].term or 0, self._progress[leader]
         if not self._is_old(elected := self._roles[leader].start):
             text = f"{host_title(leader)} has led term {term} only since {seconds(elected)}"
             yield self._finding(text, self._thread(leader, _ELECTS), (self._roles[leader].order,))
         index = min(self._verdict.index or own.last_index, own.last_index)
-        for peer in (each for each in self._servers() if each != leader):
+        for peer in (host for host in self._servers() if host != leader):
             appends = self._run.conversations.get((leader, peer, term), [])
-            if not index or any(each.accepted and each.last >= index for each in appends):
+            if not index or any(append.accepted and append.last >= index for append in appends):
                 continue
             sender = self._thread(leader, _REPLICATES, peer)
             text = f"leader {leader} has index {index}, which {host_title(peer)} has not acknowledged"
             if not appends or self._is_old(appends[-1].message.sent):
                 since = f"since {seconds(appends[-1].message.sent)}" if appends else f"in term {term}"
                 yield self._finding(f"{text}, and has sent it nothing {since}", sender)
-            answered = next((each for each in reversed(appends) if each.reply is not None), None)
+            answered = next((append for append in reversed(appends) if append.reply is not None), None)
             if answered is not None and answered.reply is not None and not self._is_old(answered.reply.sent):
                 what = (
                     f"accepted index {answered.last}"
@@ -131,7 +131,7 @@ class _EndOfRun:
         if own.commit_index < index:
             appends = self._run.appends_by_leader.get((leader, term), [])
             replies = {
-                it.reply.source: it.reply.order for it in appends if it.reply and it.accepted and it.last >= index
+                rpc.reply.source: rpc.reply.order for rpc in appends if rpc.reply and rpc.accepted and rpc.last >= index
             }
             text = (
                 f"leader {leader} has not committed index {index}, which {len(replies)} of its followers acknowledged"
@@ -142,19 +142,19 @@ class _EndOfRun:
 
     def not_elected(self) -> Iterator[Finding]:
         """Describes the latest election among the verdict's servers, if none of them is the leader."""
-        servers = [each for each in self._servers() if each in self._verdict.hosts] or self._servers()
+        servers = [host for host in self._servers() if host in self._verdict.hosts] or self._servers()
         rivals = servers if self._verdict.breaks(LEADER_IN_TIME) else self._servers()
-        if not servers or any(self._roles[each].role == "L" for each in rivals):
+        if not servers or any(self._roles[host].role == "L" for host in rivals):
             return
-        votes = [each for each in self._run.votes if each.message.source in servers]
+        votes = [vote for vote in self._run.votes if vote.message.source in servers]
         if not votes:
             if len(self._servers()) > 1:  # a single server has nobody to ask
                 text = f"{host_title(servers[0])} has asked for no vote"
                 yield self._finding(text, self._thread(servers[0], _ELECTS))
             return
         request, term = votes[-1].message, votes[-1].term
-        own = [each for each in votes if (each.message.source, each.term) == (request.source, term)]
-        asked, granted = {it.message.target for it in own}, {it.message.target for it in own if it.granted}
+        own = [vote for vote in votes if (vote.message.source, vote.term) == (request.source, term)]
+        asked, granted = {vote.message.target for vote in own}, {vote.message.target for vote in own if vote.granted}
         text = (
             f"{host_title(request.source)} last asked for votes in term {term} at "
             f"{seconds(own[0].message.sent)}, and {len(granted)} of {len(asked)} granted it"
@@ -165,11 +165,11 @@ class _EndOfRun:
         """Describes a call from the test that has not returned: its latest request, and any handler that blocks it."""
         name = f"{CALL}{self._verdict.facts.get('call') or ''}"
         for host in self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts:
-            wait = next((each for each in self._waits[host] if each.origin.thread.startswith(name)), None)
+            wait = next((wait for wait in self._waits[host] if wait.origin.thread.startswith(name)), None)
             if wait is None:
                 continue
             title = host_title(host)
-            requests = [it for it in self._run.sent_by(host) if not it.reply_to and it.service != RAFT]
+            requests = [sent for sent in self._run.sent_by(host) if not sent.reply_to and sent.service != RAFT]
             answers = [pair for pair in self._run.answers if pair[0].source == host and pair[0].service != RAFT]
             answers = [(request, reply) for request, reply in answers if reply.arrivals]
             if answers and (answers[-1][0] is requests[-1] or not self._is_old(answers[-1][1].sent)):
@@ -177,7 +177,9 @@ class _EndOfRun:
                 text = f"{title} {self._answers_in_call(host, answers)}"
                 yield self._finding(text, wait, (request.order, reply.order))
             for request in requests[-1:]:
-                handlers = (it for it in self._waits.get(request.target, ()) if it.origin.thread == request.method)
+                handlers = (
+                    wait for wait in self._waits.get(request.target, ()) if wait.origin.thread == request.method
+                )
                 if request.arrivals and (handler := next(handlers, None)):
                     text = f"{host_title(request.target)} has not answered {request.method} of {title}"
                     yield self._finding(text, handler, (request.order,))
@@ -204,8 +206,8 @@ class _EndOfRun:
 
     def longest_wait(self) -> Iterator[Finding]:
         """Describes the waiting threads of the verdict's host: those at its place first, then the longest idle."""
-        waits = [it for host in self._verdict.hosts[:1] for it in self._waits.get(host, ()) if not it.has_ended]
-        for wait in sorted(waits, key=lambda each: (each.origin.stack[0] != self._verdict.place, each.origin.at)):
+        waits = [wait for host in self._verdict.hosts[:1] for wait in self._waits.get(host, ()) if not wait.has_ended]
+        for wait in sorted(waits, key=lambda wait: (wait.origin.stack[0] != self._verdict.place, wait.origin.at)):
             text = f"a thread of {host_title(wait.origin.host)} has been waiting since {seconds(wait.origin.at)}"
             yield self._finding(text, wait)
 
@@ -215,12 +217,14 @@ class _EndOfRun:
         return self._reading.end - at > _LONG_NS
 
     def _is_paused(self, host: str) -> bool:
-        return any(it.kind == "paused" and host in it.hosts and not self._is_old(it.end) for it in self._reading.bands)
+        return any(
+            band.kind == "paused" and host in band.hosts and not self._is_old(band.end) for band in self._reading.bands
+        )
 
     def _servers(self) -> list[str]:
         """Returns the running servers of the Raft group that the verdict is about."""
-        servers = [each for each in self._hosts if each in self._roles]
-        return [each for each in servers if group_of(each) == group_of(servers[0])]
+        servers = [host for host in self._hosts if host in self._roles]
+        return [host for host in servers if group_of(host) == group_of(servers[0])]
 
     def _is_blocked(self, reader: Wait, *, is_work_due: bool) -> bool:
         """Whether the thread that calls `do_op` has ended, or has long waited for something other than a message."""
@@ -239,10 +243,10 @@ class _EndOfRun:
             is_service = names is not _READS and not wait.origin.stack[-1].startswith("raft/")
             if is_service or wait.origin.thread.startswith(CALL):
                 continue
-            distances = [it for site in wait.origin.stack if (it := self._source.distance(site, names)) is not None]
+            distances = [n for site in wait.origin.stack if (n := self._source.distance(site, names)) is not None]
             if distances:
                 ranked.append(((min(distances), wait.peer != peer, wait.has_ended, wait.origin.at), wait))
-        return min(ranked, key=lambda each: each[0])[1] if ranked else None
+        return min(ranked, key=lambda pair: pair[0])[1] if ranked else None
 
     def _finding(
         self, step: str, wait: Wait | None, events: tuple[int, ...] = (), *, is_cause: bool = False

@@ -7,7 +7,7 @@ const MOST_INTERVAL_ROWS = 4; // further intervals overlap in the last row
 const intervalRows = byHost(intervals.host).map((all) => {
   const layers = [];
   for (const interval of all) {
-    let layer = layers.find((each) => each.end <= intervals.start[interval]);
+    let layer = layers.find((other) => other.end <= intervals.start[interval]);
     if (!layer && layers.length < MOST_INTERVAL_ROWS) layers.push((layer = { rows: [], latestEnd: [], end: 0 }));
     layer ||= layers[layers.length - 1];
     layer.end = Math.max(layer.end, intervals.end[interval]);

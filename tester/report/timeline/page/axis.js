@@ -34,7 +34,7 @@ function widenAtMarks(places) {
   openingTimes = openingTimes.filter((time) => Math.abs(verdict - placeOfTime(time)) <= FARTHEST_MARK);
   const centres = openingTimes.map(placeOfTime);
   const steps = places.slice(1).map((place, i) => place - places[i]);
-  const isNear = steps.map((step, i) => centres.some((each) => Math.abs(places[i] + step / 2 - each) <= NEAR_A_MARK));
+  const isNear = steps.map((step, i) => centres.some((mid) => Math.abs(places[i] + step / 2 - mid) <= NEAR_A_MARK));
   const sums = { near: 0, far: 0 };
   steps.forEach((step, i) => {
     if (places[i] >= centres[0] && places[i] < centres.at(-1)) sums[isNear[i] ? "near" : "far"] += step;

@@ -2,7 +2,7 @@
 // page_cause.py, whose statements the code panel then shows.
 
 const MOST_OPEN_RACES = 2;
-const stopsOf = (notices) => notices.flatMap((each) => each.stops);
+const stopsOf = (notices) => notices.flatMap((notice) => notice.stops);
 
 let chosenStop = cause.chain[0] ?? stopsOf([...cause.findings, ...cause.races])[0] ?? null;
 const stopButtons = new Map();
@@ -23,7 +23,7 @@ function goToStop(stop) {
   hideTip();
   document.body.classList.remove("no-insides");
   moveCursor(stop.at ?? state.cursor);
-  const mark = marks.find((each) => each.links.includes(stop));
+  const mark = marks.find((other) => other.links.includes(stop));
   reveal(mark?.at ?? state.cursor, laneOf[mark?.host ?? state.lane]);
   if (!cause.chain.includes(stop)) element("code-section").scrollIntoView({ block: "nearest" });
 }
@@ -60,7 +60,7 @@ function buildCause() {
   const races = cause.races.map((race) => noticeOf(race, "race"));
   const more = races.splice(MOST_OPEN_RACES);
   if (more.length) races.push(around("details", node("summary", `more data races: ${more.length}`), ...more));
-  element("findings").replaceChildren(...cause.findings.map((each) => noticeOf(each, "finding")), ...races);
+  element("findings").replaceChildren(...cause.findings.map((found) => noticeOf(found, "finding")), ...races);
 }
 
 function pressStop() {

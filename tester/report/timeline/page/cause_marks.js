@@ -53,7 +53,7 @@ function markText({ kind, event, message, links }) {
   const signs = [...(kind === "named" ? ["✗"] : []), ...links.map((link) => `[${cause.chain.indexOf(link) + 1}]`)];
   if (message < 0) return [...signs, event < 0 ? links[0].text : eventText(event)].join(" ");
   const fateText = { [ARRIVAL]: " arrives", [LOSS]: " is lost" }[events.type[event]] ?? "";
-  return [...signs, `${way(message)}: ${labelOf(message)}${fateText}`].join(" ");
+  return [...signs, `${routeOf(message)}: ${labelOf(message)}${fateText}`].join(" ");
 }
 
 /** Returns a mark's position in px, or null if its lane is hidden. */
@@ -117,7 +117,7 @@ function calloutSpots(px, py, half, { rings, arrows, heads }) {
         Math.hypot(Math.max(0, Math.abs(middle - to[0]) - half), Math.max(0, Math.abs(y - to[1]) - 9));
       const away = apart([px, py]);
       const misleads = rings.some((ring) => apart(ring) < Math.max(7, away - 1));
-      const hidden = arrows.filter((it) => apart(it) < 3).length + 3 * heads.filter((it) => apart(it) < 9).length;
+      const hidden = arrows.filter((dot) => apart(dot) < 3).length + 3 * heads.filter((tip) => apart(tip) < 9).length;
       spots.push([middle, y, away + hidden * 20 + (misleads ? 120 : 0) + (isOverBar(y, 9) ? 30 : 0)]);
     }
   }

@@ -50,7 +50,7 @@ function fillFields() {
   for (const name of new Set(columns.flatMap((host) => [...histories[host].keys()]))) {
     const cells = columns.map((host, nth) => valueCell(host, name, since[nth]));
     const [part, attribute] = [name.slice(0, name.lastIndexOf(".")), name.slice(name.lastIndexOf(".") + 1)];
-    if (!cells.some((each) => each.firstChild)) continue;
+    if (!cells.some((td) => td.firstChild)) continue;
     if (!parts.has(part)) parts.set(part, [Object.assign(around("tr", node("th", part)), { className: "part" })]);
     parts.get(part).push(around("tr", node("th", attribute), ...cells));
   }
@@ -85,7 +85,7 @@ function asked() {
     const change = history[nth];
     const what = code.texts[change[ITEMS]] || `${state.field.name} = ${code.texts[change[VALUE]] ?? "nothing"}`;
     const others = [
-      ["◂ change before", history.findLast((each) => each[AT] < change[AT])], ["change after ▸", history[nth + 1]],
+      ["◂ change before", history.findLast((other) => other[AT] < change[AT])], ["change after ▸", history[nth + 1]],
     ];
     const buttons = others.filter(([, other]) => other).map(([text, other]) => choice(text, () => {
       moveCursor(other[AT]);
@@ -110,7 +110,7 @@ function fillCode() {
   const frames = stack.map((site, nth) => {
     const [file, line, name] = code.sites[site];
     const button = choice(nth ? `called by ${name}` : `${file}:${line} in ${name}`, () => {
-      for (const each of frames) each.setAttribute("aria-pressed", String(each === button));
+      for (const frame of frames) frame.setAttribute("aria-pressed", String(frame === button));
       showSource({ file, first: line, last: line });
     }, `${file}:${line}`);
     return button;

@@ -101,7 +101,7 @@ const callText = (call) =>
 function byHost(column) {
   const rows = hosts.map(() => []);
   for (let i = 0; i < column.length; i++) if (column[i] >= 0) rows[column[i]].push(i);
-  return rows.map((each) => Int32Array.from(each));
+  return rows.map((ofHost) => Int32Array.from(ofHost));
 }
 
 const picked = (values, rows, kind = Float64Array) => kind.from(rows, (row) => values[row]);

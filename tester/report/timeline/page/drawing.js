@@ -14,13 +14,13 @@ function drawRun(c, visible) {
   drawTag(c, state.cursor, colours.cursor, `${seconds(state.cursor, step / 100)} s`);
   drawTag(c, data.verdict_at, colours.bad, "✗ verdict");
   drawNames(c, visible, "", (lane) => drawName(c, lane));
-  sayInView();
+  showViewStatus();
 }
 
 function drawLanes(c, visible) {
   const scale = scaleOfIndices();
   for (const lane of visible) if (lane.host >= 0) drawFaults(c, lane);
-  for (const lane of visible.filter((each) => isServer(each.host))) {
+  for (const lane of visible.filter((other) => isServer(other.host))) {
     drawProgress(c, lane, scale);
     drawRoles(c, lane);
   }
@@ -45,13 +45,13 @@ function drawLanes(c, visible) {
   drawKept(c);
 }
 
-let said = "";
-function sayInView() {
+let viewStatus = "";
+function showViewStatus() {
   const size = lengthText(view.to - view.from);
   const count = `${inView.toLocaleString("en")} message${inView === 1 ? "" : "s"} in view`;
   const thin = drawn.length < inView ? `, ${drawn.length.toLocaleString("en")} of them drawn: zoom in for all` : "";
   const text = `${size}, ${count}${thin}`;
-  if (text !== said) element("in-view").textContent = said = text;
+  if (text !== viewStatus) element("in-view").textContent = viewStatus = text;
 }
 
 /** Draws a vertical line across all lanes. */
@@ -119,14 +119,14 @@ function overviewStrip(high) {
   if (strip && strip.key === key) return strip.canvas;
   const canvas = node("canvas");
   const c = context(canvas, width, high);
-  const each = (high - 8) / Math.max(1, servers.length);
+  const rowHeight = (high - 8) / Math.max(1, servers.length);
   servers.forEach((host, nth) => {
     const all = roles[host];
     for (let i = 0; i < all.start.length; i++) {
       if (all.role[i] === "-" || !all.role[i]) continue;
       c.fillStyle = colours[all.role[i] === "L" ? "l-edge" : ROLES[all.role[i]].fill];
       const left = overviewX(all.start[i]);
-      c.fillRect(left, 4 + nth * each, Math.max(overviewX(all.end[i]) - left, 0.7), Math.max(1, each - 1));
+      c.fillRect(left, 4 + nth * rowHeight, Math.max(overviewX(all.end[i]) - left, 0.7), Math.max(1, rowHeight - 1));
     }
   });
   c.fillStyle = colours.fault;

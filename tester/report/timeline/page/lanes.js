@@ -154,7 +154,7 @@ const FAULT_WORDS = {
 };
 
 function groupWords(host, group) {
-  const others = group.filter((each) => each !== host && isServer(each)).map(shortName);
+  const others = group.filter((peer) => peer !== host && isServer(peer)).map(shortName);
   return others.length ? `only with ${others.join(" ")}` : "alone";
 }
 
@@ -176,7 +176,7 @@ function drawFaults(c, lane) {
   };
   for (const band of runBands) {
     if (band.kind !== "partition" || band.end < view.from || band.start > view.to) continue;
-    const group = band.groups.find((each) => each.includes(lane.host));
+    const group = band.groups.find((side) => side.includes(lane.host));
     if (group) one(band.start, band.end, groupWords(lane.host, group), isMinority(group));
   }
   for (const band of hostBands[lane.host]) {

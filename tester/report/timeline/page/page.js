@@ -50,7 +50,7 @@ function chooseNext(by) {
   reveal(clamp(state.cursor, view.from, view.to), laneOf[host]);
 }
 
-function letGo() {
+function clearSelection() {
   hideTip();
   state.kept = state.hovered = state.field = null;
   element("lanes").open = false;
@@ -87,7 +87,7 @@ const KEYS = {
   i: () => toggleInsides(),
   "/": () => element("search").focus(),
   "?": () => element("help").showModal(),
-  Escape: () => letGo(),
+  Escape: () => clearSelection(),
 };
 
 function inSearch(event) {

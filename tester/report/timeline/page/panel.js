@@ -46,9 +46,9 @@ function stateRows(host) {
     text.colSpan = 6;
     rows.push(around("tr", text));
   }
-  for (const each of rows) {
-    each.classList.toggle("chosen", host === state.lane);
-    each.addEventListener("click", () => choose(state.lane === host ? -1 : host));
+  for (const tr of rows) {
+    tr.classList.toggle("chosen", host === state.lane);
+    tr.addEventListener("click", () => choose(state.lane === host ? -1 : host));
   }
   return rows;
 }

@@ -103,11 +103,11 @@ function find(text) {
   hit = -1;
   if (wanted) {
     prepareSearch();
-    const inText = Uint8Array.from(lowerTexts, (each) => each.includes(wanted));
-    const inBody = Uint8Array.from(lowerBodies, (each) => each.includes(wanted));
+    const inText = Uint8Array.from(lowerTexts, (lower) => lower.includes(wanted));
+    const inBody = Uint8Array.from(lowerBodies, (lower) => lower.includes(wanted));
     for (let event = 0; event < events.count; event++) if (isHit(event, wanted, inText, inBody)) hitEvents.push(event);
   }
-  sayHits();
+  showHitCount();
   draw();
 }
 
@@ -124,7 +124,7 @@ function isHit(event, wanted, inText, inBody) {
   }
 }
 
-function sayHits() {
+function showHitCount() {
   const field = element("search").value.trim();
   element("hits").textContent = !field ? "" : !hitEvents.length ? "no hit"
     : hit < 0 ? `${hitEvents.length} hit${hitEvents.length > 1 ? "s" : ""}` : `${hit + 1} of ${hitEvents.length}`;
@@ -140,5 +140,5 @@ function nextHit(by) {
   if (hit < 0 && by > 0) hit = 0;
   hit = (hit + hitEvents.length) % hitEvents.length;
   goTo(hitEvents[hit]);
-  sayHits();
+  showHitCount();
 }

@@ -7,8 +7,8 @@ const groupOf = (host) => (hosts[host].includes(".") ? hosts[host].split(".")[0]
 
 /** Returns the shards that a group has at a time, such as "0–3 5". */
 function shardsAt(group, time) {
-  const held = new Set(data.holdings.filter((each) => each.group === group && each.start <= time
-    && (time < each.end || each.end === lastHoldingEnd)).map((each) => each.shard));
+  const held = new Set(data.holdings.filter((hold) => hold.group === group && hold.start <= time
+    && (time < hold.end || hold.end === lastHoldingEnd)).map((hold) => hold.shard));
   const runs = [];
   for (let shard = 0; shard < data.shards; shard++) {
     if (held.has(shard) && !held.has(shard - 1)) runs.push(`${shard}`);
@@ -16,16 +16,16 @@ function shardsAt(group, time) {
   }
   return runs.join(" ") || "no shards";
 }
-const lastHoldingEnd = data.holdings.reduce((latest, each) => Math.max(latest, each.end), 0);
+const lastHoldingEnd = data.holdings.reduce((latest, hold) => Math.max(latest, hold.end), 0);
 
 function drawGroupBand(c, band) {
   const top = laneTop(band);
   fillBox(c, colours.soft, 0, top, width, 1);
-  for (const each of data.holdings) {
-    const [left, right] = visibleEnds(each.start, each.end);
-    if (each.group !== band.group || right < left) continue;
-    c.fillStyle = colours[each.is_frozen ? "c" : "good"];
-    c.fillRect(left, top + 4 + each.shard * SHARD_ROW, Math.max(right - left, 1), SHARD_ROW - 1);
+  for (const hold of data.holdings) {
+    const [left, right] = visibleEnds(hold.start, hold.end);
+    if (hold.group !== band.group || right < left) continue;
+    c.fillStyle = colours[hold.is_frozen ? "c" : "good"];
+    c.fillRect(left, top + 4 + hold.shard * SHARD_ROW, Math.max(right - left, 1), SHARD_ROW - 1);
   }
   setText(c, colours.text, 12, 700);
   labelBetween(c, `group ${band.group}`, 12, width, top + 12);

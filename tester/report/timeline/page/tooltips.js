@@ -48,7 +48,7 @@ function noteAt(lane, px, py) {
   const rows = lane.host < 0 ? runNotes : noteRows[lane.host];
   if (!rows.length || Math.abs(py - (noteY(rows[0]) ?? -99)) > 8) return -1;
   const ats = lane.host < 0 ? picked(notes.at, rows) : noteTimes[lane.host];
-  const nth = nearest(ats, px, (each) => noteShown(rows[each]));
+  const nth = nearest(ats, px, (i) => noteShown(rows[i]));
   return nth < 0 ? -1 : rows[nth];
 }
 
@@ -96,12 +96,12 @@ function fate(message) {
   return rows;
 }
 
-const way = (message) => `${shortName(messages.from[message])} → ${shortName(messages.to[message])}`;
+const routeOf = (message) => `${shortName(messages.from[message])} → ${shortName(messages.to[message])}`;
 
 function messageParts(message) {
   const { type, fields } = fieldsOf(message);
   const parts = [
-    node("strong", `${way(message)}  ${labelOf(message)}`),
+    node("strong", `${routeOf(message)}  ${labelOf(message)}`),
     list([
       ["method", `${texts[messages.method[message]]}${messages.request[message] >= 0 ? ", reply" : ""}`],
       ["sent", at(messages.sent[message])],
@@ -185,7 +185,7 @@ function bandParts(band, host) {
   const { start, end, groups } = bands[band];
   const last = end >= data.end ? "the end of the run" : at(end);
   const rows = [["from", at(start)], ["to", `${last}, ${lengthText(end - start)}`]];
-  const group = groups.find((each) => each.includes(host));
+  const group = groups.find((side) => side.includes(host));
   if (group) rows.unshift([hostName(host), groupWords(host, group)]);
   const whose = bands[band].host >= 0 ? `${hostName(bands[band].host)}: ` : "";
   return [node("strong", whose + bandText(bands[band])), list(rows)];

@@ -52,7 +52,7 @@ for (const band of runBands) {
 
 let laneOf = []; // host -> its lane; each lane has a `host`, -1 for the network
 let groupBands = []; // above the lanes of each group of servers
-const hasLog = progress.some((each) => each.last.some((last) => last > 0));
+const hasLog = progress.some((ofHost) => ofHost.last.some((last) => last > 0));
 
 function layOut() {
   lanes = [];
@@ -64,10 +64,10 @@ function layOut() {
   const ofBars = withLane.reduce((sum, host) => sum + intervalRoom(host) + lockRoom(host), 0);
   const room = height - AXIS - networkHeight - clerks.length * CLERK - ofBars
     - new Set(servers.map(groupOf).filter(Boolean)).size * GROUP_BAND;
-  const each = clamp(Math.floor(room / Math.max(1, servers.length)), SERVER_LEAST, SERVER_MOST);
+  const laneHeight = clamp(Math.floor(room / Math.max(1, servers.length)), SERVER_LEAST, SERVER_MOST);
   const aside = servers.filter((host) => marks.length && !markedHosts.has(host) && !intervalRoom(host));
-  const spare = room - (servers.length - aside.length) * each;
-  const eachAside = clamp(Math.floor(spare / aside.length), ASIDE_LEAST, each);
+  const spare = room - (servers.length - aside.length) * laneHeight;
+  const eachAside = clamp(Math.floor(spare / aside.length), ASIDE_LEAST, laneHeight);
   let top = 0;
   const add = (host, high) => {
     const lane = { host, number: lanes.length, top, height: high };
@@ -83,7 +83,7 @@ function layOut() {
       groupBands.push({ group, top });
       top += GROUP_BAND;
     }
-    add(host, aside.includes(host) ? eachAside : each + intervalRoom(host));
+    add(host, aside.includes(host) ? eachAside : laneHeight + intervalRoom(host));
   }
   for (const host of clerks) add(host, CLERK + intervalRoom(host) + lockRoom(host));
 }
