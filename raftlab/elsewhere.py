@@ -66,14 +66,14 @@ def pytest_load_initial_conftests(
 
     yield
 
-    plugins = [each for each in early_config.pluginmanager.get_plugins() if isinstance(each, ModuleType)]
-    theirs = [each for each in plugins if not each.__name__.startswith("_pytest.")]
-    used.read(Path(file) for module in theirs if (file := getattr(module, "__file__", None)))
+    plugins = [plugin for plugin in early_config.pluginmanager.get_plugins() if isinstance(plugin, ModuleType)]
+    third_party = [plugin for plugin in plugins if not plugin.__name__.startswith("_pytest.")]
+    used.read(Path(file) for module in third_party if (file := getattr(module, "__file__", None)))
     values_now = copy.copy(early_config.option)
     is_worker = vars(values_now).keys() >= _VARIABLES  # a pytest-xdist worker whose controller has loaded the lab
-    unknown = {each.partition("=")[0] for each in parser.parse_known_and_unknown_args(args, values_now)[1]}
+    unknown = {word.partition("=")[0] for word in parser.parse_known_and_unknown_args(args, values_now)[1]}
     is_used = bool(used.names or unknown & OPTIONS)
-    if is_worker or "raftlab" in known.plugins or (is_used and _are_free(parser, early_config)):
+    if is_worker or "raftlab" in known.plugins or (is_used and _options_are_free(parser, early_config)):
         if not (known.help or known.version):
             _choose_lab(tests)
         early_config.stash[HAS_OWN_SERVERS_ONLY] = used.names - {"lab_run"} == {"own_cluster"}
@@ -94,7 +94,7 @@ def _check_there_is_a_lab(config: pytest.Config, tests: list[Path]) -> None:
     raise pytest.UsageError(f"there is no lab in {here}; run pytest in yours: {installed}")
 
 
-def _are_free(parser: pytest.Parser, config: pytest.Config) -> bool:
+def _options_are_free(parser: pytest.Parser, config: pytest.Config) -> bool:
     """Whether none of the lab's options is already defined by the project or by another plugin."""
     values = copy.copy(config.option)
     if vars(values).keys() & _VARIABLES:

@@ -48,13 +48,13 @@ class UsedFixtures:
     """Collects the lab's fixtures that test files use."""
 
     def __init__(self) -> None:
-        self._asked: set[str] = set()
+        self._requested: set[str] = set()
         self._defined: set[str] = set()
 
     @property
     def names(self) -> frozenset[str]:
         """The lab's fixtures that the files read so far request, but do not define themselves."""
-        return FIXTURES & (self._asked - self._defined)
+        return FIXTURES & (self._requested - self._defined)
 
     def read(self, files: Iterable[Path]) -> None:
         """Scans Python files for fixtures. Skips a file that cannot be read or parsed, since pytest will report it."""
@@ -63,33 +63,33 @@ class UsedFixtures:
                 source = file.read_bytes()
                 if any(text in source for text in _COMMON_TO_ALL):
                     with warnings.catch_warnings(action="ignore"):
-                        self._look_into(ast.parse(source))
+                        self._scan(ast.parse(source))
             except (OSError, SyntaxError, ValueError, RecursionError):
                 continue
 
-    def _look_into(self, tree: ast.Module) -> None:
+    def _scan(self, tree: ast.Module) -> None:
         for node in ast.walk(tree):
             match node:
                 case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
-                    arguments = {each.arg for each in ast.walk(node.args) if isinstance(each, ast.arg)}
+                    arguments = {arg.arg for arg in ast.walk(node.args) if isinstance(arg, ast.arg)}
                     if name.startswith("test") or node.decorator_list:
-                        self._asked |= arguments
+                        self._requested |= arguments
                     if name not in arguments:  # otherwise it overrides the lab's fixture, but also uses it
                         self._defined.add(name)
                 case ast.ImportFrom(names=names):
-                    self._defined |= {each.asname or each.name for each in names}
+                    self._defined |= {alias.asname or alias.name for alias in names}
                 case ast.Call(func=ast.Attribute(attr="parametrize"), args=[ast.Constant(value=str(names)), *_]):
                     self._defined |= set(re.findall(r"\w+", names))
                 case ast.keyword(arg="name", value=ast.Constant(value=str(name))):  # fixture(name=…)
                     self._defined.add(name)
                 case ast.Call(func=ast.Attribute(attr="usefixtures" | "getfixturevalue"), args=arguments):
-                    self._asked |= {str(each.value) for each in arguments if isinstance(each, ast.Constant)}
+                    self._requested |= {str(arg.value) for arg in arguments if isinstance(arg, ast.Constant)}
 
 
 def files_of_tests(config: pytest.Config) -> list[Path]:
     """Returns the test files and conftest.py files that pytest will find by name, at most `_MOST_FILES`."""
     here = config.invocation_params.dir
-    named = [str(here / each.partition("::")[0]) for each in config.known_args_namespace.file_or_dir]
+    named = [str(here / path.partition("::")[0]) for path in config.known_args_namespace.file_or_dir]
     named = [path for path in named if os.path.exists(path)]
     if not named and here == config.rootpath:
         patterns = (str(here / pattern) for pattern in config.getini("testpaths"))
@@ -112,5 +112,5 @@ def _files(config: pytest.Config, path: str, patterns: list[str]) -> Iterator[Pa
         if "pyvenv.cfg" in files or "conda-meta" in folders:  # a virtual environment
             folders.clear()
             continue
-        folders[:] = [each for each in folders if not any(fnmatch.fnmatch(each, pattern) for pattern in avoided)]
-        yield from (Path(folder, file) for file in files if any(fnmatch.fnmatch(file, each) for each in patterns))
+        folders[:] = [name for name in folders if not any(fnmatch.fnmatch(name, pattern) for pattern in avoided)]
+        yield from (Path(folder, file) for file in files if any(fnmatch.fnmatch(file, p) for p in patterns))

@@ -56,7 +56,7 @@ def watch_variables() -> None:
 def set_by_tests() -> dict[str, str]:
     """Returns the environment variables that this process has set, except those of Python, test tools and the lab."""
     assigned = _lasting | _of_tests
-    found = sorted(each for each in os.environ.items() if each[0] in assigned or each[1] != _shell.get(each[0]))
+    found = sorted(item for item in os.environ.items() if item[0] in assigned or item[1] != _shell.get(item[0]))
     return {name: value for name, value in found if not name.startswith(_OF_TOOLS)}
 
 

@@ -71,7 +71,7 @@ class RealClock:
                 self._arrived(arrival)
             while events and events[0][0] <= self.now:
                 due, _, action, args = heapq.heappop(events)
-                self._note_stall(due)
+                self._record_stall(due)
                 self.events += 1
                 action(*args)
 
@@ -85,12 +85,12 @@ class RealClock:
 
     def _arrived(self, arrival: ArrivingEffect) -> None:
         self.events += 1
-        self._note_stall(arrival.effect.at - self._origin)
+        self._record_stall(arrival.effect.at - self._origin)
         node = self._nodes.get((arrival.name, arrival.incarnation))
         if node is not None:  # else it is dead, and a later incarnation has started
             self.happen(node, arrival.effect)
 
-    def _note_stall(self, due: int) -> None:
+    def _record_stall(self, due: int) -> None:
         if self.now - due > self.stall.length_ns:
             self.stall = Stall(self.now, self.now - due)
 

@@ -33,7 +33,7 @@ _MOST_HANDLERS = 64
 _MOST_CONTROLS = 256
 """More than any test calls at once, so that a blocked call cannot keep other calls from being answered."""
 
-_AFTERLIFE_S = 0.01
+_DEAD_CALL_S = 0.01
 """Seconds that an RPC takes on a host that has ended, so that a retry loop there leaves the CPU to live hosts."""
 
 
@@ -69,7 +69,7 @@ class RealHost(HostBase):
         self.main_thread: threading.Thread = threading.main_thread()
         self.loader: RealLoader = RealLoader(self, bundle)
         self._make_persister = make_persister
-        self._take = emit
+        self._send_effect = emit
         self._handler_threads = Workers(self.roster, _MOST_HANDLERS)
         self._control_threads = Workers(self.roster, _MOST_CONTROLS)
         self._mu = threading.Lock()
@@ -183,7 +183,7 @@ class RealHost(HostBase):
         if type(effect) is frames.Annotation:
             self._last_annotation = effect
         if not self.ended:
-            self._take(effect)
+            self._send_effect(effect)
 
     def instant(self) -> int:
         return time.monotonic_ns()
@@ -231,7 +231,7 @@ class RealHost(HostBase):
             number = self._call_count
             self._calls[number] = pending
         if self.ended:
-            time.sleep(_AFTERLIFE_S)
+            time.sleep(_DEAD_CALL_S)
             return None
         self.emit(frames.Call(self.instant(), number, target, method, payload))
         if not pending.wait(timeout):

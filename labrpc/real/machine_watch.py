@@ -53,7 +53,7 @@ class MachineWatch:
     def __init__(self, origin_ns: int) -> None:
         self._origin_ns = origin_ns
         self._longest = Stall(0, 0)
-        self._rest = b""
+        self._partial_line = b""
         self._next_look_ns = 0
         self._waited_ns = _waited_ns()
         self._process = subprocess.Popen(
@@ -75,10 +75,10 @@ class MachineWatch:
             return
         self._next_look_ns = now + round(_WINDOW_S * 1e9)
         waited_ns = _waited_ns()
-        self._note(now, waited_ns - self._waited_ns)
+        self._record(now, waited_ns - self._waited_ns)
         self._waited_ns = waited_ns
 
-    def _note(self, at_ns: int, length_ns: int) -> None:
+    def _record(self, at_ns: int, length_ns: int) -> None:
         if length_ns > self._longest.length_ns:
             self._longest = Stall(at_ns - self._origin_ns, length_ns)
 
@@ -92,9 +92,9 @@ class MachineWatch:
                 break
             if not data:
                 break
-            *lines, self._rest = (self._rest + data).split(b"\n")
+            *lines, self._partial_line = (self._partial_line + data).split(b"\n")
             for line in lines:
-                self._note(*map(int, line.split()))
+                self._record(*map(int, line.split()))
         return self._longest
 
     def close(self) -> None:

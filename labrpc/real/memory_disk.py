@@ -36,7 +36,7 @@ class MemoryDisk(LatestContents):
         """Saves that are not durable yet."""
         self._writes: queue.SimpleQueue[tuple[int, _Save] | None] = queue.SimpleQueue()
         self._has_thread = False
-        host.at_end(self._let_go)
+        host.at_end(self._release_waiters)
 
     def save(self, raft_state: bytes, snapshot: bytes | None = None) -> None:
         self._save(raft_state, snapshot, 0).result()
@@ -80,7 +80,7 @@ class MemoryDisk(LatestContents):
         self._pending.popleft()
         self._host.emit(frames.Saved(self._host.instant(), self._count - len(self._pending)))
 
-    def _let_go(self) -> None:
+    def _release_waiters(self) -> None:
         """Releases all threads that wait for this disk, because the host has ended."""
         with self._mu:
             pending = list(self._pending)

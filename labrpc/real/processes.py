@@ -167,7 +167,7 @@ class RealProcess:
         self._unread: deque[memoryview] = deque()
         """The bytes that are still to be written to the child's socket."""
         self._unread_bytes = 0
-        self._took_at = 0.0
+        self._progress_at = 0.0
         """When the child last accepted data, or when data was last added to an empty queue."""
         self._last_at = 0
         self._paused = False
@@ -192,7 +192,7 @@ class RealProcess:
             if self._ended or self.is_over:
                 return
             if not self._unread:
-                self._took_at = time.monotonic()
+                self._progress_at = time.monotonic()
             data = memoryview(frame(_encode(item)))
             self._unread.append(data)
             self._unread_bytes += len(data)
@@ -208,7 +208,7 @@ class RealProcess:
         if paused:
             self._machines.fork_server.stop(self.pid)
         else:
-            self._took_at = time.monotonic()
+            self._progress_at = time.monotonic()
             self._continue()
 
     def end(self) -> None:
@@ -217,7 +217,7 @@ class RealProcess:
             return
         self._ended = True
         self._machines.fork_server.end(self.pid, answer=True)
-        self.take_in_all()
+        self.receive_all()
         self._machines.reader.remove(self)
         with self._reading, self._writing:
             self.connection.close()
@@ -251,7 +251,7 @@ class RealProcess:
         copy = self._machines.new_path(f"server-{self._name}")
         self._machines.fork_server.stop(self.pid)
         try:
-            self.take_in_all()
+            self.receive_all()
             survivors = self._claims.survivors()  # before the process resumes and saves again
             if folder.exists():
                 shutil.copytree(folder, copy)
@@ -268,7 +268,7 @@ class RealProcess:
 
     # -------------------------------------------------------------- on the reader thread
 
-    def take_in(self) -> bool:
+    def receive(self) -> bool:
         """Reads and handles some of what the child has sent. Returns whether there may be more."""
         with self._reading:
             if self.is_over:
@@ -287,9 +287,9 @@ class RealProcess:
                 self._report_end()
             return not self.is_over
 
-    def take_in_all(self) -> None:
+    def receive_all(self) -> None:
         """Reads and handles everything that the child has sent. The child must be stopped or dead."""
-        while self.take_in():
+        while self.receive():
             pass
 
     def _accept(self, effect: frames.Effect) -> None:
@@ -305,7 +305,7 @@ class RealProcess:
     def _emit(self, effect: frames.Effect) -> None:
         self._machines.mailbox.put(ArrivingEffect(self._name, self._incarnation, effect))
 
-    def write_on(self) -> None:
+    def flush(self) -> None:
         """Writes as much of the queued data as the child's socket accepts now."""
         with self._writing:
             if not self._ended:
@@ -318,7 +318,7 @@ class RealProcess:
             while self._unread:
                 head = self._unread[0]
                 taken = self.connection.send(head)
-                self._took_at = time.monotonic()
+                self._progress_at = time.monotonic()
                 self._unread_bytes -= taken
                 if taken < len(head):
                     self._unread[0] = head[taken:]
@@ -330,9 +330,9 @@ class RealProcess:
             self._unread.clear()
             self._unread_bytes = 0
 
-    def check_patience(self) -> None:
+    def check_backlog(self) -> None:
         """Kills and reports the child if it has not read for too long, or if too much data is queued for it."""
-        waited = time.monotonic() - self._took_at
+        waited = time.monotonic() - self._progress_at
         if self._unread and not self._paused and waited > self._machines.longest_unread_s:
             why = f"for {waited:.0f} s"
         elif self._unread_bytes > MOST_UNREAD:
@@ -385,8 +385,8 @@ class _ReaderThread:
         self._selector = selectors.DefaultSelector()
         self._mu = threading.Lock()
         self._machines: set[RealProcess] = set()
-        self._rung, self._bell = socket.socketpair()
-        self._selector.register(self._rung, selectors.EVENT_READ)
+        self._wakeup_reader, self._wakeup_writer = socket.socketpair()
+        self._selector.register(self._wakeup_reader, selectors.EVENT_READ)
         self._is_closed = False
         self._thread = threading.Thread(target=self._run, name="reader", daemon=True)
         self._thread.start()
@@ -413,9 +413,9 @@ class _ReaderThread:
         """Ends the thread. Calling it twice is fine."""
         if self._thread.is_alive():
             self._is_closed = True
-            self._bell.close()
+            self._wakeup_writer.close()
             self._thread.join()
-            self._rung.close()
+            self._wakeup_reader.close()
             self._selector.close()
 
     def _run(self) -> None:
@@ -425,14 +425,14 @@ class _ReaderThread:
                 time.sleep(_MOMENT_S)
                 continue
             for key, events in self._selector.select(_CHECK_S):
-                if key.fileobj is self._rung:
+                if key.fileobj is self._wakeup_reader:
                     break
                 machine: RealProcess = key.data
                 try:
                     if events & selectors.EVENT_READ:
-                        machine.take_in()
+                        machine.receive()
                     if events & selectors.EVENT_WRITE:
-                        machine.write_on()
+                        machine.flush()
                 except Exception:
                     machine.report_bug(traceback.format_exc())
                 if machine.is_over:
@@ -442,7 +442,7 @@ class _ReaderThread:
                 with self._mu:
                     machines = tuple(self._machines)
                 for machine in machines:
-                    machine.check_patience()
+                    machine.check_backlog()
 
 
 def _make_folder(fork_server: ForkServer) -> Path:

@@ -43,7 +43,7 @@ class _End(socket.socket):
 
 
 def _socketpair() -> tuple[socket.socket, ...]:
-    return tuple(_End(fileno=each.detach()) for each in socket.socketpair())
+    return tuple(_End(fileno=end.detach()) for end in socket.socketpair())
 
 
 def _socket(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:

@@ -56,18 +56,18 @@ class Reaper:
                     return
                 self._changed.wait(_INTERVAL_S)
                 dying = list(self._dying.items())
-            gone = [host for host, due in dying if not _press(host, due)]
+            gone = [host for host, due in dying if not _interrupt(host, due)]
             with self._changed:
                 for host in gone:
                     self._dying.pop(host, None)
                 self._changed.notify_all()
 
 
-def _press(host: RealHost, due: float) -> bool:
+def _interrupt(host: RealHost, due: float) -> bool:
     """Raises `HostEnded` in the threads of `host` once `due` has passed. Returns whether any threads are left."""
     if not host.roster.alive():
         host.forget()
         return False
     if time.monotonic() >= due:
-        host.roster.press()
+        host.roster.interrupt_all()
     return True

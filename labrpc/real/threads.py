@@ -108,7 +108,7 @@ class Roster:
         named = [(self.name_of(thread), running.get(thread.ident or 0)) for thread in self.alive()]
         return [(name, frame) for name, frame in named if frame is not None and name != IDLE]
 
-    def press(self) -> None:
+    def interrupt_all(self) -> None:
         """Raises `HostEnded` in each thread, at once or as soon as the thread returns from a call into C."""
         with self._mu:  # a thread on the roster is alive, so no other thread has its ident
             for thread in self._alive:

@@ -86,13 +86,13 @@ def use_inherited_course() -> None:
 def use_nearest_course(places: Iterable[Path]) -> None:
     """Activates the first course with tests in or above one of `places`, or else the course in the lab's folder."""
     above = (folder for place in map(Path.resolve, places) for folder in (place, *place.parents))
-    found = (each / FILE for each in (*above, material_root()) if (each / FILE).is_file() and (each / LABS).is_dir())
+    found = (root / FILE for root in (*above, material_root()) if (root / FILE).is_file() and (root / LABS).is_dir())
     use_course(next(found, None))
 
 
 def course_files(below: str) -> dict[str, Path]:
     """Returns the course's own files in `below` (tests/labs or docs/handouts), keyed by their path in a lab."""
-    return {path: file for each in TABLE.values() for path, file in _files_of(each, below).items()}
+    return {path: file for part in TABLE.values() for path, file in _files_of(part, below).items()}
 
 
 def files_of_tests() -> list[Path]:
@@ -109,7 +109,7 @@ def _files_of(part: Part, below: str) -> dict[str, Path]:
 
 def _declared(path: Path, name: str, table: dict[str, Any]) -> Part:
     where = f"{path}: part.{name}"
-    if any(name == each.name for each in LAB_PARTS):
+    if any(name == part.name for part in LAB_PARTS):
         raise UsageError(f"{where} is a part of the lab; remove title and packages, or give your part another name")
     if not NAME.fullmatch(name):
         raise UsageError(f"{where}: a part's name is a digit and a capital letter; write [part.7A], for example")

@@ -39,7 +39,7 @@ def is_docstring(node: object) -> bool:
 
 def _field(node: ast.AST, name: str) -> object:
     value = None if name == "ctx" else getattr(node, name, None)  # the context follows from the node's place
-    return [each for each in value if not is_docstring(each)] if isinstance(value, list) else value
+    return [child for child in value if not is_docstring(child)] if isinstance(value, list) else value
 
 
 def _merged(string: ast.expr) -> Iterator[str | ast.expr]:

@@ -69,7 +69,7 @@ def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
         programs = [name for name in sources if name.startswith(_PROGRAMS)]
         imported = [name for code in tests for name in _imported_by_test(code)]
         hashes = deciding_code(sources, [*entries, *programs, *imported])
-        hashes |= {name: hashlib.sha256(_without_words(sources[name].code)).hexdigest() for name in programs}
+        hashes |= {name: hashlib.sha256(_no_docstrings(sources[name].code)).hexdigest() for name in programs}
         return hashlib.sha256(repr(sorted(hashes.items())).encode()).hexdigest().encode()
 
     names = sorted(sources)
@@ -82,7 +82,7 @@ def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
     files = (
         *sorted(raft.rglob("*.py")),
         *sorted(kvraft.glob("*.py")),
-        *sorted(path for each in more for path in each.rglob("*.py")),
+        *sorted(path for folder in more for path in folder.rglob("*.py")),
     )
     return _digest(((f"{path.parent.name}/{path.name}", path) for path in files), change)
 
@@ -105,12 +105,12 @@ def _digest(files: Iterable[tuple[str, Path]], text: str = "") -> str:
     digest = hashlib.sha256(text.encode())
     for name, path in files:
         digest.update(f"\0{name}\0".encode())
-        digest.update(_without_words(path.read_bytes()))
+        digest.update(_no_docstrings(path.read_bytes()))
     return digest.hexdigest()[:32]
 
 
 @functools.cache
-def _without_words(source: bytes) -> bytes:
+def _no_docstrings(source: bytes) -> bytes:
     """Empties the docstrings in `source`, keeping all line numbers. Returns invalid Python unchanged."""
     try:
         tree = parse(source)

@@ -40,9 +40,9 @@ def calls_breakpoint(code: CodeBundle | Path) -> bool:
 
 def check_lines(code: CodeBundle, breaks: Sequence[Break]) -> None:
     """Raises `UsageError` if a breakpoint names a line that the code under test does not have."""
-    for each in breaks:
-        if each.line:
-            check_line(code, each.file, each.line)
+    for stop in breaks:
+        if stop.line:
+            check_line(code, stop.file, stop.line)
 
 
 class DebuggedRun(Run):

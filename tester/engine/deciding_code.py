@@ -132,7 +132,7 @@ def _summary(name: str, source: Source) -> bytes:
     """Returns the module's hash, followed by the names of the modules that it leads to, separated by spaces."""
     tree, parent = parse(source.code), name.rpartition(".")[0]
     _prune(tree, name)
-    named = {each for each in modules_named(tree, name if source.is_package else parent) if not is_left_out(each)}
+    named = {other for other in modules_named(tree, name if source.is_package else parent) if not is_left_out(other)}
     return " ".join([hashlib.sha256(canonical(tree).encode()).hexdigest(), parent, *sorted(named)]).encode()
 
 

@@ -30,7 +30,7 @@ def find_test(test: str) -> str:
     function = test.partition("[")[0]  # a project's files may need its conftest.py, so they are not imported here
     own = [file for file in own_test_files() if f"\ndef {function}(".encode() in b"\n" + file.read_bytes()]
     if len(own) > 1:
-        raise UsageError(f"there is more than one {test}; write {' or '.join(f'{each}::{test}' for each in own)}")
+        raise UsageError(f"there is more than one {test}; write {' or '.join(f'{path}::{test}' for path in own)}")
     return f"{own[0]}::{test}" if own else graded_test(function).node_id + test.removeprefix(function)
 
 
@@ -43,7 +43,7 @@ def file_name_of(test: str) -> str:
 
 def has_own_servers(file: Path) -> bool:
     """Whether a test file, or the conftest.py beside it, mentions the `own_cluster` fixture."""
-    return any(each.is_file() and b"own_cluster" in each.read_bytes() for each in (file, file.with_name("conftest.py")))
+    return any(path.is_file() and b"own_cluster" in path.read_bytes() for path in (file, file.with_name("conftest.py")))
 
 
 def own_test_files() -> list[Path]:

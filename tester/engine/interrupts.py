@@ -209,15 +209,15 @@ def _insist(error: BaseException | None) -> None:
             if host.stopped:
                 return
             host.leave_thread()
-        alive = [it for each in coordinators if (it := each())]
-        if error is not None and run() in _active and not any(it.failure for it in alive) and interrupt(error):
+        alive = [coordinator for ref in coordinators if (coordinator := ref())]
+        if error is not None and run() in _active and not any(c.failure for c in alive) and interrupt(error):
             late, error = error, None
             raise late
 
     def repeat() -> None:
         nonlocal error
         time.sleep(_INSIST_S)
-        while signal.getsignal(_INSIST) is on_signal and any((it := each()) and it.has_hosts for each in coordinators):
+        while signal.getsignal(_INSIST) is on_signal and any((c := ref()) and c.has_hosts for ref in coordinators):
             _signal_main_thread(_INSIST)
             time.sleep(_INSIST_S)
         error = None  # its traceback holds the run
@@ -260,7 +260,7 @@ else:
 def _is_checking(frame: FrameType | None) -> bool:
     """Whether this thread is in the linearizability checker, which polls no flag and may search for hours."""
     callers = traceback.walk_stack(frame) if frame else ()
-    return any(each.f_globals.get("__name__", "").startswith("tester.porcupine.") for each, _ in callers)
+    return any(caller.f_globals.get("__name__", "").startswith("tester.porcupine.") for caller, _ in callers)
 
 
 def _site(frame: FrameType | None) -> str:

@@ -40,7 +40,7 @@ def nearest_code(here: Path, tests: Iterable[Path]) -> Path | None:
 
 
 def _code_above(path: Path) -> Path | None:
-    return next((each for each in (path, *path.parents) if _has_code(each)), None)
+    return next((folder for folder in (path, *path.parents) if _has_code(folder)), None)
 
 
 def _has_code(folder: Path) -> bool:

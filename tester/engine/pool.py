@@ -123,30 +123,30 @@ class WorkerProcess:
         if process is not None:
             process.kill()
             process.wait()
-        for each in (self._connection, self._output):
-            if each is not None:
-                each.close()
+        for resource in (self._connection, self._output):
+            if resource is not None:
+                resource.close()
         self._connection = self._output = None
 
     def _start(self) -> socket.socket:
         options: dict[str, Any]  # Ctrl-C must not reach the child
         if sys.platform == "win32":  # a child inherits no socket, so it connects to this one
-            theirs = socket.create_server(("127.0.0.1", 0))
-            address = f"{theirs.getsockname()[1]} {secrets.token_hex(16)}"
+            child_end = socket.create_server(("127.0.0.1", 0))
+            address = f"{child_end.getsockname()[1]} {secrets.token_hex(16)}"
             options = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
         else:
-            self._connection, theirs = socket.socketpair()
-            address, options = str(theirs.fileno()), {"pass_fds": [theirs.fileno()], "start_new_session": True}
+            self._connection, child_end = socket.socketpair()
+            address, options = str(child_end.fileno()), {"pass_fds": [child_end.fileno()], "start_new_session": True}
         self._output = tempfile.TemporaryFile(prefix="raftlab-worker-")  # noqa: SIM115  # closed in end()
         options |= {"stdin": subprocess.DEVNULL, "stdout": self._output, "stderr": self._output}
-        with theirs:
+        with child_end:
             with self._mu:
                 if self._is_over:
                     raise OSError("its pool was stopped")
                 self._process = self._start_process(env={**self._environment, _ADDRESS: address}, **options)
             if self._connection is None:
-                theirs.settimeout(self._limits.silence_s)
-                self._connection, _ = theirs.accept()
+                child_end.settimeout(self._limits.silence_s)
+                self._connection, _ = child_end.accept()
         self._splitter = Splitter()
         self._connection.settimeout(self._limits.silence_s)
         if not CAN_FORK and self._connection.recv(len(address)) != address.encode():
@@ -159,11 +159,11 @@ class WorkerProcess:
         with contextlib.suppress(ConnectionError):
             send(connection, pickle.dumps(task))
             chunks = iter(lambda: connection.recv(1 << 20), b"")
-            for heard in (pickle.loads(message) for chunk in chunks for message in self._splitter.feed(chunk)):
-                if not isinstance(heard, _Beat):
-                    return heard
-                if heard.memory > limits.memory:
-                    return Lost(f"it used {heard.memory >> 20} MiB of memory; the limit is {limits.memory >> 20} MiB")
+            for reply in (pickle.loads(message) for chunk in chunks for message in self._splitter.feed(chunk)):
+                if not isinstance(reply, _Beat):
+                    return reply
+                if reply.memory > limits.memory:
+                    return Lost(f"it used {reply.memory >> 20} MiB of memory; the limit is {limits.memory >> 20} MiB")
                 if time.monotonic() > deadline:
                     return Lost(f"it did not finish within {limits.wall_s + limits.grace_s:g} s")
         assert self._process is not None

@@ -33,22 +33,22 @@ def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:
     Raises:
         KeyboardInterrupt: Ctrl-C ended pytest.
     """
-    with _ctrl_c_is_its_own() as heard:
+    with _leave_ctrl_c_to_child() as signals:
         code = start_pytest(arguments, cwd=folder).wait()
-    if heard and code == _INTERRUPTED:
+    if signals and code == _INTERRUPTED:
         raise KeyboardInterrupt
     return code
 
 
 @contextlib.contextmanager
-def _ctrl_c_is_its_own() -> Iterator[list[int]]:
+def _leave_ctrl_c_to_child() -> Iterator[list[int]]:
     """Ignores Ctrl-C in this process, and yields a list that collects the signals.
 
     The child handles Ctrl-C itself: there it may end only a search or a pdb command, and not the whole process.
     """
-    heard: list[int] = []
-    before = signal.signal(signal.SIGINT, lambda number, _: heard.append(number))  # the child would inherit SIG_IGN
+    signals: list[int] = []
+    before = signal.signal(signal.SIGINT, lambda number, _: signals.append(number))  # the child would inherit SIG_IGN
     try:
-        yield heard
+        yield signals
     finally:
         signal.signal(signal.SIGINT, before)

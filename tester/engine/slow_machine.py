@@ -42,11 +42,11 @@ def judge_fairly(attempt: Attempt) -> str:
 
 def fair_verdict(run: Run, error: BaseException) -> BaseException:
     """Returns `HarnessStalled` if `error` may be due to the machine being too busy during `run`, and else `error`."""
-    if not _is_matter_of_time(error):
+    if not _may_be_timeout(error):
         return error
     clocks = [cluster.coordinator.clock for cluster in run.clusters]
-    stall = max((clock.stall for clock in clocks), key=lambda each: each.length_ns)
-    lost = max((clock.lost for clock in clocks), key=lambda each: each.length_ns)
+    stall = max((clock.stall for clock in clocks), key=lambda delay: delay.length_ns)
+    lost = max((clock.lost for clock in clocks), key=lambda delay: delay.length_ns)
     if stall.length_ns > MOST_STALL_NS:
         fault = f"the harness itself stood still for {stall.length_ns / 1e9:.1f} s at {stall.at_ns / 1e9:.1f} s"
     elif lost.length_ns > MOST_LOST_NS:
@@ -60,7 +60,7 @@ def fair_verdict(run: Run, error: BaseException) -> BaseException:
     )
 
 
-def _is_matter_of_time(error: BaseException) -> bool:
+def _may_be_timeout(error: BaseException) -> bool:
     if isinstance(error, CodeFault):
         return error.is_overdue
     return isinstance(error, AssertionError) and not isinstance(error, InvariantViolation | NotLinearizable)

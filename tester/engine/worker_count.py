@@ -54,7 +54,7 @@ def _groups_above(controller: str, groups: Path, own: Path) -> Iterator[Path]:
         if not controllers or controller in controllers.split(","):
             top = groups / controller if controllers else groups
             inner = top / path.strip("/")
-            yield from (each for each in (inner, *inner.parents) if each.is_relative_to(top))
+            yield from (folder for folder in (inner, *inner.parents) if folder.is_relative_to(top))
 
 
 def _numbers(file: Path) -> list[float]:

@@ -24,10 +24,10 @@ Hooks = dict[str, Callable[..., Any]]
 def access_hooks(host: Host, memory: Memory) -> Hooks:
     """Returns the hooks by name. They are closures because a closure is faster to call than a method."""
     callee = LibraryCalls(memory, host.is_server_file).callee
-    return {**_of_attributes(host, memory), **_of_names(memory), **_of_containers(memory), "__callee__": callee}
+    return {**_attribute_hooks(host, memory), **_name_hooks(memory), **_container_hooks(memory), "__callee__": callee}
 
 
-def _of_attributes(host: Host, memory: Memory) -> Hooks:
+def _attribute_hooks(host: Host, memory: Memory) -> Hooks:
     kinds, shadows, read = memory.kinds, memory.shadows.by_id, memory.read
     assigned = memory.assigned
 
@@ -85,7 +85,7 @@ def _stored(owner: object, name: str) -> object:
         return None
 
 
-def _of_names(memory: Memory) -> Hooks:
+def _name_hooks(memory: Memory) -> Hooks:
     def hook(access: Callable[..., None]) -> Callable[..., Any]:
         def accesses(value: Any, holder: Any, name: str, site: Any) -> Any:
             try:
@@ -104,7 +104,7 @@ def _of_names(memory: Memory) -> Hooks:
     return {"__reads_name__": hook(memory.read), "__writes_name__": hook(memory.write)}
 
 
-def _of_containers(memory: Memory) -> Hooks:
+def _container_hooks(memory: Memory) -> Hooks:
     kinds = memory.kinds
 
     def hook(mode: int) -> Callable[..., Any]:
@@ -146,7 +146,7 @@ def _of_containers(memory: Memory) -> Hooks:
         except RecursionError:
             return container
 
-    def each(iterable: Any, site: Any) -> Any:
+    def loop_over(iterable: Any, site: Any) -> Any:
         try:
             kind = kinds[type(iterable)]
             if kind >= VIEW and memory.running() is not None:
@@ -156,7 +156,7 @@ def _of_containers(memory: Memory) -> Hooks:
         return iterable
 
     wholes = {"__contents__": hook(READ_ALL), "__size__": hook(READ_SIZE), "__changes__": hook(WRITE_ALL)}
-    return {**wholes, "__item__": item, "__has__": has, "__items__": items, "__each__": each}
+    return {**wholes, "__item__": item, "__has__": has, "__items__": items, "__each__": loop_over}
 
 
 def _iterate(memory: Memory, iterable: object, iterator: Iterator[Any], mode: int, site: Any) -> Iterator[Any]:
@@ -180,12 +180,12 @@ class _Items:
         self._memory, self._container, self._site = memory, container, site
 
     def __getitem__(self, key: Any) -> Any:
-        self._note(key, WRITE_ITEM)  # the statement is one like `counts[key] += 1`
+        self._record(key, WRITE_ITEM)  # the statement is one like `counts[key] += 1`
         return self._container[key]
 
     def __setitem__(self, key: Any, value: Any) -> None:
         try:
-            self._note(key, WRITE_ITEM)
+            self._record(key, WRITE_ITEM)
             if self._site[0] & IN_PLACE:
                 self._memory.use_all(value, WRITE_ALL, self._site)
         except RecursionError:
@@ -193,10 +193,10 @@ class _Items:
         self._container[key] = value
 
     def __delitem__(self, key: Any) -> None:
-        self._note(key, RESIZE)
+        self._record(key, RESIZE)
         del self._container[key]
 
-    def _note(self, key: Any, mode: int) -> None:
+    def _record(self, key: Any, mode: int) -> None:
         memory, container = self._memory, self._container
         if memory.kinds[type(container)] == SEQUENCE and (mode == RESIZE or type(key) is slice):
             memory.use_all(container, WRITE_ALL, self._site)

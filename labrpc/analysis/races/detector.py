@@ -86,9 +86,9 @@ class Detector:
             me.locks += (lock,)
 
     def unlocked(self, lock: object, owner: GreenThread) -> None:
-        if (its := owner.observed) is not None:
-            its.locks = tuple(each for each in its.locks if each is not lock) if its.locks[1:] else ()
-            its.token = self._clock(its.locks[-1]) if its.locks else its.own_token
+        if (clock := owner.observed) is not None:
+            clock.locks = tuple(held for held in clock.locks if held is not lock) if clock.locks[1:] else ()
+            clock.token = self._clock(clock.locks[-1]) if clock.locks else clock.own_token
         self.release(lock)
 
     def call_begins(self, answered: int) -> None:

@@ -45,14 +45,14 @@ class Findings:
             return
         if _is_polled_flag(place, earlier, wrote, now, writes):
             return
-        lacking = [each for each in (earlier, now) if not each[2]] or [earlier, now]
-        key = place.name, frozenset(each[1][1:] for each in lacking), bool(place.guard)
+        lacking = [record for record in (earlier, now) if not record[2]] or [earlier, now]
+        key = place.name, frozenset(record[1][1:] for record in lacking), bool(place.guard)
         if key in self._reported:
             return
         self._reported.add(key)
         both = self._access((*now[:3], self.callers()), writes), self._access(earlier, wrote)
-        first, second = sorted(both, key=lambda each: (len(each.locks), not each.file, not each.by_lab))
-        guards = [each for each in (*map(self._name, place.guard), *second.locks) if each not in first.locks]
+        first, second = sorted(both, key=lambda access: (len(access.locks), not access.file, not access.by_lab))
+        guards = [name for name in (*map(self._name, place.guard), *second.locks) if name not in first.locks]
         variable, settings = _variable(place, Site(*earlier[1]), Site(*now[1])), self._host.settings
         self.new.append(Race(variable, first, second, "".join(guards[-1:]), settings.name, settings.incarnation))
 
@@ -98,5 +98,5 @@ def _variable(place: Place, *sites: Site) -> str:
     if place.name:
         name = place.name.replace(f"_{place.owner}__", "__")
         return f"{place.owner}.{name}" if place.owner else name
-    texts = (each.text for each in sites)
+    texts = (site.text for site in sites)
     return max(texts, key=lambda text: (text[:1].isupper(), "." in text, len(text))) or "a container"

@@ -97,7 +97,7 @@ class LibraryCalls:
             if (me := memory.running()) is None:
                 pass
             elif name in ("keys", "values", "items"):
-                memory.note_view(view := method(*args, **named), [container])
+                memory.record_view(view := method(*args, **named), [container])
                 return view
             elif args and name in _BY_KEY and self._kinds[type(container)] == KEYED:
                 memory.use_item(me, container, args[0], _BY_KEY[name], owner_site)
@@ -112,7 +112,7 @@ class LibraryCalls:
     def _function(self, function: Any, effect: str, site: Any, /, *args: Any, **named: Any) -> Any:
         memory, kinds = self._memory, self._kinds
         if effect == "view":
-            memory.note_view(view := function(*args, **named), args)
+            memory.record_view(view := function(*args, **named), args)
             return view
         try:
             if effect == "size" or effect == "read":

@@ -247,9 +247,9 @@ class Memory:
         """Returns the containers that a view or an iterator reads."""
         return cast(Sequence[object], self.shadows.by_id.get(id(view), {}).get(SOURCES, ()))
 
-    def note_view(self, view: object, arguments: Iterable[object]) -> None:
+    def record_view(self, view: object, arguments: Iterable[object]) -> None:
         """Records that `view` reads the containers among `arguments`, and those of any views among them."""
-        sources = [it for each in arguments for it in ([each] if self.kinds[type(each)] > VIEW else self.behind(each))]
+        sources = [base for arg in arguments for base in ([arg] if self.kinds[type(arg)] > VIEW else self.behind(arg))]
         if sources and self.kinds[type(view)] == VIEW:
             self.shadows.of(view)[SOURCES] = sources
 
@@ -290,7 +290,7 @@ class Memory:
 
 def _in_slots(owner: object) -> list[object]:
     values = []
-    for slot in (each for cls in type(owner).__mro__[:-1] for each in vars(cls).values()):
+    for slot in (member for cls in type(owner).__mro__[:-1] for member in vars(cls).values()):
         if type(slot) is MemberDescriptorType:
             try:
                 values.append(slot.__get__(owner))

@@ -71,8 +71,8 @@ def pruned(records: dict[Epoch, Record], thread: ThreadClock) -> dict[Epoch, Rec
 
     If too many remain, it keeps only the oldest and the newest record of each site, up to a limit.
     """
-    kept = [each for each in records.values() if not thread.knows(each[0])]
+    kept = [record for record in records.values() if not thread.knows(record[0])]
     if len(kept) > MOST_RECORDS // 2:
-        oldest, newest = ({id(each[1]): each for each in order} for order in (kept[::-1], kept))
+        oldest, newest = ({id(record[1]): record for record in order} for order in (kept[::-1], kept))
         kept = [*oldest.values(), *newest.values()][-MOST_RECORDS // 2 :]
-    return {each[0]: each for each in kept}
+    return {record[0]: record for record in kept}

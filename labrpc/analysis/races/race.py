@@ -16,9 +16,9 @@ Function = tuple[str, str]
 def distinct(races: Iterable[Race]) -> list[Race]:
     """Returns one race for each function that lacks a lock. Races in the functions that it calls are merged in."""
     races = list(races)
-    racing = {(each.file, each.function) for race in races for each in _unguarded(race)}
+    racing = {(access.file, access.function) for race in races for access in _unguarded(race)}
     blamed_for: dict[Function, Function] = {}
-    for access in (each for race in races for each in _unguarded(race) if each.callers):
+    for access in (access for race in races for access in _unguarded(race) if access.callers):
         blamed_for.setdefault((access.file, access.function), _outermost(access, racing))
     groups: list[tuple[set[Hashable], list[int]]] = []
     for number, race in enumerate(races):
@@ -27,10 +27,10 @@ def distinct(races: Iterable[Race]) -> list[Race]:
             function = _outermost(access, racing)
             keys.add(function if access.callers else blamed_for.get(function, function))
             keys.add((race.host, race.incarnation, access.epoch))
-        joined = [each for each in groups if each[0] & keys]
-        groups = [each for each in groups if not each[0] & keys]
-        groups.append((keys.union(*(each[0] for each in joined)), [n for each in joined for n in each[1]] + [number]))
-    return [_summary([races[n] for n in each], racing) for each in sorted(sorted(members) for _, members in groups)]
+        joined = [group for group in groups if group[0] & keys]
+        groups = [group for group in groups if not group[0] & keys]
+        groups.append((keys.union(*(g[0] for g in joined)), [n for g in joined for n in g[1]] + [number]))
+    return [_summary([races[n] for n in ns], racing) for ns in sorted(sorted(members) for _, members in groups)]
 
 
 def _unguarded(race: Race) -> list[Access]:
@@ -39,12 +39,12 @@ def _unguarded(race: Race) -> list[Access]:
 
 
 def _outermost(access: Access, racing: set[Function]) -> Function:
-    stack = [(access.file, access.function), *((each.file, each.function) for each in access.callers)]
-    return [each for each in stack if each in racing][-1]
+    stack = [(access.file, access.function), *((caller.file, caller.function) for caller in access.callers)]
+    return [function for function in stack if function in racing][-1]
 
 
 def _summary(races: list[Race], racing: set[Function]) -> Race:
     """Picks one race to represent a group, preferably with a known lock and in the function that should take it."""
     called = {race.first.function for race in races if _outermost(race.first, racing)[1] != race.first.function}
-    best = min(races, key=lambda it: (not it.guard, it.first.function in called, not it.second.locks, it.first.line))
-    return replace(best, others=tuple(sorted({each.variable for each in races} - {best.variable})))
+    best = min(races, key=lambda r: (not r.guard, r.first.function in called, not r.second.locks, r.first.line))
+    return replace(best, others=tuple(sorted({race.variable for race in races} - {best.variable})))

@@ -25,11 +25,11 @@ _SEQUENCES = list, collections.deque, bytearray, array.array, collections.UserLi
 _KEYED = dict, set, collections.UserDict
 _SAMPLES: tuple[Any, ...] = [], collections.deque(), {}.keys(), {}.values(), {}.items()
 _VIEWS = (
-    *(type(each) for each in _SAMPLES[2:]),
-    *(type(make(each)) for each in _SAMPLES for make in (iter, reversed)),
+    *(type(sample) for sample in _SAMPLES[2:]),
+    *(type(make(sample)) for sample in _SAMPLES for make in (iter, reversed)),
     *(enumerate, zip, map, filter, itertools.islice, MappingProxyType),
 )
-_METHODS = {name for each in (*_SEQUENCES, *_KEYED) for name in dir(each)} - {*dir(object)}
+_METHODS = {name for cls in (*_SEQUENCES, *_KEYED) for name in dir(cls)} - {*dir(object)}
 
 _LEAST_SWEPT, _MOST_HELD = 512, 200_000
 _CHECKS_A_STEP = 100
@@ -43,8 +43,8 @@ class Kinds(dict[type, int]):
         self._is_server_file = is_server_file
 
     def __missing__(self, cls: type) -> int:
-        functions = [(name, it) for base in cls.__mro__ for name, it in vars(base).items() if type(it) is FunctionType]
-        own = {name for name, each in functions if self._is_server_file(each.__code__.co_filename)}
+        functions = [(name, v) for base in cls.__mro__ for name, v in vars(base).items() if type(v) is FunctionType]
+        own = {name for name, function in functions if self._is_server_file(function.__code__.co_filename)}
         bases = set(cls.__mro__)
         if not bases.isdisjoint(_VIEWS):
             kind = VIEW

@@ -50,7 +50,7 @@ class Fields:
         self._parts: dict[str, _Shadow] = {}
         self._texts: dict[str, str] = {}
 
-    def look_at(self, value: object) -> bool:
+    def update(self, value: object) -> bool:
         """Reports the changes in `value` since it was last seen. Returns whether `value` is tracked at all."""
         shadows = self._shadows.get(id(value))
         for shadow in shadows[:] if shadows else ():
@@ -85,7 +85,7 @@ class Fields:
                 if inner is None or inner:
                     self._report(shadow, key, inner or [])
             elif len(items) <= _MOST_ITEMS:
-                items += (self._step(shadow, key) + each for each in self._describe(shadow, before, value, inner))
+                items += (self._step(shadow, key) + item for item in self._describe(shadow, before, value, inner))
         return items
 
     def _describe(self, shadow: _Shadow, before: Any, value: Any, inner: list[str] | None) -> list[str]:
@@ -107,7 +107,7 @@ class Fields:
         if kind in (PLAIN, TOOL) or (issubclass(type(value), tuple) and not (parent.name and kind == OBJECT)):
             return None
         above, part = _ancestors(parent), self._part_of(value)
-        if len(above) > _DEEPEST or any(each.value is value for each in above) or (part and part.parent):
+        if len(above) > _DEEPEST or any(outer.value is value for outer in above) or (part and part.parent):
             return None
         if part is not None and parent.name:
             part.parent, part.key, parent.below[key] = parent, key, part
@@ -119,7 +119,7 @@ class Fields:
         return None
 
     def _part_of(self, value: object) -> _Shadow | None:
-        return next((each for each in self._shadows.get(id(value), ()) if each.name), None)
+        return next((shadow for shadow in self._shadows.get(id(value), ()) if shadow.name), None)
 
     def _new(self, value: object, kind: int, parent: _Shadow | None, key: Any) -> _Shadow:
         shadow = _Shadow(value, kind, parent, key)
@@ -144,8 +144,8 @@ class Fields:
 
     def _forget(self, shadow: _Shadow) -> None:
         self._unlist(shadow)
-        for each in shadow.below.values():
-            self._forget(each)
+        for child in shadow.below.values():
+            self._forget(child)
         if shadow.name:
             del self._parts[shadow.name]
             keys, shadow.contents, shadow.below = shadow.contents, {}, {}
@@ -161,14 +161,14 @@ class Fields:
         text = self._values.text(value)
         if items or text != self._texts.get(field):
             self._texts[field] = text
-            shown = [f"{attribute}{each}" for each in items[:_MOST_ITEMS]] + ["…"] * (len(items) > _MOST_ITEMS)
+            shown = [f"{attribute}{item}" for item in items[:_MOST_ITEMS]] + ["…"] * (len(items) > _MOST_ITEMS)
             self._changed(field, text, ", ".join(shown))
 
     def _is_data(self, value: Any) -> bool:
         """Whether to show `value` as a field. Parts are not shown, nor are tools (such as locks) or lists of tools."""
         kind = self._values.kind(value)
         if kind == SEQUENCE and type(value) in (list, tuple) and value:
-            return any(self._values.kind(each) != TOOL for each in islice(value, _DEEPEST))
+            return any(self._values.kind(item) != TOOL for item in islice(value, _DEEPEST))
         return kind != TOOL and self._part_of(value) is None
 
     def _step(self, shadow: _Shadow, key: Any) -> str:

@@ -80,9 +80,9 @@ class MachineTap:
     def wrap_classes(self) -> None:
         """Wraps the methods of all loaded state machine classes. Call it once, after the program is imported."""
         bundled = self._host.bundle.modules
-        modules = [it for name, it in self._host.loader.modules.items() if name in bundled and bundled[name].is_server]
-        classes = {id(it): it for module in modules for it in vars(module).values() if issubclass(type(it), type)}
-        machines = [cls for cls in classes.values() if any("do_op" in vars(each) for each in cls.__mro__)]
+        modules = [m for name, m in self._host.loader.modules.items() if name in bundled and bundled[name].is_server]
+        classes = {id(v): v for module in modules for v in vars(module).values() if issubclass(type(v), type)}
+        machines = [cls for cls in classes.values() if any("do_op" in vars(base) for base in cls.__mro__)]
         methods = [(cls, name, inspect.getattr_static(cls, name, None)) for cls in machines for name in _METHODS]
         for cls, name, method in methods:
             if type(method) is FunctionType and self._host.is_server_file(method.__code__.co_filename):
@@ -110,16 +110,16 @@ class MachineTap:
             yield value
             if depth:
                 contents = value if kind == MAPPING else self._copier.values.contents(value)
-                for each in contents if kind == SEQUENCE else dict.values(contents):
-                    yield from self._parts(each, depth - 1)
+                for item in contents if kind == SEQUENCE else dict.values(contents):
+                    yield from self._parts(item, depth - 1)
 
     def _wrapped(self, name: str, method: FunctionType) -> Callable[..., Any]:
-        note = {"do_op": self._did, "snapshot": self._took, "restore": self._restored}[name]
+        after = {"do_op": self._after_do_op, "snapshot": self._after_snapshot, "restore": self._after_restore}[name]
         code = method.__code__
         site = f"{self._host.short_path(code.co_filename)}:{max(line or 0 for *_, line in code.co_lines())}"
 
         @functools.wraps(method)
-        def noting(machine: object, /, *args: Any, **kwargs: Any) -> Any:
+        def recorded(machine: object, /, *args: Any, **kwargs: Any) -> Any:
             thread = self._host.current
             if thread in self._inside or self._is_over() or self._copier.values.kind(machine) != OBJECT:
                 return method(machine, *args, **kwargs)
@@ -128,10 +128,10 @@ class MachineTap:
                 result = method(machine, *args, **kwargs)
             finally:
                 del self._inside[thread]
-            note(machine, next(iter((*args, *kwargs.values())), result), site)
+            after(machine, next(iter((*args, *kwargs.values())), result), site)
             return result
 
-        return noting
+        return recorded
 
     def _state(self, machine: object, site: str) -> MachineState:
         origin, work = self._origin(), self._copier.work
@@ -139,7 +139,7 @@ class MachineTap:
         self._stride = 1 << ((self._copier.work - work) // _WORK_PER_COMMAND).bit_length()
         return MachineState(replace(origin, stack=(site, *origin.stack)), self._index, fields)
 
-    def _did(self, machine: object, request: object, site: str) -> None:
+    def _after_do_op(self, machine: object, request: object, site: str) -> None:
         _, index, place = self._requests.get(id(request), (None, 0, 0))
         self._index = index or self._index
         if index and self.copies_commands and index % self._stride == 0:
@@ -147,16 +147,16 @@ class MachineTap:
             is_same = known and known[0].fields == state.fields
             known.append(state._replace(fields=known[0].fields) if is_same else state)
 
-    def _took(self, machine: object, data: object, site: str) -> None:
+    def _after_snapshot(self, machine: object, data: object, site: str) -> None:
         if type(data) is bytes:
             self._states.snapshots.setdefault((self._group, data), []).append(self._state(machine, site))
             self._states.held[self._host.name, data] = self._index
 
-    def _restored(self, machine: object, data: object, site: str) -> None:
+    def _after_restore(self, machine: object, data: object, site: str) -> None:
         if type(data) is not bytes or not (taken := self._states.snapshots.get((self._group, data))):
             return
         offered = (index for index, whole in self._offered if index > self._index and data in whole)
         index = next(offered, self._states.held.get((self._host.name, data), 0))
-        before = next((each for each in reversed(taken) if each.log_index == index), taken[-1])
+        before = next((state for state in reversed(taken) if state.log_index == index), taken[-1])
         self._index = self._states.held[self._host.name, data] = before.log_index
         self._states.restores.append((before, self._state(machine, site)))

@@ -32,13 +32,13 @@ class PlainValues:
         return (self._classes.get(type(value)) or self._learn(type(value)))[0]
 
     def _learn(self, cls: type) -> tuple[int, Any]:
-        base = next((each for each in cls.__mro__ if each in _KINDS), None)
+        base = next((parent for parent in cls.__mro__ if parent in _KINDS), None)
         is_record = "__dataclass_fields__" in vars(cls) or (base is tuple and hasattr(cls, "_fields"))
         if issubclass(cls, enum.Enum):
             known: tuple[int, Any] = PLAIN, enum.Enum
         elif is_record or (base is None and (cls.__module__ in self._modules or cls.__name__ == "SimpleNamespace")):
-            members = (each for parent in cls.__mro__ for each in vars(parent).values())
-            known = OBJECT, [each for each in members if type(each) is MemberDescriptorType]
+            members = (member for parent in cls.__mro__ for member in vars(parent).values())
+            known = OBJECT, [member for member in members if type(member) is MemberDescriptorType]
         else:
             known = (TOOL, None) if base is None else (_KINDS[base], base)
         self._classes[cls] = known
@@ -100,19 +100,19 @@ class PlainValues:
             return f"{name}(…)" if kind == OBJECT else "…"
         if kind == OBJECT:
             data = [item for item in self.contents(value).items() if self.kind(item[1]) != TOOL]
-            parts = (f"{key}={self.text(each, room // 2)}" for key, each in data)
+            parts = (f"{key}={self.text(item, room // 2)}" for key, item in data)
             return f"{name}({', '.join(_within(parts, len(data), room))})"
         count = base.__len__(value)
         if kind == MAPPING:
-            parts = (f"{self.text(key, room // 2)}: {self.text(each, room // 2)}" for key, each in dict.items(value))
+            parts = (f"{self.text(key, room // 2)}: {self.text(item, room // 2)}" for key, item in dict.items(value))
             return f"{{{', '.join(_within(parts, count, room))}}}"
         if kind == SET:
-            members = sorted(self.text(each, room // 2) for each in islice(base.__iter__(value), 100))
+            members = sorted(self.text(item, room // 2) for item in islice(base.__iter__(value), 100))
             return f"{{{', '.join(_within(members, count, room))}}}" if count else "set()"
         if base is tuple:
-            parts = (self.text(each, room // 2) for each in tuple.__iter__(value))
+            parts = (self.text(item, room // 2) for item in tuple.__iter__(value))
             return f"({', '.join(_within(parts, count, room))})"
-        parts = (self.text(each, room // 2) for each in base.__reversed__(value))
+        parts = (self.text(item, room // 2) for item in base.__reversed__(value))
         return f"[{', '.join(reversed(_within(parts, count, room)))}]"
 
 

@@ -58,9 +58,9 @@ class SavedStates:
         self.probes: dict[str, Restart] = {}
         """For each host, the latest start of a throwaway server from that host's disk."""
 
-    def note_start(self, host: str, data: bytes, fields: State, changed: dict[str, Origin], event: int) -> None:
+    def record_start(self, host: str, data: bytes, fields: State, changed: dict[str, Origin], event: int) -> None:
         """Records a restart from `data`, paired with the latest save of that data. Does nothing if none is known."""
-        saved = next((each for each in reversed(self.saves[host]) if each.data == data), None)
+        saved = next((save for save in reversed(self.saves[host]) if save.data == data), None)
         if saved is None or host not in self.reads:
             return
         restart = Restart(saved, fields, self.reads[host], changed, event, saved is self.saves[host][-1])

@@ -53,7 +53,7 @@ _NOT_COMPARED = _NotCompared()
 
 def is_a(value: object, *names: str) -> bool:
     """Whether `value` is an instance of a class in `names`. Names are compared since each host has its own classes."""
-    return any(each.__name__ in names for each in type(value).__mro__)
+    return any(cls.__name__ in names for cls in type(value).__mro__)
 
 
 class StateCopier:
@@ -85,7 +85,7 @@ class StateCopier:
 
     def shallow(self, root: object) -> State:
         """Returns the fields of `root`, copying only the outermost containers. This is cheap even for a long log."""
-        return {name: it.copy() if type(it) in (list, dict, deque) else it for name, it in self.fields(root).items()}
+        return {name: v.copy() if type(v) in (list, dict, deque) else v for name, v in self.fields(root).items()}
 
     def deep(self, root: object) -> State:
         if len(self._alive) > _MOST_CONSTANTS:
@@ -122,7 +122,7 @@ class StateCopier:
         if kind == MAPPING:
             items = zip(self._keys(dict.keys(value)), self._copies(dict.values(value)), strict=True)
             has_defaults = issubclass(type(value), defaultdict | Counter)  # a read may have added an empty item
-            return {key: each for key, each in items if each} if has_defaults else dict(items)
+            return {key: item for key, item in items if item} if has_defaults else dict(items)
         if kind == SET:
             base: Any = set if issubclass(type(value), set) else frozenset
             return frozenset(self._keys(list(base.__iter__(value))))
@@ -139,7 +139,7 @@ class StateCopier:
 
     def _copies(self, values: Any) -> list[Any]:
         known = self._constants.get
-        return [each if type(each) in _EXACT else known(id(each)) or self.copy(each) for each in values]
+        return [value if type(value) in _EXACT else known(id(value)) or self.copy(value) for value in values]
 
     def _keys(self, keys: Any) -> Any:
         return keys if _EXACT.issuperset(map(type, keys)) else map(_hashable, self._copies(keys))

@@ -50,7 +50,7 @@ class ThreadWaits:
 
     def on_pause(self, thread: GreenThread) -> None:
         self._last_ran[thread.ident] = self._moment()
-        if thread.ident in self.founders and (first := self._of_thread(thread)).stack:
+        if thread.ident in self.founders and (first := self._thread_origin(thread)).stack:
             self.founders.remove(thread.ident)
             thread.on_exit.append(lambda: self._on_exit(first))
 
@@ -63,10 +63,10 @@ class ThreadWaits:
         host, waits, loop = self._host, [], 0
         for thread in host.threads.values():
             owner = getattr(thread.wanted_lock, "owner", None)
-            holder = self._of_thread(owner) if isinstance(owner, GreenThread) else None
+            holder = self._thread_origin(owner) if isinstance(owner, GreenThread) else None
             waits.append(
                 Wait(
-                    self._of_thread(thread),
+                    self._thread_origin(thread),
                     diagnosis.state(host, thread),
                     holder,
                     peer=self.peers.get(thread.ident, ""),
@@ -74,9 +74,9 @@ class ThreadWaits:
             )
             loop = thread.ident if thread.runs_loop else loop
         waits += (Wait(self._origin(loop, name, frames), "waits") for name, frames in waiting_tasks(host))
-        return [each for each in waits if each.origin.stack] + self._ended
+        return [wait for wait in waits if wait.origin.stack] + self._ended
 
-    def _of_thread(self, thread: GreenThread) -> Origin:
+    def _thread_origin(self, thread: GreenThread) -> Origin:
         return self._origin(thread.ident, diagnosis.thread_name(thread), diagnosis.server_frames(self._host, thread))
 
     def _origin(self, ident: int, name: str, frames: list[FrameType]) -> Origin:
