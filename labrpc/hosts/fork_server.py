@@ -119,7 +119,7 @@ class ForkServer:
                 self._connection.close()
                 self._process.wait()
                 errors.seek(0)
-                lines = errors.read().decode("utf-8", "replace").strip().splitlines() or ["it says nothing"]
+                lines = errors.read().decode("utf-8", "replace").strip().splitlines() or ["it printed no error"]
                 reason = f"bubblewrap does not work here: {lines[-1].partition(', likely')[0]}"
         root = str(Path(labrpc.__file__).parent.parent)
 

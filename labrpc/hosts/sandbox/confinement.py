@@ -36,11 +36,11 @@ _FILE_BYTES = 4 << 20
 _OPEN_FILES = 64
 
 PROTECTIONS = {
-    "view": "it sees Python's own files and labrpc, to read, and no other file",
+    "view": "it can read Python's own files and labrpc, and sees no other file",
     "namespaces": "it sees no process, network or memory but its own, and what it starts ends with it",
     "limits": "its memory, its CPU time, its files and its processes are limited",
     "capabilities": "it has no privileges, and cannot gain any",
-    "system calls": "it cannot make processes, threads or sockets, execute files, or signal or look into anybody",
+    "system calls": "it cannot make processes, threads or sockets, execute files, or signal or trace other processes",
 }
 """The parts of the sandbox, and what each guarantees about a child."""
 

@@ -47,7 +47,7 @@ def unavailable() -> str:
         except BaseException:
             os._exit(1)
         os._exit(0)
-    return "" if os.waitpid(pid, 0)[1] == 0 else "new namespaces can be made, but neither ids nor mounts set in them"
+    return "" if os.waitpid(pid, 0)[1] == 0 else "setting the user ids or the mounts in new namespaces fails"
 
 
 def map_ids(user: int, group: int) -> None:
