@@ -61,14 +61,14 @@ LAB_PARTS = (
 )
 
 LAB_PACKAGES = tuple(
-    dict.fromkeys(name for each in sorted(LAB_PARTS, key=lambda each: -len(each.packages)) for name in each.packages)
+    dict.fromkeys(name for part in sorted(LAB_PARTS, key=lambda part: -len(part.packages)) for name in part.packages)
 )
 """The packages of the lab's parts. Those that depend on each other come first, in dependency order."""
 
 NAME = re.compile(r"\b[0-9][A-Z]\b")
 """The form of a part's name."""
 
-_OF_A_PART = re.compile(r"(?:tests/labs/test_|docs/handouts/)([0-9][a-z])[_.-]")
+_PART_FILE = re.compile(r"(?:tests/labs/test_|docs/handouts/)([0-9][a-z])[_.-]")
 
 TABLE: dict[str, Part] = {}
 """All parts by name, in order."""
@@ -85,13 +85,13 @@ PACKAGES: list[str] = []
 
 def set_course_parts(own: Iterable[Part]) -> None:
     """Sets this process's parts to the lab's parts plus `own`. The tables change in place, so all importers see it."""
-    parts = sorted((*LAB_PARTS, *own), key=lambda each: each.name)
+    parts = sorted((*LAB_PARTS, *own), key=lambda part: part.name)
     for table in (TABLE, PARTS, ELECTIVE):
         table.clear()
-    TABLE.update({each.name: each for each in parts})
-    PARTS.update({each.name: each.title for each in parts})
-    ELECTIVE.update({each.name: each.packages[-1] for each in parts if each.elective})
-    PACKAGES[:] = dict.fromkeys((*LAB_PACKAGES, *(name for each in parts for name in each.packages)))
+    TABLE.update({part.name: part for part in parts})
+    PARTS.update({part.name: part.title for part in parts})
+    ELECTIVE.update({part.name: part.packages[-1] for part in parts if part.elective})
+    PACKAGES[:] = dict.fromkeys((*LAB_PACKAGES, *(name for part in parts for name in part.packages)))
 
 
 set_course_parts(())
@@ -99,7 +99,7 @@ set_course_parts(())
 
 def course_folder() -> Path | None:
     """Returns the folder of the course that has added parts, or None if no course has."""
-    return next((each.folder for each in TABLE.values() if each.folder), None)
+    return next((part.folder for part in TABLE.values() if part.folder), None)
 
 
 def packages_of(name: str) -> tuple[str, ...]:
@@ -109,7 +109,7 @@ def packages_of(name: str) -> tuple[str, ...]:
 
 def part_of(path: str) -> str:
     """Returns the part of a graded test file or handout, or "" for other files. `path` is relative to the lab."""
-    match = _OF_A_PART.match(path)
+    match = _PART_FILE.match(path)
     return match[1].upper() if match else ""
 
 

@@ -112,7 +112,7 @@ class Clerk:
     @property
     def latest(self) -> Operation:
         """The client's latest operation, with times in ns."""
-        return next(each for each in reversed(self._clerks.history) if each.client_id == self.name)
+        return next(op for op in reversed(self._clerks.history) if op.client_id == self.name)
 
     # -------------------------------------------------------------- requests and locks
 
@@ -279,10 +279,10 @@ class Clerks:
         if self._applied is None:
             return Answerer()
         asked, since = operation.input, 0
-        for each in self.history:
-            is_put = each.input.op == "put" and each.input.key == asked.key and each.output == KvOutput("OK")
-            if is_put and each.return_time is not None and each.return_time <= operation.call_time:
-                since = max(since, effect_time(each, self._applied))
+        for earlier in self.history:
+            is_put = earlier.input.op == "put" and earlier.input.key == asked.key and earlier.output == KvOutput("OK")
+            if is_put and earlier.return_time is not None and earlier.return_time <= operation.call_time:
+                since = max(since, effect_time(earlier, self._applied))
         return story.answerer(operation, since=since)
 
     def told(self, operation: Operation, why: str) -> str:
@@ -294,9 +294,9 @@ class Clerks:
         clerk 3's put('k', 'a', version 0) ended in OK, though the key had version 1; it was answered by server 0
         """
         story, clerk, asked = self.story(), host_of(operation), operation.input
-        puts = (it.input for it in reversed(self.history) if (it.input.op, it.input.key) == ("put", asked.key))
-        last_put = next((each.value for each in puts), None)
-        clauses = [f"{host_title(clerk)}'s {_ending(operation, last_put)}, {why}"]
+        puts = (op.input for op in reversed(self.history) if (op.input.op, op.input.key) == ("put", asked.key))
+        last_put = next((put.value for put in puts), None)
+        clauses = [f"{host_title(clerk)}'s {_describe_result(operation, last_put)}, {why}"]
         hosts = [clerk]
         if _ended_in(operation, "NO_KEY") and (operation, "MAYBE") in self._retried:
             clauses.append("that is the server's answer, for which the clerk returned MAYBE")
@@ -304,8 +304,8 @@ class Clerks:
             cause, fields["sent_again_after"] = story.why_sent_again(operation)
             clauses.append(cause)
         else:
-            for each, what in (operation, "it"), (self._read_before(operation), "its version is from a get that"):
-                if each is not None and (who := self._answerer(each, story)).server:
+            for source, what in (operation, "it"), (self._read_before(operation), "its version is from a get that"):
+                if source is not None and (who := self._answerer(source, story)).server:
                     clauses.append(f"{what} was answered by {who.told}")
                     hosts.append(who.server)
                     fields["index"] = fields.get("index") or who.log_index
@@ -317,14 +317,14 @@ class Clerks:
         """Returns the get from which a refused `put` took its version, if that was the client's previous operation."""
         if put.input.op != "put" or put.output is None or put.output.err == "OK":
             return None
-        mine = [each for each in self.history if each.client_id == put.client_id and each.call_time < put.call_time]
-        read = mine[-1] if mine else put
-        is_it = (read.input.op, read.input.key) == ("get", put.input.key) and read.output is not None
-        return read if is_it and read.output.version == put.input.version else None
+        earlier = [op for op in self.history if op.client_id == put.client_id and op.call_time < put.call_time]
+        read = earlier[-1] if earlier else put
+        is_same_key = (read.input.op, read.input.key) == ("get", put.input.key) and read.output is not None
+        return read if is_same_key and read.output.version == put.input.version else None
 
     def first_in_doubt(self) -> Operation | None:
         """Returns the first put that ended in MAYBE, if any."""
-        return next((each for each in self.history if _ended_in(each, "MAYBE")), None)
+        return next((op for op in self.history if _ended_in(op, "MAYBE")), None)
 
     def assert_linearizable(self) -> None:
         """Checks that the history so far is linearizable.
@@ -335,10 +335,10 @@ class Clerks:
         found = self._refutation(kv_model())
         if found is not None:
             story = self.story()
-            more, servers, index = self._accounts(found.named, story)
+            more, servers, index = self._describe_effects(found.named, story)
             if (put := self._refused_writer(found.culprit)) is not None:
-                more += f"; {host_title(host_of(put))}'s {_ending(put)}, though the get returned its value"
-            is_refused = any(_ended_in(each, "VERSION") for each in found.named)
+                more += f"; {host_title(host_of(put))}'s {_describe_result(put)}, though the get returned its value"
+            is_refused = any(_ended_in(op, "VERSION") for op in found.named)
             call = None if found.culprit is None else found.culprit.input.op
             if put is not None and put not in found.named:
                 found = found._replace(named=[*found.named, put])
@@ -350,12 +350,12 @@ class Clerks:
         if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
             return None
         value = get.input.key, get.output.value
-        puts = [it for it in self.history if it.input.op == "put" and (it.input.key, it.input.value) == value]
-        if not puts or not all(_ended_in(each, "VERSION") or _ended_in(each, "NO_KEY") for each in puts):
+        puts = [op for op in self.history if op.input.op == "put" and (op.input.key, op.input.value) == value]
+        if not puts or not all(_ended_in(put, "VERSION") or _ended_in(put, "NO_KEY") for put in puts):
             return None
         return puts[0]
 
-    def _accounts(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
+    def _describe_effects(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
         """Describes where in the log each of the `named` operations took effect, and who answered it.
 
         Returns the text, the servers that answered, and the first log index that the text mentions.
@@ -363,11 +363,11 @@ class Clerks:
         applied, text, servers, index = self._applied, "", [], None
         if applied is None:
             return "", [], None
-        titles = [f"client {each.client_id}'s {each.input.op}" for each in named]
+        titles = [f"client {op.client_id}'s {op.input.op}" for op in named]
         for number, (operation, title) in enumerate(zip(named, titles, strict=True)):
             if titles.count(title) > 1:
                 title = f"client {operation.client_id}'s {'later' if number else 'earlier'} {operation.input.op}"
-            since = min((effect_time(each, applied) for each in named if each is not operation), default=0)
+            since = min((effect_time(other, applied) for other in named if other is not operation), default=0)
             server, who, restored = story.answerer(operation, since=since)
             servers += [server] if server else []
             index = index or log_index(operation, applied) or restored
@@ -377,7 +377,7 @@ class Clerks:
         return text, servers, index
 
 
-def _ending(operation: Operation, expected: object = None) -> str:
+def _describe_result(operation: Operation, expected: object = None) -> str:
     """Describes an operation and its result. A long value is cut to the part that differs from `expected`."""
     asked, result = operation.input, operation.output
     if asked.op == "put":

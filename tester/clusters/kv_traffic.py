@@ -142,8 +142,8 @@ def _crash_some(cluster: ReplicatedKVCluster) -> None:
         cluster.sleep(random.between(0.05, 0.2))
         victim = random.below(cluster.n)
         cluster.crash(victim, before_effect=random.below(8))
-        patience = cluster.now + 0.2
-        while cluster.server(victim).is_up and cluster.now < patience:
+        deadline = cluster.now + 0.2
+        while cluster.server(victim).is_up and cluster.now < deadline:
             cluster.sleep(0.01)
         if cluster.server(victim).is_up:
             cluster.crash(victim)

@@ -304,7 +304,7 @@ class LeaderChanges:
 
         def find() -> int | None:
             leaders = self._cluster.may_lead()
-            return next((each for each in leaders if each in servers and len(leaders) < self._cluster.n), None)
+            return next((server for server in leaders if server in servers and len(leaders) < self._cluster.n), None)
 
         self._cluster.wait_until(lambda: find() is not None, within=within, every=_STEP)
         return find()

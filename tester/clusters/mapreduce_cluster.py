@@ -127,7 +127,7 @@ class MapReduceCluster(ClassCluster):
             self.wait_until(self.is_done, within=0.3, every=0.1)
             or self.wait_until(self.is_done, within=PATIENCE, every=0.5)
         ):
-            fault = self._fault() or "the output is complete"
+            fault = self._output_error() or "the output is complete"
             raise JOB_ENDS.failed(f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}")
 
     def finish(self) -> None:
@@ -150,11 +150,11 @@ class MapReduceCluster(ClassCluster):
         if event.tag in ("map()", "reduce()"):
             self.began[event.tag.removesuffix("()")].setdefault(event.host, event.at / 1e9)
 
-    def _fault(self) -> Verdict | None:
+    def _output_error(self) -> Verdict | None:
         return self._expected.fault_in(self.control("storage", "outputs"))
 
     def _demand_output(self, why: str) -> None:
-        if fault := self._fault():
+        if fault := self._output_error():
             raise replace(fault, text=f"{why}, but {fault}").error(InvariantViolation)
 
     def _who_is_gone(self) -> str:

@@ -115,13 +115,13 @@ class OwnClient(_Methods):
             self._unfinished += 1
             raise
         except NoEffect:
-            del history[_place(asked, history)]
+            del history[_index_of(asked, history)]
             raise
         finally:
             self._busy = False
         if result is not None or self.is_up:
-            told, returned = Told(self._cluster._copy(result)), returned_at(coordinator.now, asked.call_time)
-            history[_place(asked, history)] = dataclasses.replace(asked, output=told, return_time=returned)
+            output, returned = Told(self._cluster._copy(result)), returned_at(coordinator.now, asked.call_time)
+            history[_index_of(asked, history)] = dataclasses.replace(asked, output=output, return_time=returned)
         return result
 
 
@@ -314,8 +314,8 @@ class OwnCluster(ClassCluster):
     ) -> None:
         settings = settings or ProjectSettings(Path.cwd())
         self.root, wanted = settings.root, (*_by_name(classes, servers, groups).values(), *clients)
-        scripts = [each.place(self.root) for each in wanted if isinstance(each, Script)]
-        names = [name_of(each).partition(":")[0] for each in wanted if not isinstance(each, Script)]
+        scripts = [cls.place(self.root) for cls in wanted if isinstance(cls, Script)]
+        names = [name_of(cls).partition(":")[0] for cls in wanted if not isinstance(cls, Script)]
         project = find_project(tuple(sorted({*names})), settings, tuple(dict.fromkeys(scripts)))
         run.options = dataclasses.replace(run.options, project=project, solution=None)
         self._disks = options["disks"] = Disks(power_loss=power_loss, disk_size=disk_size, files=files)
@@ -350,10 +350,10 @@ def _by_name(
 @functools.cache
 def _takes(cls: type, name: str) -> bool:
     return any(
-        each.name == name or each.kind is each.VAR_KEYWORD for each in inspect.signature(cls).parameters.values()
+        param.name == name or param.kind is param.VAR_KEYWORD for param in inspect.signature(cls).parameters.values()
     )
 
 
-def _place(operation: Operation, history: Sequence[Operation]) -> int:
+def _index_of(operation: Operation, history: Sequence[Operation]) -> int:
     """Finds `operation` in `history`. Its index may have changed, since earlier operations can be removed."""
     return next(place for place in reversed(range(len(history))) if history[place] is operation)

@@ -140,9 +140,9 @@ class ShardCluster(WithClerks, Cluster):
         self._max_raft_state = max_raft_state
         self.rafts = [
             RaftJudge(
-                self.coordinator, self.machines, GROUP_SIZE, opaque_snapshots=True, scope=self.run.scope, group=each
+                self.coordinator, self.machines, GROUP_SIZE, opaque_snapshots=True, scope=self.run.scope, group=group
             )
-            for each in numbers
+            for group in numbers
         ]
         self.rules = self._new_rules()
         self.journal.subscribe(self.rules.observe, self.rules.observes)

@@ -47,7 +47,7 @@ class Bank:
         found = {key: clerk.get(key) for key in keys or self.accounts}
         if not all(value.partition(" #")[0].lstrip("-").isdecimal() for value, _, _ in found.values()):
             self.cluster.assert_linearizable()  # this fails, since no clerk has written such a value
-        return {key: it[1] for key, it in found.items()}, {key: int(it[0].split()[0]) for key, it in found.items()}
+        return {key: got[1] for key, got in found.items()}, {key: int(got[0].split()[0]) for key, got in found.items()}
 
     def plan(self, clerk: TxnClerk, keys: Sequence[str]) -> tuple[dict[str, int], dict[str, str]]:
         """Reads `keys`, and returns the (expected, writes) of a commit that moves money between the first two."""

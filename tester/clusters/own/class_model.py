@@ -62,13 +62,13 @@ def class_model(make: Callable[[], Any], key: Callable[..., Hashable] | None = N
 
     def partition(history: Sequence[Operation]) -> list[list[Operation]]:
         by_key: dict[Hashable, list[Operation]] = {}
-        for each in history:
-            by_key.setdefault(None if key is None else key(each.input.method, *each.input.args), []).append(each)
+        for op in history:
+            by_key.setdefault(None if key is None else key(op.input.method, *op.input.args), []).append(op)
         return list(by_key.values())
 
     def validate(history: Sequence[Operation]) -> None:
         state = make()
-        for method in sorted({each.input.method for each in history}):
+        for method in sorted({op.input.method for op in history}):
             if not callable(getattr(state, method, None)):
                 raise UsageError(f"a client called {method}(), but the model {type(state).__name__} lacks it; add it")
 
@@ -77,7 +77,7 @@ def class_model(make: Callable[[], Any], key: Callable[..., Hashable] | None = N
     )
 
 
-def _step(state: _State, asked: Asked, told: Told | None) -> tuple[bool, _State]:
+def _step(state: _State, asked: Asked, output: Told | None) -> tuple[bool, _State]:
     after, args = copy.deepcopy((state.held, asked.args))
     try:
         result = getattr(after, asked.method)(*args)
@@ -85,7 +85,7 @@ def _step(state: _State, asked: Asked, told: Told | None) -> tuple[bool, _State]
         if hasattr(error, "verdict"):  # the test's time limit
             raise
         return False, state
-    return (True, _State(after)) if told is None or result == told.result else (False, state)
+    return (True, _State(after)) if output is None or result == output.result else (False, state)
 
 
 def _contents(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
@@ -97,17 +97,17 @@ def _contents(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
     if isinstance(value, float):
         return float, repr(value)
     if type(value) is tuple:
-        return tuple, *(_contents(each, seen) for each in value)
+        return tuple, *(_contents(item, seen) for item in value)
     if isinstance(value, _NEVER_COPIED):
         return type(value), value
     if id(value) in seen:
         return seen[id(value)][0]
     seen[id(value)] = len(seen), value
     if isinstance(value, set | frozenset):
-        return type(value), frozenset(_contents(each, dict(seen)) for each in value)
-    parts = (tuple(each) if isinstance(each, Iterator) else each for each in value.__reduce_ex__(4)[1:])
-    return type(value), *(_contents(each, seen) for each in parts)
+        return type(value), frozenset(_contents(item, dict(seen)) for item in value)
+    parts = (tuple(part) if isinstance(part, Iterator) else part for part in value.__reduce_ex__(4)[1:])
+    return type(value), *(_contents(part, seen) for part in parts)
 
 
-def _describe(asked: Asked, told: Told | None) -> str:
-    return f"{asked.method}({', '.join(map(repr, asked.args))}) -> {'?' if told is None else repr(told.result)}"
+def _describe(asked: Asked, output: Told | None) -> str:
+    return f"{asked.method}({', '.join(map(repr, asked.args))}) -> {'?' if output is None else repr(output.result)}"

@@ -17,7 +17,7 @@ from labrpc.hosts.code.project import Project, is_installed, is_within, modules_
 
 __all__ = ["ProjectSettings", "find_project", "name_of"]
 
-_OF_TESTS = ("pytest", "tester")
+_TEST_IMPORTS = ("pytest", "tester")
 """The packages that test files import. Hosts need them if a server's class is defined in a test file."""
 
 
@@ -63,15 +63,15 @@ def find_project(
         UsageError: a module does not exist or has no Python source, or a setting names one that the lab simulates.
     """
     _check_imports(settings.imports)
-    imports = (*settings.imports, *(_OF_TESTS if settings.test_module in modules else ()))
-    if taken := [each for each in (*modules, *dict(scripts)) if is_within(each, imports)]:
+    imports = (*settings.imports, *(_TEST_IMPORTS if settings.test_module in modules else ()))
+    if taken := [name for name in (*modules, *dict(scripts)) if is_within(name, imports)]:
         raise UsageError(f"{taken[0]} has a class under test; take it out of raftlab_imports")
     root, folders = settings.root.resolve(), tuple(dict.fromkeys(folder for _, folder in scripts))
     sources: dict[str, Path] = {}
     views = []
     for number, first in enumerate((None, *folders)):
         wanted = [module for module, folder in scripts if folder == first] if first else modules
-        tops = [each if each == settings.test_module else each.partition(".")[0] for each in wanted]
+        tops = [name if name == settings.test_module else name.partition(".")[0] for name in wanted]
         found = _reached((*tops, *settings.packages), (first,) if first else (), (root, *folders), imports)
         view = []
         for name, place in found.items():
@@ -93,12 +93,12 @@ def _reached(
             raise UsageError(f"there is no Python source of {name}; install it, or correct raftlab_packages")
         sources[name] = place
     # A script may add a folder above its own to `sys.path`, often by way of the working directory.
-    last = tuple(it for it in first[0].parents if it.is_relative_to(roots[0])) if first else roots[1:]
+    last = tuple(parent for parent in first[0].parents if parent.is_relative_to(roots[0])) if first else roots[1:]
     unread = list(sources)
     while unread:
         name = unread.pop()
         for top in sorted({top for _, file in modules_in(name, sources[name]) for top in _imported(file)}):
-            is_known = top in sources or top in sys.stdlib_module_names or top in ("labrpc", *_OF_TESTS, *imports)
+            is_known = top in sources or top in sys.stdlib_module_names or top in ("labrpc", *_TEST_IMPORTS, *imports)
             place = None if is_known else _place_of(top, first) or _place_of(top, last)
             if place is not None and any(map(place.is_relative_to, roots)) and not is_installed(place):
                 sources[top] = place
@@ -130,4 +130,4 @@ def _place_of(name: str, folders: tuple[Path, ...]) -> Path | None:
 
 def _imported(file: Path) -> Iterator[str]:
     """Yields the top-level packages that are imported anywhere in `file`."""
-    return (each.module.partition(".")[0] for each in outline_of(file.read_bytes()).imports if not each.level)
+    return (entry.module.partition(".")[0] for entry in outline_of(file.read_bytes()).imports if not entry.level)

@@ -62,14 +62,14 @@ class Script:
             UsageError: the script's module or one of its files is missing.
         """
         name = self.place(root)[0]
-        module = next((each for each in (f"{name}.__main__", name) if each in modules), None)
+        module = next((option for option in (f"{name}.__main__", name) if option in modules), None)
         if module is None:
             raise UsageError(f"there is no module {name} to run; correct its name, or name its folder with folder=")
         try:
             given = (
                 self._files
                 if isinstance(self._files, Mapping)
-                else {each: (root / self._folder / each).read_bytes() for each in self._files}
+                else {file: (root / self._folder / file).read_bytes() for file in self._files}
             )
         except OSError as error:
             raise UsageError(f"a file of script {self._argv[0]} cannot be read: {error}") from None

@@ -213,7 +213,7 @@ class Storm:
         if self._name and self._happens("name/work", 0, f"the test begins the {self._name} storm"):
             course = course.sub(f"name {self._name}")
         mix = self._draw_mix(course)
-        FollowUp(cluster.coordinator, self._borne(), list(self._work), self._pace, self._take).listen()
+        FollowUp(cluster.coordinator, self._possible_faults(), list(self._work), self._pace, self._take).listen()
         cluster.sleep(mix.first_gap)
         theme = Draws(course.stream("theme")).choice(*themes, *[""] * (8 - len(themes)))
         for step in range(mix.steps):
@@ -252,12 +252,12 @@ class Storm:
         leader = self._moments.busiest(group)
         return sorted(random.shuffled(self._cluster.group(group)), key=lambda server: server != leader)
 
-    def _borne(self) -> list[str]:
+    def _possible_faults(self) -> list[str]:
         hosts = [*self._cluster.coordinator.hosts, "c0"]
         return [name for name in FAULTS if any(name in self._bears(host) for host in hosts)]
 
     def _draw_mix(self, course: Streams) -> Mix:
-        return Mix(Draws(course.stream("mix")), self._borne(), list(self._work), self._pace)
+        return Mix(Draws(course.stream("mix")), self._possible_faults(), list(self._work), self._pace)
 
     def _arm(self, act: Act, number: int, streams: Streams) -> None:
         take = partial(self._take, act, number, streams)

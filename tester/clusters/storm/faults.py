@@ -84,7 +84,7 @@ class Blow:
         """Returns a callback that calls `act` for each host."""
         return lambda: [act(host) for host in self.hosts]
 
-    def told(self, sentence: str) -> str:
+    def describe(self, sentence: str) -> str:
         """Returns `sentence` with the hosts in place of {}, followed by the fault's duration."""
         return f"{sentence.format(listed(map(host_title, self.hosts)))} for {span(self.seconds)}"
 
@@ -94,7 +94,7 @@ Fault = tuple[str, Action]
 
 def _disconnect(blow: Blow) -> Fault:
     network = blow.cluster.network
-    return blow.told("the storm cuts off {}"), blow.on_each("disconnect", network.disconnect, network.connect)
+    return blow.describe("the storm cuts off {}"), blow.on_each("disconnect", network.disconnect, network.connect)
 
 
 def _partition(blow: Blow) -> Fault:
@@ -102,21 +102,21 @@ def _partition(blow: Blow) -> Fault:
     network = blow.cluster.network
     begin = partial(network.partition, blow.hosts, blow.others)
     action = partial(blow.lasting.add, "partition", begin, network.partition, blow.seconds)
-    return blow.told("the storm parts {} from the other servers"), action
+    return blow.describe("the storm parts {} from the other servers"), action
 
 
 def _cut(blow: Blow) -> Fault:
     """Cuts the links between the hosts and some or all of the other servers, in one direction or in both."""
-    network, way = blow.cluster.network, blow.random.choice("to", "from", "to and from")
+    network, direction = blow.cluster.network, blow.random.choice("to", "from", "to and from")
     others = sorted(blow.random.shuffled(blow.others)[: blow.random.choice(1, 2, None)])
-    links = [(host, other) for host in blow.hosts for other in others if way != "from"]
-    links += [(other, host) for host in blow.hosts for other in others if way != "to"]
+    links = [(host, other) for host in blow.hosts for other in others if direction != "from"]
+    links += [(other, host) for host in blow.hosts for other in others if direction != "to"]
 
     def begin() -> None:
         for link in links:
             blow.lasting.add(link, partial(network.cut, *link), partial(network.mend, *link), blow.seconds)
 
-    return blow.told(f"the storm cuts the way of {{}} {way} {listed(map(host_title, others))}"), begin
+    return blow.describe(f"the storm cuts the way of {{}} {direction} {listed(map(host_title, others))}"), begin
 
 
 def _lag(blow: Blow) -> Fault:
@@ -125,24 +125,24 @@ def _lag(blow: Blow) -> Fault:
     action = blow.on_each(
         f"lag {to}", partial(network.lag, seconds=late, to=to), partial(network.lag, seconds=0, to=to)
     )
-    return blow.told(f"messages of {{}}{f' to {host_title(to)}' if to else ''} are {span(late)} late"), action
+    return blow.describe(f"messages of {{}}{f' to {host_title(to)}' if to else ''} are {span(late)} late"), action
 
 
 def _echo(blow: Blow) -> Fault:
     network, later = blow.cluster.network, blow.random.seconds(0.001, 4)
     action = blow.on_each("echo", partial(network.echo, seconds=later), partial(network.echo, seconds=0))
-    return blow.told(f"requests of {{}} arrive again after {span(later)}"), action
+    return blow.describe(f"requests of {{}} arrive again after {span(later)}"), action
 
 
 def _lose(blow: Blow) -> Fault:
     network = blow.cluster.network
     begin, end = partial(setattr, network, "reliable", False), partial(setattr, network, "reliable", True)
-    return blow.told("the network is unreliable"), partial(blow.lasting.add, "lose", begin, end, blow.seconds)
+    return blow.describe("the network is unreliable"), partial(blow.lasting.add, "lose", begin, end, blow.seconds)
 
 
 def _pause(blow: Blow) -> Fault:
     cluster = blow.cluster
-    return blow.told("the storm pauses {}"), blow.on_each("pause", cluster.network.pause, partial(_resume, cluster))
+    return blow.describe("the storm pauses {}"), blow.on_each("pause", cluster.network.pause, partial(_resume, cluster))
 
 
 def _resume(cluster: Cluster, host: str) -> None:
@@ -165,42 +165,44 @@ def _crash(blow: Blow) -> Fault:
             cluster.start(host)
 
     when = f", {effect - 1} effects later," if effect else ""
-    return blow.told(f"the storm crashes {{}}{when}"), blow.on_each("crash", lambda host: crash(host, effect), restart)
+    return blow.describe(f"the storm crashes {{}}{when}"), blow.on_each(
+        "crash", lambda host: crash(host, effect), restart
+    )
 
 
 def _slow_disk(blow: Blow) -> Fault:
-    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.004, 0.06 if blow.is_long else 0.5)
-    begin, end = partial(disturb, kind="slow disk", seconds=each), partial(disturb, kind="slow disk", seconds=0)
-    return blow.told(f"each save of {{}} takes {span(each)}"), blow.on_each("slow disk", begin, end)
+    disturb, delay = blow.cluster.coordinator.disturb, blow.random.seconds(0.004, 0.06 if blow.is_long else 0.5)
+    begin, end = partial(disturb, kind="slow disk", seconds=delay), partial(disturb, kind="slow disk", seconds=0)
+    return blow.describe(f"each save of {{}} takes {span(delay)}"), blow.on_each("slow disk", begin, end)
 
 
 def _stall(blow: Blow) -> Fault:
     """Stalls threads before they take a lock, so that what they read under an earlier lock goes stale."""
     disturb, is_between = blow.cluster.coordinator.disturb, not blow.random.one_in(3)
-    each = blow.random.seconds(0.3, 2.4) if is_between else blow.random.seconds(0.01, 1)
-    begin = partial(disturb, kind="stall", seconds=each, choice=2 * blow.random.below(1000) + is_between)
+    delay = blow.random.seconds(0.3, 2.4) if is_between else blow.random.seconds(0.01, 1)
+    begin = partial(disturb, kind="stall", seconds=delay, choice=2 * blow.random.below(1000) + is_between)
     action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
     where = "between two locks" if is_between else "before each lock"
-    return blow.told(f"in some functions, threads of {{}} stall {span(each)} {where}; this goes on"), action
+    return blow.describe(f"in some functions, threads of {{}} stall {span(delay)} {where}; this goes on"), action
 
 
 def race(blow: Blow) -> Fault:
     """Stalls threads while they hold no lock, so that another thread may change the data that they are using."""
-    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
-    begin = partial(disturb, kind="race", seconds=each, choice=blow.random.below(1000))
+    disturb, delay = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
+    begin = partial(disturb, kind="race", seconds=delay, choice=blow.random.below(1000))
     action = blow.on_each("race", begin, partial(disturb, kind="race", seconds=0))
-    return blow.told(f"threads of {{}} stall {span(each)} at some steps outside locks; this goes on"), action
+    return blow.describe(f"threads of {{}} stall {span(delay)} at some steps outside locks; this goes on"), action
 
 
 def slow_service(blow: Blow) -> Fault:
     """Stalls the thread that reads `apply_ch`, so the state machine falls behind the log. Needs the lab's programs."""
-    cluster, each = blow.cluster, blow.random.choice(blow.seconds, blow.random.seconds(0.05, 0.4))
+    cluster, delay = blow.cluster, blow.random.choice(blow.seconds, blow.random.seconds(0.05, 0.4))
 
     def begin(host: str) -> None:
         cluster.journal.append(Faulted(cluster.coordinator.now, "slow service", f"{host} {span(blow.seconds)}"))
-        cluster.spawn(cluster.server(host).call, "slow_down", each, blow.seconds)
+        cluster.spawn(cluster.server(host).call, "slow_down", delay, blow.seconds)
 
-    return blow.told(f"the service of {{}} takes {span(each)} for each message of apply_ch,"), blow.for_each(begin)
+    return blow.describe(f"the service of {{}} takes {span(delay)} for each message of apply_ch,"), blow.for_each(begin)
 
 
 def _hurry(blow: Blow) -> Fault:

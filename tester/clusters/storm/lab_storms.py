@@ -111,13 +111,13 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
             if err != "OK":
                 return
             cluster.unsure -= 1
-            told = f"an increment at server {server.name} returned {value!r:.40}"
+            text = f"an increment at server {server.name} returned {value!r:.40}"
             if value in results:
-                raise DISTINCT_RESULTS.failed(f"{told}, as an earlier one did", server.name)
+                raise DISTINCT_RESULTS.failed(f"{text}, as an earlier one did", server.name)
             results.append(value)
             if type(value) is not int or not highest < value <= len(results) + cluster.unsure:
                 raise RIGHT_COUNT.failed(
-                    f"{told}, but the counter had reached {highest}, and there were at most "
+                    f"{text}, but the counter had reached {highest}, and there were at most "
                     f"{len(results) + cluster.unsure} increments",
                     server.name,
                 )

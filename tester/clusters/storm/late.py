@@ -144,8 +144,8 @@ class LateMessages:
         if fate.reason:
             return fate
         for trap in [trap for trap in self._traps if trap.wants(message)]:
-            borne = {*self._bears(source), *(["lag"] if self._late_at & {source, target} else [])}
-            faults = [name for name in trap.faults if name in borne and not (is_reply and name == "echo")]
+            tolerated = {*self._bears(source), *(["lag"] if self._late_at & {source, target} else [])}
+            faults = [name for name in trap.faults if name in tolerated and not (is_reply and name == "echo")]
             trap.skipped -= bool(faults)
             if trap.skipped < 0:
                 self._traps.remove(trap)
@@ -177,7 +177,7 @@ class LateMessages:
             begin()
         if trap.repeats:
             trap.number, trap.repeats, trap.skipped = trap.number + 1, trap.repeats - 1, random.choice(0, 0, 1, 2)
-            trap.wants = lambda each: each.source == host
+            trap.wants = lambda sent: sent.source == host
             self._set(trap)
 
 

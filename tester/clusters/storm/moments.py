@@ -55,10 +55,10 @@ class Moments:
         self._last: dict[tuple[str, bool], Hashable] = {}
         """The kind of each host's latest request and latest reply, by (host, is_reply)."""
         self._callers: dict[str, deque[str]] = defaultdict(lambda: deque(maxlen=_LATEST))
-        journal.subscribe(self._sent, [Sent])
-        journal.subscribe(self._of_host, [Saving, Applied, Booted])
-        journal.subscribe(self._faulted, [Faulted])
-        journal.subscribe(self._of_file, [Annotated])
+        journal.subscribe(self._on_sent, [Sent])
+        journal.subscribe(self._on_host_event, [Saving, Applied, Booted])
+        journal.subscribe(self._on_fault, [Faulted])
+        journal.subscribe(self._on_file_event, [Annotated])
 
     def wait(self, kind: str, skipped: int, then: Callable[[Moment], None]) -> None:
         """Lets `skipped` moments of this kind pass, and calls `then` at the next. `then` must not touch the cluster."""
@@ -73,7 +73,7 @@ class Moments:
         callers = self._callers[group]
         return max(reversed(callers), key=callers.count, default="")
 
-    def _sent(self, event: Sent) -> None:
+    def _on_sent(self, event: Sent) -> None:
         is_reply, like = bool(event.reply_to), event.method
         is_of_a_client = is_clerk(event.source) or is_clerk(event.target)
         if is_reply and (body := message_body(event.payload)) is not None:
@@ -88,33 +88,33 @@ class Moments:
             and self._last.get((event.target, True)) != (outcome := like.partition(" ")[2])
         ):
             self._last[event.target, True] = outcome
-            self._tell("client", Moment(event.target, "been sent a new kind of answer", event.source))
+            self._notify("client", Moment(event.target, "been sent a new kind of answer", event.source))
         if self._waiting:
             deed = f"{'answered' if is_reply else 'sent'} {event.method.rpartition('.')[2]}"
             moment = Moment(event.source, deed, event.target)
-            self._tell("answer" if is_reply else "request", moment)
+            self._notify("answer" if is_reply else "request", moment)
             if is_new:
-                self._tell("new answer" if is_reply else "turn", moment)
+                self._notify("new answer" if is_reply else "turn", moment)
 
-    def _of_host(self, event: Saving | Applied | Booted) -> None:
+    def _on_host_event(self, event: Saving | Applied | Booted) -> None:
         if isinstance(event, Saving):
-            self._tell("save", Moment(event.host, "begun a save"))
+            self._notify("save", Moment(event.host, "begun a save"))
             if event.snapshot_size > 0:
-                self._tell("snapshot", Moment(event.host, "begun to save a snapshot"))
+                self._notify("snapshot", Moment(event.host, "begun to save a snapshot"))
         elif isinstance(event, Applied):
-            self._tell("apply", Moment(event.host, "applied an entry"))
+            self._notify("apply", Moment(event.host, "applied an entry"))
         else:
-            self._tell("start", Moment(event.host, "started"))
+            self._notify("start", Moment(event.host, "started"))
 
-    def _of_file(self, event: Annotated) -> None:
+    def _on_file_event(self, event: Annotated) -> None:
         if event.tag in (WRITE_TOPIC, SYNC_TOPIC) and not event.number:  # a server's own notes have numbers
-            self._tell("save", Moment(event.host, "changed a file" if event.tag == WRITE_TOPIC else "used fsync"))
+            self._notify("save", Moment(event.host, "changed a file" if event.tag == WRITE_TOPIC else "used fsync"))
 
-    def _faulted(self, event: Faulted) -> None:
+    def _on_fault(self, event: Faulted) -> None:
         if event.kind in ("connect", "resume"):
-            self._tell("start", Moment(event.detail, "come back"))
+            self._notify("start", Moment(event.detail, "come back"))
 
-    def _tell(self, kind: str, moment: Moment) -> None:
+    def _notify(self, kind: str, moment: Moment) -> None:
         for skipped, then in self._waiting.pop(kind, ()):
             if skipped:
                 self.wait(kind, skipped - 1, then)

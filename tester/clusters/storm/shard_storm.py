@@ -39,11 +39,11 @@ class Changes:
         if not self._is_up(controller):
             return
         current = controller.parsed(text)
-        self._is_published(current, controller)
+        self._record_published(current, controller)
         new = self._successor(current, random)
         self._wanted.append(new)
         if controller.change_to(new):
-            self._is_published(new, controller)
+            self._record_published(new, controller)
         elif self._is_alone:
             who = host_title(controller.name)
             text = f"{who}'s change_to returned False for configuration {new.number}, though it is the only controller"
@@ -52,7 +52,7 @@ class Changes:
     def check(self, when: str) -> None:
         """Checks that the current configuration is the latest one known to be published, or a later requested one."""
         latest = max(self._published)
-        later = (each for each in self._wanted if each.number > latest)
+        later = (wanted for wanted in self._wanted if wanted.number > latest)
         self._cluster.demand_current([self._published[latest], *later], when)
 
     def _is_up(self, controller: Controller) -> bool:
@@ -70,7 +70,7 @@ class Changes:
         owners = [group if shard in moving else owner for shard, owner in enumerate(current.shards)]
         return Configuration(current.number + 1, owners, {**current.groups, **members})
 
-    def _is_published(self, found: Configuration, controller: Controller) -> None:
+    def _record_published(self, found: Configuration, controller: Controller) -> None:
         known = self._published.setdefault(found.number, found)
         if known != found or found not in self._wanted:
             but = f"{described(known)} was published" if known != found else "nobody has asked for it"

@@ -52,7 +52,7 @@ class Streaks:
         away: list[str] = []
         for piece in range(_PIECES):
             if piece == _PIECES - 2 and random.one_in(3):
-                away = self._struck("disconnect", number, self._roles(random)[2:3], "cuts off {} during a streak")
+                away = self._victims("disconnect", number, self._roles(random)[2:3], "cuts off {} during a streak")
                 for server in away:
                     cluster.network.disconnect(server)
             if self._happens("work", number * _PIECES + piece, f"runs {operation.__name__} {times} times"):
@@ -68,14 +68,14 @@ class Streaks:
         calm.converge(cluster)
         check()
         if random.one_in(3):
-            servers = self._struck("crash", number, sorted(self._roles(random)), "restarts {} after a streak")
+            servers = self._victims("crash", number, sorted(self._roles(random)), "restarts {} after a streak")
             for server in servers:
                 cluster.crash(server)
             for server in servers:
                 cluster.start(server)
             calm.converge(cluster)
 
-    def _struck(self, fault: str, number: int, servers: list[str], sentence: str) -> list[str]:
+    def _victims(self, fault: str, number: int, servers: list[str], sentence: str) -> list[str]:
         """Returns the `servers` that tolerate `fault`, or [] if a shrunk run omits the fault."""
         able = [server for server in servers if fault in self._bears(server)]
         return able if able and self._happens(fault, number, sentence.format(listed(map(host_title, able)))) else []

@@ -33,10 +33,10 @@ _MOST_COMMANDS = 400
 
 def _leaders_messages(cluster: RaftCluster) -> Iterator[Message]:
     """Yields all Raft messages except votes and pre-votes, since a solution may have its own kind of heartbeat."""
-    for each in cluster.journal:
-        if type(each) is Sent and each.method.startswith("Raft.") and each.method != VOTE:
-            body = message_body(each.payload)
-            message = Message(each.message, each.reply_to, each.source, each.target, each.method, each.at, 0, body)
+    for sent in cluster.journal:
+        if type(sent) is Sent and sent.method.startswith("Raft.") and sent.method != VOTE:
+            body = message_body(sent.payload)
+            message = Message(sent.message, sent.reply_to, sent.source, sent.target, sent.method, sent.at, 0, body)
             if not pre_vote_term(message):
                 yield message
 
@@ -62,7 +62,7 @@ def _await_heartbeats(cluster: RaftCluster) -> None:
 def _has_kept_a_leader(cluster: RaftCluster) -> bool:
     """Whether some follower has kept answering in a single term for a whole election timeout."""
     spans: dict[tuple[str, int], tuple[int, int]] = {}
-    for reply in (each for each in _leaders_messages(cluster) if each.reply_to and term_of(each)):
+    for reply in (sent for sent in _leaders_messages(cluster) if sent.reply_to and term_of(sent)):
         first, last = spans.get((reply.source, term_of(reply)), (reply.sent, reply.sent))
         if reply.sent - last > ELECTION_TIMEOUT / 4 * 1e9:
             first = reply.sent
@@ -176,13 +176,16 @@ STEADY_LEADER = Subject(_has_kept_a_leader, _await_a_steady_leader)
 """A leader stays in office. Each election resets `next_index`, so endless elections would hide a stuck follower."""
 OLD_HEARTBEATS = Subject(_has_refused_old_heartbeats, _delay_heartbeats)
 """A server gets a heartbeat of an older term."""
-RESTART = Subject(lambda cluster: any(type(it) is Booted and it.incarnation > 1 for it in cluster.journal), _restart)
+RESTART = Subject(
+    lambda cluster: any(type(event) is Booted and event.incarnation > 1 for event in cluster.journal), _restart
+)
 SNAPSHOT_TAKEN = Subject(_has_a_snapshot, _force_a_snapshot)
 SNAPSHOT_RESTORED = Subject(
-    lambda cluster: any(type(it) is Booted and it.snapshot_size > 0 for it in cluster.journal), _restart_from_snapshots
+    lambda cluster: any(type(event) is Booted and event.snapshot_size > 0 for event in cluster.journal),
+    _restart_from_snapshots,
 )
 """A server restarts from a snapshot."""
 SNAPSHOT_SENT = Subject(
-    lambda cluster: any(type(it) is Sent and it.method == INSTALL for it in cluster.journal), _leave_one_behind
+    lambda cluster: any(type(event) is Sent and event.method == INSTALL for event in cluster.journal), _leave_one_behind
 )
 """A leader sends its snapshot to a follower."""

@@ -58,7 +58,7 @@ def _crash_a_worker(done: MapReduceCluster) -> None:
 
 
 def _has_put_a_lock(cluster: KVCluster) -> bool:
-    return any(type(each) is Sent and each.method != "KV.get" for each in _during(cluster, "acquire"))
+    return any(type(event) is Sent and event.method != "KV.get" for event in _during(cluster, "acquire"))
 
 
 def _acquire(cluster: KVCluster) -> None:
@@ -89,9 +89,9 @@ def _depose_a_leader_with_puts(cluster: ReplicatedKVCluster) -> None:
 
 def _has_followed_a_shard(cluster: ShardCluster) -> bool:
     """Whether a shard has moved, and a group other than group 1, which starts with all shards, has answered OK."""
-    replies = (each for each in cluster.journal if type(each) is Sent and each.method in ("KV.get", "KV.put"))
+    replies = (event for event in cluster.journal if type(event) is Sent and event.method in ("KV.get", "KV.put"))
     return cluster.rules.has_moved() and any(
-        group_of(each.source) not in ("", "1") and err_of(message_body(each.payload)) == "OK" for each in replies
+        group_of(reply.source) not in ("", "1") and err_of(message_body(reply.payload)) == "OK" for reply in replies
     )
 
 
@@ -118,8 +118,8 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> Non
 
 def _has_deleted_a_shard(cluster: ShardCluster) -> bool:
     """Whether a freeze was answered with WRONG_GROUP. Only such a repeated freeze shows that a shard was deleted."""
-    freezes = (each for each in cluster.journal if type(each) is Sent and each.method == f"KV.{FREEZE}")
-    return any(err_of(message_body(each.payload)) == "WRONG_GROUP" for each in freezes)
+    freezes = (event for event in cluster.journal if type(event) is Sent and event.method == f"KV.{FREEZE}")
+    return any(err_of(message_body(freeze.payload)) == "WRONG_GROUP" for freeze in freezes)
 
 
 def _delete_a_shard(cluster: ShardCluster) -> None:
@@ -146,7 +146,7 @@ def _abandon_a_commit(cluster: TxnCluster) -> None:
     bank.check()
 
 
-WORKER_CRASH = Subject(lambda cluster: any(type(it) is Stopped for it in cluster.journal), _crash_a_worker)
+WORKER_CRASH = Subject(lambda cluster: any(type(event) is Stopped for event in cluster.journal), _crash_a_worker)
 LOCK_IN_THE_STORE = Subject(_has_put_a_lock, _acquire)
 DEPOSED_WITH_PUTS = Subject(lambda _: False, _depose_a_leader_with_puts)
 """A leader is deposed while puts wait at it, and no later entry ends their wait."""
@@ -154,13 +154,13 @@ SHARD_DELETED = Subject(_has_deleted_a_shard, _delete_a_shard)
 SHARD_MOVED = Subject(_has_followed_a_shard, _move_a_shard)
 """A shard moves, and a clerk uses it at its new group."""
 RECOVERY = Subject(
-    lambda cluster: any(type(it) is Sent and group_of(it.target) for it in _during(cluster, "recover")),
+    lambda cluster: any(type(event) is Sent and group_of(event.target) for event in _during(cluster, "recover")),
     lambda cluster: _move_a_shard(cluster, is_interrupted=True),
 )
 """A controller finishes a move that another has begun."""
 GET_IN_A_COMMIT = Subject(lambda _: False, _read_in_commits)
 """A clerk gets all keys of a commit while only some of them are written."""
 ABANDONED_COMMIT = Subject(
-    lambda cluster: any(type(it) is Stopped for it in _during(cluster, "commit")), _abandon_a_commit
+    lambda cluster: any(type(event) is Stopped for event in _during(cluster, "commit")), _abandon_a_commit
 )
 """A clerk dies in a commit."""

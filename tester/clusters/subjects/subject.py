@@ -72,8 +72,8 @@ class Topics(NamedTuple):
         The subjects of the whole file are the most basic, so they come first in the result.
         """
         topics = [topic for mark in reversed(list(marks)) if mark.name == "about" for topic in mark.args]
-        rules = frozenset(each for each in topics if isinstance(each, Rule))
-        return cls(Scope(part, rules), tuple(each for each in topics if isinstance(each, Subject)))
+        rules = frozenset(topic for topic in topics if isinstance(topic, Rule))
+        return cls(Scope(part, rules), tuple(topic for topic in topics if isinstance(topic, Subject)))
 
     def demand_subjects(self, run: Run) -> None:
         """Calls `Subject.demand` for each subject. Call it after the test has returned."""
