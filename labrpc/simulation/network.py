@@ -147,7 +147,7 @@ class Network:
         self._group: dict[str, int] = {}
         self._deleted: set[str] = set()
         self._faulty = False
-        """Whether any link may be closed. If False, `send` and `is_open` skip checking the link."""
+        """Whether any link may be closed. False lets the common case skip the look-ups."""
         self._counts: dict[str, Counts] = {}
         self.total = Counts()
         self.name_of: Callable[[int | str], str] = str
