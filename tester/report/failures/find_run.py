@@ -124,7 +124,7 @@ def find_run(name: str | None, root: Path) -> KeptRun:
             return _run_in(of_test[0])
     except (OSError, ValueError) as error:  # the name is too long, or contains NUL
         raise UsageError(f"cannot look for run {name!r}: {error}") from error
-    raise UsageError(f"there is no run {name!r}: no journal, no folder of one, {_kept_runs_text(root)}")
+    raise UsageError(f"there is no run {name!r}: it is not a journal or a failure's folder, {_kept_runs_text(root)}")
 
 
 def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
@@ -178,7 +178,7 @@ def load(run: KeptRun, console: Console) -> Journal:
     except ValueError as error:
         raise UsageError(f"{run.journal}: {error}") from error
     if journal.cut_short:
-        warning = f"{run.journal} is cut short: its end is missing, these are the {len(journal):,} events before that"
+        warning = f"{run.journal} is cut short: using the {len(journal):,} events that are intact"
         console.print(Text(warning, style="yellow"), soft_wrap=True)
     return journal
 

@@ -42,8 +42,8 @@ def choose_layout(
         if out.width >= _LEAST_WIDTH_SIDE_BY_SIDE and layout.column >= _LEAST_COLUMN:
             return layout
         enough = out.width >= _LEAST_WIDTH_SIDE_BY_SIDE
-        hint = "choose some by --server" if enough else f"{_LEAST_WIDTH_SIDE_BY_SIDE} are needed"
-        text = f"{out.width} columns are too few for {len(wanted)} side by side: {hint}; as a list"
+        hint = "choose some with --server" if enough else f"{_LEAST_WIDTH_SIDE_BY_SIDE} are needed"
+        text = f"{out.width} columns are too few for {len(wanted)} hosts side by side ({hint}); showing a list"
         err.print(Text(text, style="dim"), soft_wrap=True)
     return LogList(survey, paint, out.width if out.is_terminal else None)
 

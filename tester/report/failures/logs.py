@@ -57,7 +57,7 @@ def show_logs(
         list_topics: show only the topics, and how many lines each has.
 
     Raises:
-        UsageError: there is no such server or topic, `grep` is no regular expression, or `start` is after `end`.
+        UsageError: there is no such server or topic, `grep` is invalid, or `start` is after `end`.
     """
     since, until = period_ns(start, end)
     pattern = _pattern(grep)
@@ -90,14 +90,14 @@ def show_logs(
     if not survey.count:
         err.print(Text(f"the run has no lines; {_HINT}"), soft_wrap=not err.is_terminal)
     elif not shown:
-        err.print(Text(f"none of the run's {survey.count:,} lines is of those asked for"), soft_wrap=True)
+        err.print(Text(f"none of the run's {survey.count:,} lines matches the filters"), soft_wrap=True)
 
 
 def _pattern(grep: str | None) -> re.Pattern[str] | None:
     try:
         return None if grep is None else re.compile(grep)
     except re.error as error:
-        raise UsageError(f"--grep {grep!r} is no regular expression: {error}") from None
+        raise UsageError(f"--grep {grep!r} is not a regular expression: {error}") from None
 
 
 def _topic_list(lines: Iterable[LogLine]) -> Iterator[str]:
@@ -112,7 +112,7 @@ def _write_all(out: Console, rows: Iterable[str], header: str = "") -> int:
     """Streams `header` and `rows` to `out`, and returns the row count. A terminal omits the middle of a long list."""
     shown = Excerpt[str](
         lambda row: _write(out, row),
-        lambda count: _write(out, f"… {count:,} rows are left out: --from, --to and --grep choose, | less shows all"),
+        lambda count: _write(out, f"… {count:,} rows are left out: use --from, --to or --grep, or pipe into less"),
         is_bounded=out.is_terminal,
     )
     for row in rows:

@@ -52,7 +52,7 @@ def show_timeline(
     """
     since, until = period_ns(start, end)
     if watched and html is not None:
-        raise UsageError("--watch prints to the terminal; the page of --html has all fields, so leave one of them out")
+        raise UsageError("--watch and --html exclude each other; the page already shows all fields")
     if watched:
         return _watch(out, err, found, watched, servers, since or 0, until)
     with closing(load(found, err)) as journal:
@@ -113,7 +113,7 @@ def _watch(
 def _print_rows(out: Console, lines: Iterable[Text]) -> None:
     shown = Excerpt[Text](
         _printer(out),
-        lambda count: out.print(Text(f"… {count:,} rows are left out: --from and --to choose, | less shows all")),
+        lambda count: out.print(Text(f"… {count:,} rows are left out: use --from and --to, or pipe into less")),
         is_bounded=out.is_terminal,
     )
     for line in lines:

@@ -280,7 +280,7 @@ def test_the_whole_events_of_a_truncated_journal_are_exported(tester, kept, file
     path.write_bytes(path.read_bytes()[:-20])
     code, out, err = tester(path, "--format", file_format, "--out", "file")
     assert (code, out.split(" ")[0]) == (0, str(len(SMALL) - 1))
-    assert err == f"{path} is cut short: its end is missing, these are the {len(SMALL) - 1} events before that\n"
+    assert err == f"{path} is cut short: using the {len(SMALL) - 1} events that are intact\n"
     if file_format == "jsonl":
         head = json.loads(Path("file").read_bytes().splitlines()[0])
         assert (head["cut_short"], head["events"]) == (True, len(SMALL) - 1)

@@ -169,7 +169,7 @@ def test_a_truncated_journal_gives_its_whole_events_and_a_warning(tmp_path):
     path = write_journal(tmp_path / "a", cut=10)
     journal, said = loaded(path)
     assert (list(journal), journal.cut_short) == (EVENTS[:2], True)
-    assert said == f"{path} is cut short: its end is missing, these are the 2 events before that\n"
+    assert said == f"{path} is cut short: using the 2 events that are intact\n"
 
 
 @pytest.mark.parametrize(

@@ -88,7 +88,7 @@ def test_columns_without_room_become_a_list(show, width, servers):
     events = [*(Booted(0, str(n), 1, 0, 0) for n in range(servers)), *EVENTS[5:8]]
     out, err = show(events, columns=True, width=width)
     assert out == show(events, width=width)[0]
-    assert f"{width} columns are too few for {servers} side by side" in err
+    assert f"{width} columns are too few for {servers} hosts side by side" in err
 
 
 @pytest.mark.parametrize("width", [40, 60, 80, 120])
@@ -138,7 +138,7 @@ def test_topics_are_listed_with_their_counts(show):
             {"topics": ["elections"]},
             "no line has topic 'elections'; there are commit, died, election, print, put, stuck",
         ),
-        ({"grep": "("}, r"--grep '\(' is no regular expression"),
+        ({"grep": "("}, r"--grep '\(' is not a regular expression"),
         ({"start": 2, "end": 1}, "--from 2 is after --to 1"),
     ],
     ids=["server", "topic", "pattern", "time"],
@@ -189,7 +189,7 @@ def test_a_terminal_gets_a_bounded_part_of_very_much(show):
     assert len(out) < 100_000
     assert "line 49999" in out
     assert "more characters" in out
-    assert "rows are left out: --from, --to and --grep choose, | less shows all" in out
+    assert "rows are left out: use --from, --to or --grep, or pipe into less" in out
     assert len(show(much, terminal=False)[0]) > 2_000_000, "a program gets all of it"
 
 
