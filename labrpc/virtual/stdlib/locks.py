@@ -43,7 +43,7 @@ class _OwnedLock(NumberedObject):
         self.taken_at: tuple[CodeType, int] | None = None
         """The code object and the instruction offset of the last call of `acquire`.
 
-        Reports use it to name a function that forgot to release the lock. `with` cannot forget, so it does not set it.
+        Reports use it to name a function that forgot to release the lock. `with` cannot forget, so it clears this.
         """
         self._waiters: deque[GreenThread] | None = None
         self._observer = self._lab_host.observer
@@ -182,7 +182,9 @@ class Lock(_OwnedLock):
 
     def __enter__(self) -> bool:
         self._may_stall()
-        return self._acquire()
+        self._acquire()
+        self.taken_at = None
+        return True
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
         self.release()
@@ -254,7 +256,10 @@ class RLock(_OwnedLock):
         self._may_stall()
         if self.owner is not None:
             self._may_stall()  # stored runs count a held lock as two places for a stall
-        return self._acquire_again()
+        self._acquire_again()
+        if self._count == 1:
+            self.taken_at = None
+        return True
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
         self.release()

@@ -97,6 +97,25 @@ def test_waiting_two_seconds_for_a_lock_is_reported_with_its_holder(lab, world):
     assert line_of(methods, "# here") in str(error)
 
 
+@pytest.mark.parametrize("kind", ["Lock", "RLock"])
+def test_a_function_that_has_released_the_lock_is_not_blamed(lab, kind):
+    methods = f"""
+    def go(self):
+        self.mu = threading.{kind}()
+        self.look()
+        threading.Thread(target=self.hold).start()
+        time.sleep(0.01)
+        self.mu.acquire()
+    def look(self):
+        self.mu.acquire()
+        self.mu.release()
+    def hold(self):
+        with self.mu:
+            time.sleep(60)  # here
+"""
+    assert line_of(methods, "# here") in str(fault(lab, "threads", methods))
+
+
 def test_a_function_that_ends_without_a_release_is_named(lab, world):
     methods = """
     def go(self):
