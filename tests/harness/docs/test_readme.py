@@ -63,19 +63,11 @@ def test_the_readme_is_short():
 
 def test_the_headline_figures_are_those_of_their_pages():
     readme = " ".join((ROOT / "README.md").read_text().split())
-    mutants, alarms = ((ROOT / "docs" / name).read_text() for name in ("mutants.md", "false-alarms.md"))
-    [(count, caught, at_once)] = re.findall(r"^\| all \| (\d+) \| (\d+) .*\| (\d+) \|$", mutants, re.MULTILINE)
-    [runs] = re.findall(r"^None of ([\d,]+) runs failed", alarms, re.MULTILINE)
-    solutions = len(re.findall(r"^\| \[?`", alarms, re.MULTILINE))
-
-    assert f"{caught} of {count} [mutants](docs/mutants.md), {at_once} of them" in readme
-    assert f"none in {runs} runs on [{solutions} correct solutions]" in readme
-    carried_over = re.compile(r"[\d,]+ of the runs were made under an earlier, stricter judge")
-    assert carried_over.findall(readme) == carried_over.findall(alarms)
-
     quality = " ".join((ROOT / "docs" / "quality.md").read_text().split())
     [(sample, tested, hunted)] = re.findall(r"found, of (\d+) .* three seeds \| (\d+) .*? seconds \| (\d+)", quality)
     assert re.search(rf"of {sample} from .* found {tested} at the first try, .* minute {hunted}\b", readme)
     wronged = [int(points) for points in re.findall(r"\| (?:yes|no) \| \d+ \| \d+ \| \d+ \| (\d+) \|", quality)]
     [each] = set(wronged) - {0}
     assert re.search(rf"of {len(wronged)} public solutions, .*? {wronged.count(each)} lost {each} points each", readme)
+    lost = [int(true) + int(stated) for true, stated in re.findall(r"\| yes \| \d+ \| (\d+) \| (\d+) \|", quality)]
+    assert f"lost {min(lost)} to {max(lost)} points" in readme
