@@ -259,7 +259,7 @@ class ClassCluster(Cluster):
         for name in arguments:
             if not any(isinstance(cls, str) or _takes(cls, name) for cls in built):
                 titles = " or ".join(dict.fromkeys(name_of(cls).partition(":")[2] for cls in built)) or "a script"
-                raise UsageError(f"arguments has {name!r}, which is no parameter of {titles}")
+                raise UsageError(f"arguments has {name!r}, which is not a parameter of {titles}")
         return encode(dict(arguments) if self._messages is None else self._messages.for_hosts(dict(arguments)))
 
     def _boot(self, name: str) -> None:

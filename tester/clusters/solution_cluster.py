@@ -39,5 +39,5 @@ class SolutionCluster(ClassCluster):
 
     def _boot_object(self, host: str, cls: str, **more: Any) -> None:
         if cls.partition(":")[0].partition(".")[0] not in PACKAGES:
-            raise UsageError(f"{cls} is in none of {', '.join(PACKAGES)}; add its package to its part's packages")
+            raise UsageError(f"{cls} is in none of {', '.join(PACKAGES)}; add its package to the part's `packages`")
         super()._boot_object(host, cls, **more)

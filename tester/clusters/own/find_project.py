@@ -47,7 +47,7 @@ def name_of(cls: type | str) -> str:
     if isinstance(cls, str) and ":" in cls:
         return cls
     if not isinstance(cls, type):
-        raise UsageError(f"{cls!r} is no class; pass the class itself, since each host builds its own object")
+        raise UsageError(f"{cls!r} is not a class; pass the class itself, since each host builds its own object")
     if "<locals>" in cls.__qualname__ or cls.__module__ == "__main__":
         raise UsageError(f"hosts cannot import class {cls.__qualname__}; define it at the top level of a module")
     return f"{cls.__module__}:{cls.__qualname__}"
@@ -110,9 +110,9 @@ def _check_imports(names: tuple[str, ...]) -> None:
     for name in names:
         top = name.partition(".")[0]
         if name in SIMULATED or top in ("labrpc", "concurrent"):
-            raise UsageError(f"servers get a simulated {name} without a setting; take it out of raftlab_imports")
+            raise UsageError(f"servers always get a simulated {name}; take it out of raftlab_imports")
         if top not in sys.modules and not (top and importlib.util.find_spec(top)):
-            raise UsageError(f"raftlab_imports names {name!r}, which is not installed; write it as import does")
+            raise UsageError(f"raftlab_imports names {name!r}, which is not installed; give its import name")
 
 
 def _place_of(name: str, folders: tuple[Path, ...]) -> Path | None:

@@ -37,7 +37,7 @@ class Script:
         self._argv = words[self._is_module :]
         if not self._argv or not (self._is_module or self._argv[0].endswith(".py")):
             raise UsageError(
-                f"Script{command} is no command; give each word that follows python: Script('node.py', '--id', 1)"
+                f"Script{command} is not a command; pass the words after `python`, as in Script('node.py', '--id', 1)"
             )
         self._folder, self._env = Path(folder), dict(env or {})
         self._files = files if isinstance(files, Mapping) else [files] if isinstance(files, str) else list(files)
