@@ -99,9 +99,9 @@ class Configuration:
 
     def _balanced(self, groups: Mapping[int, Sequence[str]]) -> Configuration:
         # If the shards do not divide evenly, the groups that own the most shards now get one extra.
-        each, more = divmod(SHARDS, len(groups))
+        share, extra = divmod(SHARDS, len(groups))
         largest_first = sorted(groups, key=lambda group: (-self.shards.count(group), group))
-        room = {group: each + (place < more) for place, group in enumerate(largest_first)}
+        room = {group: share + (place < extra) for place, group in enumerate(largest_first)}
         shards, moving = list(self.shards), []
         for shard, group in enumerate(shards):
             if room.get(group):

@@ -18,7 +18,7 @@ from typing import Any
 __all__ = ["die_with_parent", "start_python"]
 
 _PR_SET_PDEATHSIG, _SIGKILL = 1, 9
-_LOOK_EVERY_S = 0.5
+_POLL_INTERVAL_S = 0.5
 _GRACE_S = 2.0
 """How long an orphaned child gets to notice that its parent is gone and to remove its files, before it is ended."""
 
@@ -44,14 +44,14 @@ def die_with_parent() -> None:
         ctypes.pythonapi.prctl(_PR_SET_PDEATHSIG, _SIGKILL, 0, 0, 0)  # `pythonapi` exposes libc's symbols too
 
 
-def _end_after(parent: int) -> None:
+def _exit_after(parent: int) -> None:
     if sys.platform == "win32":
         import _winapi
 
         _winapi.WaitForSingleObject(_winapi.OpenProcess(_winapi.SYNCHRONIZE, False, parent), _winapi.INFINITE)
     else:
         while os.getppid() == parent:
-            time.sleep(_LOOK_EVERY_S)
+            time.sleep(_POLL_INTERVAL_S)
     time.sleep(_GRACE_S)
     os._exit(1)
 
@@ -59,5 +59,5 @@ def _end_after(parent: int) -> None:
 if __name__ == "__main__":
     _, _parent, _sees_folder, *sys.argv = sys.argv
     sys.path[:0] = [os.getcwd()] * int(_sees_folder)
-    _thread.start_new_thread(_end_after, (int(_parent),))  # reports would list a thread made with `threading`
+    _thread.start_new_thread(_exit_after, (int(_parent),))  # reports would list a thread made with `threading`
     runpy.run_module(sys.argv[0], run_name="__main__", alter_sys=True)

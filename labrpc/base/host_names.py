@@ -42,7 +42,7 @@ def host_title(name: str) -> str:
 
 def host_order(name: str) -> tuple[bool, str, list[int], str]:
     """Returns a sort key: numbered servers come first, by group and number, then named servers, then clerks."""
-    return is_clerk(name), name.rstrip("0123456789."), [int(each) for each in re.findall(r"\d+", name)], name
+    return is_clerk(name), name.rstrip("0123456789."), [int(digits) for digits in re.findall(r"\d+", name)], name
 
 
 def check_server_name(name: str) -> None:

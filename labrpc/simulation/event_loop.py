@@ -73,7 +73,7 @@ class EventLoop:
         task, wait = self._begin_wait()
         self.clock.at(self.clock.now + ns, self._resume, task, wait)
         self._wait()
-        self._stay_if_stopped(task)
+        self._block_if_stopped(task)
 
     def admit(self, guest: greenlet) -> None:
         """Adds the existing greenlet `guest` as a task. It is resumed as soon as the test first waits."""
@@ -85,7 +85,7 @@ class EventLoop:
         """Stops all tasks but the running one. A pending call to a host still returns to its task."""
         self._stopped.update({self._main, *self._tasks} - {self._task})
 
-    def _stay_if_stopped(self, task: HarnessTask) -> None:
+    def _block_if_stopped(self, task: HarnessTask) -> None:
         if task in self._stopped:
             task.waiting += 1
             self._wait()
@@ -111,12 +111,12 @@ class EventLoop:
             me, _ = self._begin_wait()
             task.joiners.append(me)
             self._wait()
-            self._stay_if_stopped(me)
+            self._block_if_stopped(me)
         return task.value
 
     def _run_task(self, task: HarnessTask, function: Callable[[], Any]) -> None:
         try:
-            self._stay_if_stopped(task)
+            self._block_if_stopped(task)
             task.value = function()
         except GreenletExit:
             return
@@ -132,7 +132,7 @@ class EventLoop:
     def _begin_wait(self) -> tuple[HarnessTask, int]:
         self._check_usable()
         task = self._task
-        self._stay_if_stopped(task)
+        self._block_if_stopped(task)
         task.waiting += 1
         return task, task.waiting
 
@@ -167,7 +167,7 @@ class EventLoop:
     def _where(self) -> str:
         """Describes the source line at which the test waits, or, during a `join`, that of the joined task."""
         task = self._main
-        while joined := next((each for each in self._tasks if task in each.joiners), None):
+        while joined := next((other for other in self._tasks if task in other.joiners), None):
             task = joined
         frame = task.greenlet.gr_frame
         while frame.f_back is not None and _is_harness(frame.f_globals):

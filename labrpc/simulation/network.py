@@ -30,7 +30,7 @@ MS = 1_000_000
 # The Go labs' labrpc has the same figures, so that its timing advice to students carries over; see `Climate`, too.
 _DEAD_NOTICE_NS = 100 * MS
 _LONG_DELAY_NS = 7_000 * MS
-_IN_TURN = 333
+_NOT_HELD_BACK = 333
 """How many of 1000 messages are not held back under `long_reordering` and under `late_requests`."""
 _REORDER_LEAST_NS = 200 * MS
 _REORDER_MOST_NS = 2_200 * MS
@@ -362,17 +362,17 @@ class Network:
         if self._lags:
             delay += self._lags.get((source, None), 0) + self._lags.get((source, target), 0)
         if climate.late_per_thousand:
-            delay += _upper(link.late, number, climate.late_per_thousand, climate.late_ns) or 0
+            delay += _maybe_draw(link.late, number, climate.late_per_thousand, climate.late_ns) or 0
         if not self.reliable:
             delay += link.delay.at(number, climate.delay_ns)
         held_back = self.long_reordering if is_reply else self.late_requests and link.is_between_servers
-        if held_back and link.reorder.at(number, 1000, _IN_TURN) >= _IN_TURN:
+        if held_back and link.reorder.at(number, 1000, _NOT_HELD_BACK) >= _NOT_HELD_BACK:
             delay += _REORDER_LEAST_NS + link.gap.at(number, _REORDER_MOST_NS - _REORDER_LEAST_NS)
         duplicated = self._duplicates_per_thousand
         if link.is_between_servers and duplicated < climate.duplicated_per_thousand:
             duplicated = climate.duplicated_per_thousand
         if duplicated:
-            later = _upper(link.duplicate, number, duplicated, _DUPLICATE_LATER_NS)
+            later = _maybe_draw(link.duplicate, number, duplicated, _DUPLICATE_LATER_NS)
             if later is not None:
                 return Fate(number, (delay, delay + 1 + later))
         if source in self._echoes and not is_reply:
@@ -393,7 +393,7 @@ class Network:
         link = self._links.get((source, target))
         if link is None or size < 2 or self.reliable:
             return 0
-        at = _upper(self._streams.weather(f"{source}->{target}/split"), link.number, _SPLIT_PER_THOUSAND, size - 1)
+        at = _maybe_draw(self._streams.weather(f"{source}->{target}/split"), link.number, _SPLIT_PER_THOUSAND, size - 1)
         return 0 if at is None else 1 + at
 
     def notice(self, source: str, target: str, number: int, *, closed: bool) -> int:
@@ -455,7 +455,7 @@ def check_per_thousand(per_thousand: float) -> None:
         raise UsageError(f"{per_thousand} is meant as a count out of 1000; write {round(1000 * per_thousand)}")
 
 
-def _upper(stream: Stream, number: int, per_thousand: int, most_ns: int) -> int | None:
+def _maybe_draw(stream: Stream, number: int, per_thousand: int, most_ns: int) -> int | None:
     """Returns a random time in [0, `most_ns`] with a chance of `per_thousand` in 1000, and None otherwise."""
     share = 1000 * per_thousand
     harmless = 1_000_000 - share

@@ -38,7 +38,7 @@ class _Flow:
         self.source, self.target, self.name = source, target, name
         self.waiting: deque[Packet] = deque()
         """Segments that are held back until an earlier, lost segment has arrived."""
-        self.sent = self.handed = 0
+        self.sent = self.delivered = 0
         """How many segments have been sent, and how many of them have been delivered to the target in order."""
         self.lost: set[int] = set()
         self.early: dict[int, Packet] = {}
@@ -79,10 +79,10 @@ class Packets:
             self._unread.pop((node, packet.flow), None)
         if packet.kind == "datagram":
             if target:
-                self._transmit(node.name, node.incarnation, target, packet, self._hand, lambda: None)
+                self._transmit(node.name, node.incarnation, target, packet, self._deliver, lambda: None)
         elif not target:
-            self._hand_later(node, Packet(0, "", "reset", packet.flow))
-        elif flow is not None and packet.kind == "reset" and not flow.handed and flow.lost:
+            self._deliver_later(node, Packet(0, "", "reset", packet.flow))
+        elif flow is not None and packet.kind == "reset" and not flow.delivered and flow.lost:
             self._end(flow)  # nothing has arrived, so the peer need not know
         else:
             self._queue(flow or self._open(node, target, packet.flow), packet)
@@ -106,7 +106,7 @@ class Packets:
         for name, sender in unread.items():
             if (node, name) not in self._flows:
                 self._open(node, sender, name)
-        for flow in [each for each in self._flows.values() if each.source is node]:
+        for flow in [candidate for candidate in self._flows.values() if candidate.source is node]:
             if not has_power:
                 self._end(flow)
             elif flow.name in unread:
@@ -144,16 +144,16 @@ class Packets:
 
     def _attempt(self, flow: _Flow, number: int, packet: Packet, attempts: int, since: int) -> None:
         clock = self._coordinator.clock
-        if flow.is_dead or number < flow.handed or number in flow.early:
+        if flow.is_dead or number < flow.delivered or number in flow.early:
             return
         if clock.now - since > (_CONNECT_LIMIT_NS if packet.kind == "connect" else _SEND_LIMIT_NS):
             self._end(flow)
-            self._hand_later(flow.source, Packet(0, flow.target, "timeout", flow.name))
+            self._deliver_later(flow.source, Packet(0, flow.target, "timeout", flow.name))
             return
 
         def arrived(source: str, target: Node[Any], packet: Packet) -> None:
             flow.lost.discard(number)
-            if number >= flow.handed and not flow.is_dead:
+            if number >= flow.delivered and not flow.is_dead:
                 flow.early[number] = packet
                 self._reassemble(flow, target)
 
@@ -165,20 +165,20 @@ class Packets:
         self._transmit(flow.source.name, flow.source.incarnation, flow.target, packet, arrived, lost)
 
     def _reassemble(self, flow: _Flow, target: Node[Any]) -> None:
-        while (packet := flow.early.pop(flow.handed, None)) is not None:
-            flow.handed += 1
+        while (packet := flow.early.pop(flow.delivered, None)) is not None:
+            flow.delivered += 1
             if target.alive and not target.detached:
                 key = target, flow.name
                 if packet.kind in ("connect", "data"):
                     self._unread[key] = flow.source.name, self._unread.get(key, ("", 0))[1] + (len(packet.data) or 1)
                 elif packet.kind == "reset":
                     self._unread.pop(key, None)
-                self._hand(flow.source.name, target, packet)
+                self._deliver(flow.source.name, target, packet)
             elif packet.kind in ("connect", "accept", "data"):
                 back = self._flows.get((target, flow.name)) or self._open(target, flow.source.name, flow.name)
                 self._queue(back, Packet(0, flow.source.name, "reset", flow.name))
         self._flush(flow)
-        if flow.is_closed and flow.handed == flow.sent and not flow.waiting:
+        if flow.is_closed and flow.delivered == flow.sent and not flow.waiting:
             self._end(flow)
 
     # -------------------------------------------------------------- single packets
@@ -228,10 +228,10 @@ class Packets:
             copies = 1
             drop(fate.reason)
 
-    def _hand(self, source: str, target: Node[Any], packet: Packet) -> None:
+    def _deliver(self, source: str, target: Node[Any], packet: Packet) -> None:
         given = Packet(0, source, packet.kind, packet.flow, packet.port, packet.data, packet.sender, packet.address)
-        self._hand_later(target, given)
+        self._deliver_later(target, given)
 
-    def _hand_later(self, node: Node[Any], packet: Packet) -> None:
+    def _deliver_later(self, node: Node[Any], packet: Packet) -> None:
         clock = self._coordinator.clock
         clock.at(clock.now, clock.deliver, node, packet)

@@ -49,7 +49,7 @@ class DiskStore:
         # Whether there may be snapshots that the log does not refer to.
         self._has_old_snapshots = False
         # Whether every operation so far succeeded.
-        self._sound = False
+        self._is_healthy = False
         self._log = DurableLog(files, owner="DiskPersister", format_text=b"raftlab DiskPersister, format 1\n")
         try:
             last = self._log.recover()
@@ -57,7 +57,7 @@ class DiskStore:
                 self.raft_state, self.dropped = last.raft_state, last.dropped
                 self.snapshot = self._read_snapshot(last.snapshot)
             self._log.start([self.raft_state])
-            self._sound = True
+            self._is_healthy = True
         except BaseException:
             self.close()
             raise
@@ -86,7 +86,7 @@ class DiskStore:
             self._log.begin([raft_state])
         else:
             self._log.append(raft_state)
-        self._sound = True
+        self._is_healthy = True
 
     def settle(self) -> None:
         """Finishes the last commit: writes its confirmation and removes the snapshots that it replaced.
@@ -102,7 +102,7 @@ class DiskStore:
         if self._has_old_snapshots:
             self._log.remove_other_snapshots()
             self._has_old_snapshots = False
-        self._sound = True
+        self._is_healthy = True
 
     def close(self) -> None:
         """Unlocks the directory. If no operation failed, first confirms the last commit durably.
@@ -111,15 +111,15 @@ class DiskStore:
             OSError: the file system failed. The last commit is still durable, and the directory is unlocked.
         """
         try:
-            if self._sound:
+            if self._is_healthy:
                 self.settle()
                 self._log.fsync()
         finally:
-            self._sound = False
+            self._is_healthy = False
             self._log.close()
 
     def _begin(self) -> None:
         """Marks the store as failed until the caller's operation succeeds. Raises OSError if it has failed already."""
-        if not self._sound:
+        if not self._is_healthy:
             raise OSError(errno.EIO, "the store failed or was closed; open the directory anew", self._files.path(""))
-        self._sound = False
+        self._is_healthy = False

@@ -258,7 +258,7 @@ class Journal:
             pending = self._unhashed_yet
             pending.append(data)
             if len(pending) >= _HASH_CHUNKS:
-                self._absorb()
+                self._update_hash()
         if self._chunk_bytes > self._spill_bytes:
             self._spill()
         for listener in self._subscribers[kind]:
@@ -272,7 +272,7 @@ class Journal:
 
     def digest(self) -> str:
         """Returns the hash of the events so far, as 32 hexadecimal digits. `UNHASHED` events are left out."""
-        self._absorb()
+        self._update_hash()
         return self._hash.hexdigest()
 
     def write(self, file: IO[bytes]) -> None:
@@ -345,7 +345,7 @@ class Journal:
             place += _LENGTH_BYTES + len(data)
             yield data
 
-    def _absorb(self) -> None:
+    def _update_hash(self) -> None:
         self._hash.update(b"".join(self._unhashed_yet))
         self._unhashed_yet.clear()
 

@@ -25,7 +25,7 @@ EVERYWHERE = frozenset(
 )
 """The names that any process may decode. None of these runs foreign code, or builds a large object from a few bytes."""
 
-_OF_ONE_HOST = frozenset({"threading", "_thread", "queue", "_queue", "concurrent", "labrpc"})
+_HOST_BOUND_MODULES = frozenset({"threading", "_thread", "queue", "_queue", "concurrent", "labrpc"})
 _NEW = "+"
 """A prefix of a class's name. It means that the object is created with `__new__`, without calling `__init__`."""
 
@@ -59,7 +59,7 @@ def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
     try:
         if isinstance(value, type | FunctionType | BuiltinFunctionType):
             return [named(value)]
-        if name_of(kind).partition(":")[0].partition(".")[0] in _OF_ONE_HOST:
+        if name_of(kind).partition(":")[0].partition(".")[0] in _HOST_BOUND_MODULES:
             raise CannotTravel(value, f"a {kind.__name__} belongs to its host; send plain data")
         if name_of(kind) in ("builtins:set", "builtins:frozenset"):
             return [named(kind), [list(value)]]

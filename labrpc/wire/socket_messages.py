@@ -63,7 +63,7 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
         return head[_HEADER:]
     deadline = math.inf
     while 0 < len(head) < _HEADER:
-        deadline = _check(deadline, within_s)
+        deadline = _check_deadline(deadline, within_s)
         more = connection.recv(65536)
         if not more:
             return None
@@ -74,7 +74,7 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
     parts = [head[_HEADER:]]
     missing = size - len(parts[0])
     while missing > 0:
-        deadline = _check(deadline, within_s)
+        deadline = _check_deadline(deadline, within_s)
         part = connection.recv(min(missing, 1 << 20))
         if not part:
             return None
@@ -83,7 +83,7 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
     return b"".join(parts) if len(parts) > 1 else parts[0]
 
 
-def _check(deadline: float, within_s: float) -> float:
+def _check_deadline(deadline: float, within_s: float) -> float:
     """Raises `BlockingIOError` if `deadline` has passed. Else returns it, or `within_s` from now if it is still inf."""
     now = time.monotonic()
     if now > deadline:

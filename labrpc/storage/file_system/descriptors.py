@@ -110,7 +110,7 @@ class Descriptors:
             description.release()
 
     def closerange(self, low: int, high: int, /) -> None:
-        for fd in sorted(each for each in self.descriptions if low <= each < high):
+        for fd in sorted(number for number in self.descriptions if low <= number < high):
             self.close(fd)
 
     def dup(self, fd: int, /) -> int:
@@ -156,7 +156,7 @@ class Descriptors:
         return self._unlocked(description.read, length)
 
     def readv(self, fd: int, buffers: Iterable[Any], /) -> int:
-        views = [memoryview(each).cast("B") for each in buffers]
+        views = [memoryview(buffer).cast("B") for buffer in buffers]
         data = rest = self.read(fd, sum(map(len, views)))
         for view in views:
             view[: len(rest)], rest = rest[: len(view)], rest[len(view) :]

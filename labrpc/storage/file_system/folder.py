@@ -63,7 +63,7 @@ class Folder(OpenFiles):
         if text in _STREAMS:
             return self.dup(_STREAMS.index(text))
         if flags & O_CREAT and text not in _NULL:
-            directory, name, inode = self._place(path, dir_fd, creates=True)
+            directory, name, inode = self._resolve(path, dir_fd, creates=True)
             if text.endswith("/") and name not in (".", ".."):
                 raise failure(errno.EISDIR, path)
             inode = inode or self._installed(path, dir_fd)
@@ -78,7 +78,7 @@ class Folder(OpenFiles):
             raise failure(errno.ENOTDIR, path)
         if isinstance(inode, Installed) and flags & (O_ACCMODE | O_TRUNC):  # the host gets a copy of its own
             data = b"" if flags & O_TRUNC else bytes(inode.data)
-            inode = self._create(*self._place(path, dir_fd, creates=True)[:2], inode.mode)
+            inode = self._create(*self._resolve(path, dir_fd, creates=True)[:2], inode.mode)
             if data:
                 self.store(inode, 0, data)
                 self.sync_inode(inode)
@@ -152,7 +152,7 @@ class Folder(OpenFiles):
 
     def chdir(self, path: Any) -> None:
         if self.survives and not isinstance(path, int) and (text := os.fsdecode(path)) and self._is_implied(text):
-            self._place(f"{text}/.", None, creates=True)
+            self._resolve(f"{text}/.", None, creates=True)
         self._cwd = self._directory(path)
 
     fchdir = chdir
@@ -175,14 +175,14 @@ class Folder(OpenFiles):
     def utime(self, path: Any, times: Any = None, *, ns: Any = None, dir_fd: int | None = None, **_: bool) -> None:
         if times is not None and ns is not None:
             raise ValueError("utime: you may specify either 'times' or 'ns' but not both")
-        if any(each is not None and (type(each) is not tuple or len(each) != 2) for each in (times, ns)):
+        if any(pair is not None and (type(pair) is not tuple or len(pair) != 2) for pair in (times, ns)):
             raise TypeError("utime: 'times' and 'ns' must be tuples of two numbers")
         inode = self._find(path, dir_fd)
         time_ns = operator.index(ns[1]) if ns else round(times[1] * 1e9) if times else self._now()
         self._change("stamp", inode, number=inode.mode, time_ns=time_ns)
 
     def mkdir(self, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
-        directory, name, inode = self._place(path, dir_fd, creates=True)
+        directory, name, inode = self._resolve(path, dir_fd, creates=True)
         if inode is not None:
             raise failure(errno.EEXIST, path)
         self._create(directory, name, stat.S_IFDIR | mode & 0o7777 & ~self._umask)
@@ -200,7 +200,7 @@ class Folder(OpenFiles):
         self._check_own(inode := self._find(path, dir_fd))
         if inode.is_directory:
             raise failure(errno.EISDIR, path)
-        self._remove(*self._place(path, dir_fd)[:2])
+        self._remove(*self._resolve(path, dir_fd)[:2])
 
     remove = unlink
 
@@ -213,8 +213,8 @@ class Folder(OpenFiles):
     def _rename(self, src: Any, dst: Any, src_dir_fd: int | None, dst_dir_fd: int | None) -> None:
         if self._installed(src, src_dir_fd):
             self._check_own(self._find(src, src_dir_fd))
-        source, old_name, _ = self._place(src, src_dir_fd)
-        target, name, replaced = self._place(dst, dst_dir_fd, creates=True)
+        source, old_name, _ = self._resolve(src, src_dir_fd)
+        target, name, replaced = self._resolve(dst, dst_dir_fd, creates=True)
         if {old_name, name} & {".", ".."}:
             raise failure(errno.EBUSY, src)
         inode = self._find(src, src_dir_fd)
@@ -242,7 +242,7 @@ class Folder(OpenFiles):
     def link(self, src: Any, dst: Any, *, src_dir_fd: Any = None, dst_dir_fd: Any = None, **_: bool) -> None:
         with _naming_both(src, dst):
             inode = self._find(src, src_dir_fd)
-            target, name, taken = self._place(dst, dst_dir_fd, creates=True)
+            target, name, taken = self._resolve(dst, dst_dir_fd, creates=True)
             if taken is not None or os.fsdecode(dst).endswith("/"):
                 raise failure(errno.ENOENT if taken is None else errno.EEXIST)
             if inode.is_directory or inode is self._null:
@@ -266,13 +266,13 @@ class Folder(OpenFiles):
 
     def _move_copy(self, inode: Inode, old: str) -> None:
         self.host.copy_change(old, -1, b"")
-        self._show(inode, 0, len(inode.data))
+        self._propagate(inode, 0, len(inode.data))
         for name, child in inode.entries.items():
             self._move_copy(child, f"{old}/{name}")
 
     # -------------------------------------------------------------- paths
 
-    def _place(self, path: Any, dir_fd: int | None, *, creates: bool = False) -> tuple[Inode, str, Inode | None]:
+    def _resolve(self, path: Any, dir_fd: int | None, *, creates: bool = False) -> tuple[Inode, str, Inode | None]:
         """Resolves `path`. Returns its parent directory, its last component, and its inode if it exists.
 
         Args:
@@ -325,7 +325,7 @@ class Folder(OpenFiles):
             found = self.description(path)
             return found.inode if isinstance(found, FileDescription) else Inode(0, found.mode)
         try:
-            inode = self._place(path, dir_fd)[2]
+            inode = self._resolve(path, dir_fd)[2]
         except FileNotFoundError:
             inode = None
         inode = inode or (self._null if os.fsdecode(path) in _NULL else self._installed(path, dir_fd))

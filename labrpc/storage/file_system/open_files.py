@@ -214,7 +214,7 @@ class OpenFiles(Descriptors):
             self._change("write", inode, number=offset, data=data)
         else:  # the same, but quicker: a solution may log every step
             inode.write(offset, data)
-        self._show(inode, min(offset, size), offset + len(data))
+        self._propagate(inode, min(offset, size), offset + len(data))
 
     def resize(self, inode: Inode, size: int) -> None:
         old = len(inode.data)
@@ -224,7 +224,7 @@ class OpenFiles(Descriptors):
             raise self._full()
         self._used += size - old
         self._change("resize", inode, number=size)
-        self._show(inode, min(old, size), max(old, size))
+        self._propagate(inode, min(old, size), max(old, size))
 
     def sync_inode(self, *inodes: Inode) -> None:
         """Blocks until all changes made to `inodes` so far are durable."""
@@ -245,7 +245,7 @@ class OpenFiles(Descriptors):
                 mapping._store()
 
     def _mapped(self) -> list[MemoryMap]:
-        return [mapping for each in list(self.mappings.values()) if (mapping := each()) is not None]
+        return [mapping for ref in list(self.mappings.values()) if (mapping := ref()) is not None]
 
     def _write(self, file: FileDescription, buffer: Any, offset: int | None = None) -> int:
         """Writes as much of `buffer` as fits on the disk, at `offset` or else at the file's current position."""
@@ -282,7 +282,7 @@ class OpenFiles(Descriptors):
         if isinstance(inode, Installed):
             raise failure(errno.EROFS, inode.path, "it is a real file of a package")
 
-    def _show(self, inode: Inode, begin: int, end: int) -> None:
+    def _propagate(self, inode: Inode, begin: int, end: int) -> None:
         """Passes changed bytes on to memory maps, and to the coordinator's copy if the files are not durable."""
         for mapping in self._mapped() if self.mappings else ():
             mapping._load(inode, begin, end - begin)
@@ -302,7 +302,7 @@ class OpenFiles(Descriptors):
         return int(self.host.loader.import_module("time").time_ns()) if self.survives and not self.host.ended else 0
 
     def _open_files(self) -> list[FileDescription]:
-        return [each for each in self.descriptions.values() if isinstance(each, FileDescription)]
+        return [file for file in self.descriptions.values() if isinstance(file, FileDescription)]
 
     def _release(self, inode: Inode) -> None:
         """Frees the disk space of a file if it has no name and is not open."""

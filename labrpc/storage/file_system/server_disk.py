@@ -55,7 +55,7 @@ class _Naming(NamedTuple):
     sequence: int
     change: DiskChange
     entries: list[tuple[Inode, str, Inode | None, Inode | None]]
-    way: list[tuple[Inode, str]]
+    route: list[tuple[Inode, str]]
     """For a rename into another directory: the (parent, name) entries from that directory up to the root."""
     is_synced: bool = False
     """Whether this rename was synced, so that it is lost only if the target directory's own entry is lost."""
@@ -105,17 +105,17 @@ class ServerDisk:
         if change.action == "sync":
             self._syncs[change.number] = tree.inodes[change.inode], self._sequence
         elif change.action == "synced":
-            self._make_safe(*self._syncs.pop(change.number))
+            self._make_durable(*self._syncs.pop(change.number))
         elif change.entries:
             places = [(tree.inodes[directory], name) for directory, name, _ in change.entries]
             before = [directory.entries.get(name) for directory, name in places]
             tree.apply(change)
             entries = [(d, name, old, d.entries.get(name)) for (d, name), old in zip(places, before, strict=True)]
-            way, above = [], places[0][0]
+            route, above = [], places[0][0]
             while places[0][0] is not places[-1][0] and above is not tree.root:
-                way.append((above.parent, above.name))
+                route.append((above.parent, above.name))
                 above = above.parent
-            self._namings.append(_Naming(self._sequence, change, entries, way))
+            self._namings.append(_Naming(self._sequence, change, entries, route))
         else:
             inode = tree.inodes[change.inode]
             if change.action != "stamp":
@@ -124,26 +124,26 @@ class ServerDisk:
                 self._writes.setdefault(inode, []).append(write)
             tree.apply(change)
 
-    def _make_safe(self, inode: Inode, sequence: int) -> None:
+    def _make_durable(self, inode: Inode, sequence: int) -> None:
         if not inode.is_directory:
-            if later := [each for each in self._writes.pop(inode, ()) if each.sequence > sequence]:
+            if later := [write for write in self._writes.pop(inode, ()) if write.sequence > sequence]:
                 self._writes[inode] = later
             return
         # Creating /tmp/x and renaming it to /data/x are both safe once /data is synced.
         needed: set[tuple[Inode, str]] = set()
         directories: set[Inode | None] = {inode}
-        new_files = {each.entries[0][3] for each in self._namings if _creates_file(each.change)}
-        pending = {each.entries[0][:2] for each in self._namings}
+        new_files = {naming.entries[0][3] for naming in self._namings if _creates_file(naming.change)}
+        pending = {naming.entries[0][:2] for naming in self._namings}
         unsafe = []
         for naming in reversed(self._namings):
             places = {(directory, name) for directory, name, _, _ in naming.entries}
             if naming.sequence < sequence and (places & needed or any(place[0] in directories for place in places)):
                 # A file that had a durable name must keep one, so its rename also needs the path to the target.
-                way = [] if naming.entries[0][3] in new_files else naming.way
-                if way and way[0] in pending and not places & needed and naming.entries[1][0] not in directories:
+                route = [] if naming.entries[0][3] in new_files else naming.route
+                if route and route[0] in pending and not places & needed and naming.entries[1][0] not in directories:
                     unsafe.append(naming._replace(is_synced=True))
-                    way = way[1:]
-                needed.update(places, way)
+                    route = route[1:]
+                needed.update(places, route)
                 directories.add(naming.removed)  # it had to be emptied first
             else:
                 unsafe.append(naming)
@@ -179,10 +179,10 @@ class ServerDisk:
                 _set_entry(directory, name, old)
         causes: dict[tuple[Inode, str], tuple[_Decision, str]] = {}
         counts: Counter[tuple[_Decision, str]] = Counter()
-        odds = 1 + sum(not each.is_synced for each in self._namings)
+        odds = 1 + sum(not naming.is_synced for naming in self._namings)
         for naming in self._namings:
             what = _NAMINGS[naming.change.action].format(naming.change.path, naming.change.target)
-            if stale := self._obstacles(naming, causes):
+            if stale := self._lost_dependencies(naming, causes):
                 cause = causes[stale[0]]  # it builds on a change that is lost
             elif not naming.is_synced and (decision := losses.draw(what, odds=odds)):
                 cause = decision, what
@@ -196,13 +196,13 @@ class ServerDisk:
             losses.record(decision, f"{what} is undone{_and_later(count - 1)}: its directory was not synced")
 
     @staticmethod
-    def _obstacles(naming: _Naming, lost: Collection[tuple[Inode, str]]) -> list[tuple[Inode, str]]:
+    def _lost_dependencies(naming: _Naming, lost: Collection[tuple[Inode, str]]) -> list[tuple[Inode, str]]:
         """Returns the lost directory entries that `naming` depends on. If there are any, `naming` is lost too."""
         if stale := [(d, name) for d, name, old, _ in naming.entries if d.entries.get(name) is not old]:
             return stale
         if naming.removed is not None and naming.removed.entries:
             return [(naming.removed, name) for name in naming.removed.entries]
-        return [place for place in naming.way if place in lost]
+        return [place for place in naming.route if place in lost]
 
 
 def _creates_file(change: DiskChange) -> bool:
@@ -250,14 +250,14 @@ def _lose_data(path: str, inode: Inode, writes: list[_Write], draws: Stream | No
         inode.resize(write.old_size)
         if write.old_data:
             inode.write(write.change.number, write.old_data)
-    way = ("all", "tail", "tail", "sectors")[draws.draw(4)] if draws else "all"
-    if draws and way == "sectors":
+    pattern = ("all", "tail", "tail", "sectors")[draws.draw(4)] if draws else "all"
+    if draws and pattern == "sectors":
         return _lose_sectors(path, inode, [write.change for write in writes], draws, whole)
-    kept = draws.draw(len(writes)) if draws and way == "tail" else 0
+    kept = draws.draw(len(writes)) if draws and pattern == "tail" else 0
     for write in writes[:kept]:
         _redo(inode, write.change)
     first, part = writes[kept].change, 0
-    if draws and way == "tail" and first.data:
+    if draws and pattern == "tail" and first.data:
         end = first.number + draws.draw(len(first.data))
         part = max(0, (end if end >= len(inode.data) else end - end % SECTOR) - first.number)
     if part:

@@ -87,10 +87,10 @@ class Tree:
         """Adds a file, and the directories above it."""
         *above, name = filter(None, path.split("/"))
         directory = self.root
-        for each in above:
-            if each not in directory.entries:
-                self._enter(directory, each, self._new(DIRECTORY))
-            directory = directory.entries[each]
+        for part in above:
+            if part not in directory.entries:
+                self._enter(directory, part, self._new(DIRECTORY))
+            directory = directory.entries[part]
         self._enter(directory, name, self._new(REGULAR))
         directory.entries[name].write(0, data)
 
@@ -106,8 +106,8 @@ class Tree:
         """Encodes all inodes that can be reached from the root."""
         inodes = {inode.number: inode for _, inode in self.walk()}
         rows = [
-            (number, each.mode, each.mtime_ns, each.data, {name: child.number for name, child in each.entries.items()})
-            for number, each in inodes.items()
+            (number, node.mode, node.mtime_ns, node.data, {name: child.number for name, child in node.entries.items()})
+            for number, node in inodes.items()
         ]
         return msgspec.msgpack.encode((self.capacity, self.last_number, rows))
 
