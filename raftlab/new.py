@@ -72,7 +72,7 @@ def _run(*command: str | Path) -> str:
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace")
     if done.returncode != 0:
         print(done.stdout.rstrip(), file=sys.stderr)
-        _stop("the lab is not ready; remove the cause above, and run the same command again")
+        _stop("the lab is not ready; fix the error above, and run the same command again")
     return done.stdout
 
 

@@ -72,7 +72,7 @@ def _open_disk(folder: str, host: RealHost) -> MirroredDisk:
     try:
         disk = MirroredDisk(folder, host)
         if (disk.read_raft_state(), disk.read_snapshot()) != host.found:
-            raise HarnessError(f"{folder} holds something else than the test found there when the server was down")
+            raise HarnessError(f"{folder} has changed since the test read it while the server was down")
         return disk
     except OSError as error:
         host.report("disk", f"its disk cannot be opened: {advice(error)}")

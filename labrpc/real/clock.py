@@ -127,7 +127,7 @@ class RealClock:
         return node.machine.surviving_disk()
 
     def threads_of(self, node: Node[RealMachine]) -> str:
-        raise UsageError("a run can be looked at while it stands still with --clock virtual only")
+        raise UsageError("the threads of a paused run can be inspected with --clock virtual only")
 
     def close(self) -> list[str]:
         self._queue.clear()

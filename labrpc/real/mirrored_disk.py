@@ -130,8 +130,8 @@ def recovered(folder: Path, survivors: Sequence[Contents], title: str) -> Conten
     if found not in survivors:
         raise LostSave(
             f"{title} lost a save that it had reported durable: a restart finds {len(found.raft_state)} "
-            f"bytes of raft state and {len(found.snapshot)} of snapshot in {folder}, and neither the last durable save "
-            f"nor any of the {len(survivors) - 1} handed over after it left these",
+            f"bytes of raft state and {len(found.snapshot)} of snapshot in {folder}, which match neither the last "
+            f"durable save nor any of the {len(survivors) - 1} later saves",
             files,
         )
     return found

@@ -178,7 +178,7 @@ class RealProcess:
             self.pid, self.connection = machines.fork(settings, self._errors, self._folder)
         except OSError as error:
             raise UsageError(
-                f"no process can be made for {self._title}: {error}; raise the limit on open files (ulimit -n), "
+                f"cannot start a process for {self._title}: {error}; raise the limit on open files (ulimit -n), "
                 f"or set TMPDIR to a folder with more room"
             ) from None
         self.connection.setblocking(False)

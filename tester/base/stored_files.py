@@ -60,7 +60,7 @@ def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given
         raise UsageError(f"{path} is not {language}: {error}; {remedy}") from None
     if given and isinstance(data, dict):
         if twice := data.keys() & given.keys():
-            raise UsageError(f"{path}: the field `{min(twice)}` follows from the file's path; remove it")
+            raise UsageError(f"{path}: the field `{min(twice)}` is taken from the file's path; remove it")
         data |= given
     try:
         return msgspec.convert(data, kind)

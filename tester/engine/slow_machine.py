@@ -55,7 +55,7 @@ def fair_verdict(run: Run, error: BaseException) -> BaseException:
         return error
     text = str(error).strip().partition("\n")[0]
     return HarnessStalled(
-        f"{fault}: the machine has too much to do, or this process was stopped; run it again with less beside it "
+        f"{fault}: the machine is overloaded, or this process was stopped; run the test again under less load "
         f"(the test's own verdict was: {text})"
     )
 

@@ -52,7 +52,7 @@ def filled(template: str, /, **parts: str) -> Markup:
     pieces = re.split(r"\{\{(\w+)\}\}", template)
     names = pieces[1::2]
     if set(names) != set(parts):
-        raise ValueError(f"the template names {sorted(set(names))}, but got {sorted(parts)}; give one part a name")
+        raise ValueError(f"the template names {sorted(set(names))}, but got {sorted(parts)}; pass exactly those")
     pieces[1::2] = [_piece(parts[name]) for name in names]
     return Markup("".join(pieces))
 
