@@ -43,10 +43,10 @@ class Configuration:
         if type(self.number) is not int or self.number < 1:
             raise UsageError(f"configurations are numbered from 1, not {self.number!r}")
         if len(self.shards) != SHARDS:
-            raise UsageError(f"a configuration names a group for each of {SHARDS} shards, not for {len(self.shards)}")
+            raise UsageError(f"a configuration needs a group for each of {SHARDS} shards, not for {len(self.shards)}")
         for group, names in self.groups.items():
             if type(group) is not int or isinstance(names, str) or {*map(type, names)} != {str}:
-                raise UsageError(f"a group has a number and a list of its servers' names, not {group!r} and {names!r}")
+                raise UsageError(f"a group needs an int id and a list of server names, not {group!r} and {names!r}")
         self._check_known(self.shards)
         groups = {group: tuple(self.groups[group]) for group in sorted(self.groups)}
         object.__setattr__(self, "shards", tuple(self.shards))

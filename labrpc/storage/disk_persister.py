@@ -150,7 +150,7 @@ class DiskPersister(LatestContents):
             if self._failure is not None:
                 raise self._error("no save is accepted since an earlier one failed")
             if self._closed:
-                raise UsageError(f"the DiskPersister of {self._directory} is closed; open the directory anew")
+                raise UsageError(f"the DiskPersister of {self._directory} is closed; reopen the directory")
             if snapshot is not None:
                 self._snapshot_is_new = True
             self._hand_over(raft_state, snapshot)
@@ -172,7 +172,7 @@ class DiskPersister(LatestContents):
             self._work.notify()
         self._writer.join()
         if self._failure is not None and not was_closed:
-            raise self._error("not all that was handed over is sure to be durable")
+            raise self._error("some saves may not be durable")
 
     def __enter__(self) -> DiskPersister:
         return self
@@ -205,7 +205,7 @@ class DiskPersister(LatestContents):
         """Returns an OSError for the recorded failure. It is new each time, because many threads may raise one."""
         cause = self._failure
         number = cause.errno if isinstance(cause, OSError) and cause.errno else errno.EIO
-        text = f"{what} ({type(cause).__name__}: {cause}); close this DiskPersister and open the directory anew"
+        text = f"{what} ({type(cause).__name__}: {cause}); close this DiskPersister and reopen the directory"
         error = OSError(number, text, self._directory)
         error.__cause__ = cause
         return error

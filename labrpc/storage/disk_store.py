@@ -121,5 +121,5 @@ class DiskStore:
     def _begin(self) -> None:
         """Marks the store as failed until the caller's operation succeeds. Raises OSError if it has failed already."""
         if not self._is_healthy:
-            raise OSError(errno.EIO, "the store failed or was closed; open the directory anew", self._files.path(""))
+            raise OSError(errno.EIO, "the store failed or was closed; reopen the directory", self._files.path(""))
         self._is_healthy = False

@@ -238,4 +238,4 @@ def checked_snapshot(path: str, ref: wal.SnapshotRef, pieces: Iterable[bytes]) -
     if length != ref.length:
         raise wal.corruption(path, min(length, ref.length), f"it has {length} bytes, its record says {ref.length}")
     if crc != ref.crc:
-        raise wal.corruption(path, 0, f"somewhere in its {length} bytes: its checksum is not the record's")
+        raise wal.corruption(path, 0, f"somewhere in its {length} bytes, as its checksum differs from the log's")

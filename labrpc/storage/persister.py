@@ -164,7 +164,7 @@ class MemorySave:
 
     def result(self, timeout: float | None = None) -> None:
         if not self._done:
-            raise TimeoutError("the save is pending: nothing completes it while this thread waits")
+            raise TimeoutError("the save is pending, and waiting cannot complete it; call complete() first")
 
     def add_done_callback(self, callback: Callable[[Any], object]) -> None:
         if self._done:

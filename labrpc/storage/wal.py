@@ -171,7 +171,7 @@ def _replay(log: bytes, name: str) -> Iterator[Recovered]:
         own = later.kind == _CONFIRMATION and later.sequence == last.sequence
         cut_short = later.kind == _STATE and later.sequence == last.sequence + 1
         if offset > end or not (own or cut_short):
-            raise corruption(name, end, f"a bad record, and one at byte {offset} that proves it was durable")
+            raise corruption(name, end, f"a bad record, which the record at byte {offset} proves was durable")
     confirmed = _head_at(log, stamp, end)
     good = end + (_HEAD_SIZE if confirmed and confirmed.kind == _CONFIRMATION else 0)
     yield _recovered(log, begin, end, last, len(log) - good)
@@ -196,7 +196,7 @@ def _stamp(log: bytes, name: str) -> bytes:
         raise corruption(name, len(log), f"it ends inside the header of {HEADER_SIZE} bytes")
     magic, version, stamp = _HEADER.unpack_from(log)
     if magic != _LOG_MAGIC or _CRC.unpack_from(log, _HEADER.size)[0] != zlib.crc32(log[: _HEADER.size]):
-        raise corruption(name, 0, "the header is bad, or this is no log of a DiskPersister")
+        raise corruption(name, 0, "the header is bad, or this is not a DiskPersister's log")
     if version != VERSION:  # the header's layout is the same in all versions
         raise UsageError(f"{name} has format version {version}; this program reads and writes version {VERSION}")
     return bytes(stamp)

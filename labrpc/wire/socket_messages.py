@@ -87,7 +87,7 @@ def _check_deadline(deadline: float, within_s: float) -> float:
     """Raises `BlockingIOError` if `deadline` has passed. Else returns it, or `within_s` from now if it is still inf."""
     now = time.monotonic()
     if now > deadline:
-        raise BlockingIOError(f"a message was not whole within {within_s:g} s")
+        raise BlockingIOError(f"a message did not arrive completely within {within_s:g} s")
     return min(deadline, now + within_s)
 
 

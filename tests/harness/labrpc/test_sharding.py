@@ -57,7 +57,7 @@ def test_keys_keep_their_shards():
         (lambda: FIRST.left([1]), "one must stay"),
         (lambda: FIRST.left([2]), "has no group 2"),
         (lambda: FIRST.joined(named([1])), "is in configuration 1 already"),
-        (lambda: FIRST.joined({2: "2.0"}), "a list of its servers' names"),
+        (lambda: FIRST.joined({2: "2.0"}), "a list of server names"),
         (lambda: FIRST.moved(12, 1), "not in 0..11"),
         (lambda: FIRST.moved(0, 2), "has no group 2"),
         (lambda: Configuration.parse(""), "'' is no configuration"),

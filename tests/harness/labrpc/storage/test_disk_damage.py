@@ -111,7 +111,9 @@ def test_a_later_record_confirms_as_well_as_a_confirmation_even_if_it_is_torn() 
     log = saved(4, confirmed=False)["log"]
     third, fourth = (len(saved(count, confirmed=False)["log"]) for count in (2, 3))
     damaged = log[: fourth - 1] + b"?" + log[fourth:-1]
-    with pytest.raises(DiskCorruption, match=rf"damaged at byte {third}: a bad record, and one at byte {fourth} that"):
+    with pytest.raises(
+        DiskCorruption, match=rf"damaged at byte {third}: a bad record, which the record at byte {fourth}"
+    ):
         wal.recover(damaged)
 
 

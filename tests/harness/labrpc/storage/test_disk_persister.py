@@ -180,7 +180,7 @@ def test_all_saves_of_a_failed_commit_and_all_after_it_are_told() -> None:
     for call in (lambda: persister.save(b"late"), lambda: persister.save_async(b"late")):
         with pytest.raises(OSError, match="no save is accepted since an earlier one failed"):
             call()
-    with pytest.raises(OSError, match="not all that was handed over is sure to be durable"):
+    with pytest.raises(OSError, match="some saves may not be durable"):
         persister.close()
     persister.close()
     assert called == []
@@ -198,7 +198,7 @@ def test_a_store_that_failed_does_nothing_more() -> None:
     before = disk.now()
     calls: list[Callable[[], None]] = [lambda: store.commit(b"late"), store.settle]
     for call in calls:
-        with pytest.raises(OSError, match="the store failed or was closed; open the directory anew"):
+        with pytest.raises(OSError, match="the store failed or was closed; reopen the directory"):
             call()
     store.close()
     assert disk.now() == before
@@ -223,7 +223,7 @@ def test_a_failure_does_not_hide_the_error_under_way() -> None:
             persister.save(b"x")
         raise KeyError
     with (
-        pytest.raises(OSError, match="not all that was handed over"),
+        pytest.raises(OSError, match="some saves may not be durable"),
         DiskPersister("disk", files=disk.files()) as persister,
     ):
         disk.bad_fsyncs = {disk.fsyncs}
@@ -252,7 +252,7 @@ def test_close_makes_all_durable_and_ends_it(tmp_path: Path) -> None:
     persister.close()
     assert all(save.done() for save in saves)
     for call in (lambda: persister.save(b"x"), lambda: persister.save_async(b"x")):
-        with pytest.raises(UsageError, match="is closed; open the directory anew"):
+        with pytest.raises(UsageError, match="is closed; reopen the directory"):
             call()
     assert persister.read_raft_state() == b"19"
     with DiskPersister(tmp_path) as again:
@@ -356,7 +356,7 @@ def test_errors_of_the_real_file_system_reach_the_caller(tmp_path: Path, monkeyp
         with pytest.raises(OSError, match=r"did not become durable .*Input/output error") as info:
             persister.save(b"lost")
     assert (info.value.errno, info.value.filename) == (errno.EIO, str(tmp_path))
-    with pytest.raises(OSError, match="not all"):
+    with pytest.raises(OSError, match="may not be durable"):
         persister.close()
     with DiskPersister(tmp_path) as persister:
         assert persister.read_raft_state() in (b"sound", b"lost")
