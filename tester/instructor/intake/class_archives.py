@@ -1,9 +1,9 @@
 """Finds the students' submissions in an archive of a whole class.
 
-    class.zip:  ann/raft/…                  read at once, with all others like it
-                bob/hand-in.zip, cid.zip    named; each is then read by a process of its own
+    class.zip:  ann/raft/…                  all folders with code are read in one pass
+                bob/hand-in.zip, cid.zip    inner archives are only listed; each is read later in its own process
 
-The class may be in a folder of its own in the archive.
+The submissions may be inside a wrapper folder.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ _DEEPEST = 2
 
 @dataclass
 class _Entry:
-    """A file or folder at the top of the class.
+    """A top-level file or folder of the class, usually one student's.
 
     Attributes:
-        archives: the paths in the whole archive of those that may be the submission.
-        inside: path in the folder -> the member.
+        archives: the inner archives that may be the submission, as paths in the class's archive.
+        inside: each member of the entry, with its path relative to the entry.
     """
 
     is_folder: bool = False
@@ -46,14 +46,14 @@ class _Entry:
 
 
 class ClassArchive:
-    """The archive at `path`, opened once.
+    """An archive that may hold the submissions of a whole class. It is opened only once.
 
     Attributes:
-        folder: the folder in the archive that contains the class; "" if its top does.
-        names: the files and folders of the class; empty if the archive is one submission.
+        folder: the wrapper folder that contains the class, or "" if there is none.
+        names: the top-level files and folders of the class. Empty if the archive is a single submission.
 
     Args:
-        only_downloads: whether an archive without the names of a course system is always one submission.
+        only_downloads: treat the archive as a class only if its entries are named as in a course system's download.
 
     Raises:
         Refused: the archive cannot be read.
@@ -80,11 +80,11 @@ class ClassArchive:
         return self._entries[name].is_folder
 
     def archives(self, name: str) -> list[str]:
-        """The paths in this archive of the archives that a student handed in."""
+        """Returns the paths of the inner archives that the entry `name` contains, or is."""
         return self._entries[name].archives
 
     def source_of(self, name: str) -> SubmissionSource:
-        """The files of the folder `name`. Their contents are read once, for all students."""
+        """Returns the files of the folder `name`. The first call reads and caches the code of all students."""
         if self._contents is None:
             entries = self._entries.values()
             code = {member.path for entry in entries for path, member in entry.inside if _is_code(path, member)}
@@ -92,13 +92,16 @@ class ClassArchive:
         return _Below(self._entries[name].inside, self._contents, self._source)
 
     def contents_of(self, name: str) -> dict[str, bytes]:
-        """Returns path in the entry `name` -> content, for all its files. The path is "" if the entry is a file."""
+        """Returns the content of each file in the entry `name`, by relative path.
+
+        If the entry is a file, that is "".
+        """
         files = {member.path: path for path, member in self._entries[name].inside if member.kind is FileType.FILE}
         return {files[path]: content for path, content in self._source.read(files, MOST_ARCHIVE).items()}
 
 
 def _entries(members: Sequence[tuple[str, Member]]) -> dict[str, _Entry]:
-    """The entries at the top of a folder with these members, given by their paths in it."""
+    """Groups (path, member) pairs by the top-level file or folder that they belong to."""
     entries: dict[str, _Entry] = {}
     for path, member in members:
         top, *rest = path.split("/")
@@ -135,7 +138,7 @@ def _is_archive(path: str) -> bool:
 
 
 def archives_below(source: SubmissionSource) -> list[str]:
-    """The archives in a student's folder that may be the submission."""
+    """Returns the paths of the archives in a student's folder that may be the submission."""
     return [
         member.path
         for member in source.members()
@@ -146,7 +149,7 @@ def archives_below(source: SubmissionSource) -> list[str]:
 
 
 class _Below:
-    """The files of one student in the archive `whole`, of which `contents` have been read already."""
+    """One student's files in the archive `whole`. `contents` caches the files that have been read already."""
 
     def __init__(
         self, inside: Sequence[tuple[str, Member]], contents: Mapping[str, bytes], whole: SubmissionSource

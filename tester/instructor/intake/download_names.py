@@ -11,7 +11,7 @@ __all__ = ["is_download", "owners_in"]
 
 
 def owners_in(names: Iterable[str], folder: str = "") -> dict[str, Owner]:
-    """Returns the owner of each of `names` that a course system has named. They are the entries of `folder`."""
+    """Returns the owner of each entry in `names` that a course system has named. `folder` is their parent's name."""
     names = list(names)
     found = moodle.owners_in(names)
     found |= canvas.owners_in(name for name in names if name not in found)
@@ -21,6 +21,6 @@ def owners_in(names: Iterable[str], folder: str = "") -> dict[str, Owner]:
 
 
 def is_download(names: Iterable[str], folder: str = "") -> bool:
-    """Whether files and folders of these names are a course system's download, and so a class, however small."""
+    """Whether these entries of `folder` are a course system's download. A download is a class, even with one entry."""
     names = list(names)
     return gradescope.METADATA in names or bool(owners_in(names, folder))

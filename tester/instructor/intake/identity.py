@@ -1,4 +1,4 @@
-"""What a file's name or a line of a list says about a person, and the spellings under which two of these meet."""
+"""Describes a person as a file name or a row of a list mentions them, and the spellings used to match mentions."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Id = tuple[str, str]
 CANVAS = canvas.ID
 
 Spelling = tuple[int, str, str]
-"""(step, what it spells, text)."""
+"""(step, kind, text). The step is one of `STEPS`, and the kind is a key of `_MEETS`."""
 STEPS = range(4)
 """Names are compared as written, then without case and accents, then in either order, then as Canvas joins them."""
 _MEETS = {"name": ("name", "id"), "id": ("name",), "joined": ("Canvas",), "Canvas": ("joined",)}
@@ -28,15 +28,15 @@ _MEETS = {"name": ("name", "id"), "id": ("name",), "joined": ("Canvas",), "Canva
 
 @dataclass(frozen=True)
 class Identity:
-    """One mention of a person.
+    """One mention of a person, in a file name or in a row of a list.
 
     Attributes:
-        name, where: for messages.
+        name, where: the person's name and the place of the mention, for messages.
         files: the names of the person's files in a download.
-        hints: texts that may name a submission, but say nothing beyond this list.
-        participant: Moodle's number, which holds for one assignment.
-        is_file: whether a file's name says this, and not a list.
-        is_trial: whether it is Canvas's test student.
+        hints: texts that may match a submission's name, but are valid only for this list.
+        participant: Moodle's participant number, which is valid for one assignment.
+        is_file: whether the mention comes from a file name, not from a list.
+        is_trial: whether the person is Canvas's test student.
     """
 
     name: str
@@ -52,19 +52,19 @@ class Identity:
 
     @property
     def marks(self) -> frozenset[Id]:
-        """What tells it from a namesake in the same list or download."""
+        """The ids and the participant number, which distinguish namesakes in one list or download."""
         return frozenset((*self.ids, *[("participant", self.participant)] * bool(self.participant)))
 
     @property
     def aliases(self) -> list[str]:
-        """The texts by which `--names` may mean this person and no namesake."""
+        """The texts by which a row of `--names` can refer to this person and not to a namesake."""
         values = [value for _, value in sorted(self.marks)]
         numbered = (f"{self.name}_{value}" for value in values)
         return [alike(each) for each in (*self.files, *map(plain_name, self.files), *numbered, *values)]
 
     @functools.cached_property
     def sought(self) -> set[Spelling]:
-        """The spellings of a known student that it meets."""
+        """The spellings to look up in order to find this person among the known students."""
         is_numbered = self.is_file and bool(self.marks)  # then teammates or namesakes may have a file of that name
         own = {*spellings(self.names, (*(value for _, value in self.ids), *self.hints), self.files)}
         own -= {each for each in spellings((), (), self.files) if is_numbered and each[1] != "Canvas"}
@@ -72,7 +72,7 @@ class Identity:
 
 
 def identity_of(taken: Taken) -> Identity:
-    """What the name of a submission says about its author."""
+    """Returns the identity of a submission's author, as far as the submission's name reveals it."""
     owner = taken.owners[0] if taken.owners else Owner(taken.original, "")
     ids = [*zip(("Gradescope's address", "sid"), map(alike, owner.also), strict=False)]
     ids += [(CANVAS, owner.number)] * (owner.system == "Canvas")
@@ -90,12 +90,12 @@ def identity_of(taken: Taken) -> Identity:
 
 @functools.cache
 def owner_of(file: str) -> Owner:
-    """Whose a file is, by its name alone. The system is "" if it is no course system's name."""
+    """Returns a file's owner, judging by the file name alone. `system` is "" if no course system named the file."""
     return owners_in([file]).get(file) or Owner(plain_name(file), "")
 
 
 def spellings(names: Iterable[str], ids: Iterable[str], files: Iterable[str]) -> Iterator[Spelling]:
-    """The spellings of a person. An id may be what a submission is called."""
+    """Yields all spellings of a person. Ids are included, since a submission may be named after one."""
     for name in names:
         yield from _of_name(name)
     for value in ids:
@@ -119,5 +119,5 @@ def _of_name(name: str) -> list[Spelling]:
 
 @functools.cache
 def team_spelling(name: str, *, is_canvas: bool = False) -> str:
-    """Returns what is left of a team's name in the name of its file."""
+    """Normalises a team's name as Canvas or Moodle does in the name of the team's file."""
     return canvas.team_spelling(name) if is_canvas else moodle.team_spelling(name)

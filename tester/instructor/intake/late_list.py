@@ -1,6 +1,6 @@
-"""Reads lists of who is late: one's own, and those that Moodle, Canvas, Gradescope and GitHub Classroom export.
+"""Reads lists of who is late: the instructor's own, or an export of Moodle, Canvas, Gradescope or GitHub Classroom.
 
-late.csv --read_late_lists--> LateList: each line, with its time or its days
+late.csv --read_late_lists--> LateList: each row, with its hand-in time or its days late
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ EXTENSION = "extension"
 _DAYS = ("days late", "late days")
 _TIMES = ("timestamp", "submission time", "submission timestamp", "submitted at")
 _SOURCES = ((gradescope.LATENESS,), (moodle.MODIFIED,), (canvas.SECONDS_LATE,), _DAYS, _TIMES)
-"""The columns that may say how late somebody is. The first that a list has decides."""
+"""The columns that can give a student's lateness, in order of preference."""
 
 
 @dataclass(frozen=True)
@@ -38,11 +38,11 @@ class LateList:
     """A list of who is late.
 
     Attributes:
-        lines: each student's line, with what it says of the time, and with the days if it has no time.
-        has_times: the days were counted from the due date.
-        empty: the students whose line does not say it, in a list that one wrote oneself.
-        is_whole_class: it is a course system's, which also names those whose work is not being graded.
-        near_a_change: the students whose days depend on a time zone, which the course does not name.
+        lines: (row, arrival, days late) for each student. The days are 0 if the arrival has a time.
+        has_times: whether the list has timestamps, whose lateness is counted from the course's due date.
+        empty: the students whose lateness is left blank in an instructor's own list.
+        is_whole_class: whether a course system exported the list. It then also has students who are not being graded.
+        near_a_change: the students whose days late depend on summer time, if the course names no time zone.
         ignored: warnings about what else is in the file.
     """
 
@@ -55,11 +55,7 @@ class LateList:
 
 
 def due_of(course: Course, option: str) -> datetime.datetime:
-    """The due date of the graded parts.
-
-    Raises:
-        UsageError: there is none, which `option` needs.
-    """
+    """Returns the due date of the graded parts. If there is none, raises a `UsageError` that names `option`."""
     due = course.due_date()
     if due is None:
         raise UsageError(f"{option} needs the due date: write due = … in course.toml")
@@ -69,13 +65,13 @@ def due_of(course: Course, option: str) -> datetime.datetime:
 def extension_in(
     row: SheetRow, parts: Sequence[str], course: Course, *, is_known: Callable[[float], bool] = lambda until: False
 ) -> tuple[float, float | None]:
-    """A line's extension for `parts`: (days, None), or (0, the new deadline in seconds since 1970).
+    """Parses a row's extension for `parts`. Returns (days, None), or (0, the new deadline in seconds since 1970).
 
     Args:
-        is_known: whether this deadline was accepted before. The due date may have moved past it since.
+        is_known: returns whether a deadline was accepted before. It is then valid even if the due date is now later.
 
     Raises:
-        UsageError: its cell has neither, it moves the deadline forward, or the parts have no common due date.
+        UsageError: the cell is malformed, the extension ends before the due date, or the parts have no common due date.
     """
     text, days, until = row.cells.get(EXTENSION, ""), 0.0, None
     if found := re.fullmatch(r"([+-]?[\d.,]+) *(?:days?)?", text or "0", re.IGNORECASE):
@@ -94,14 +90,14 @@ def extension_in(
 
 
 def has_no_submission(row: SheetRow) -> bool:
-    """Whether Moodle, Gradescope or Canvas says in this line that nothing was handed in."""
+    """Whether this row from Moodle, Gradescope or Canvas states that nothing was handed in."""
     return (
         moodle.has_no_submission(row) or gradescope.has_no_submission(row) or row.cells.get(canvas.SECONDS_LATE) == ""
     )
 
 
 def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
-    """Returns warnings about what a course system's list says of submissions, given as (student, line)."""
+    """Returns warnings about Moodle's drafts and Canvas's late policy. `named` holds (student's name, row) pairs."""
 
     def names(has: Callable[[SheetRow], object]) -> str:
         return some([*dict.fromkeys(name for name, row in named if has(row))])
@@ -119,7 +115,7 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
 
 
 def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
-    """The list in the file at `path`: once, or for each encoding that it may have.
+    """Yields the list in the file at `path`. If the encoding is unknown, yields one list for each candidate.
 
     Raises:
         UsageError: the file cannot be read, a line is invalid, or it has times but the course has no due date.
@@ -183,9 +179,10 @@ def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
 def _span(
     row: SheetRow, source: str, due: datetime.datetime | None, course: Course
 ) -> tuple[datetime.datetime, float] | None:
-    """A student's due date, and the time of the hand-in in seconds since 1970; None if they are unknown.
+    """Returns a student's due date and hand-in time (in seconds since 1970), or None if they are unknown.
 
-    A course system gives the elapsed time, and respects extensions. So its due date is counted back from the hand-in.
+    A course system exports how late the work is, with extensions applied. In that case the student's due date is
+    computed by subtracting the lateness from the hand-in time.
     """
     if due is not None:
         text = row.cells.get(source)
@@ -196,7 +193,7 @@ def _span(
     at = _handed_in_at(row, course.timezone or zone)
     if not seconds and (at is None or due is None):
         return None
-    if not seconds and at is not None and due is not None:  # after the course's date, it has had an extension
+    if not seconds and at is not None and due is not None:  # on time after the due date means an extension
         return datetime.datetime.fromtimestamp(max(at, due.timestamp()), zone), at
     if at is not None:
         due = datetime.datetime.fromtimestamp(round(at) - seconds, zone)
@@ -212,7 +209,7 @@ def _handed_in_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
 
 
 def _seconds_late(row: SheetRow, source: str) -> float:
-    """The seconds in a line of a course system. An empty cell means on time."""
+    """Returns the seconds late in a row of a course system's export. An empty cell means on time."""
     if source == moodle.MODIFIED:
         return min(moodle.seconds_late(row), _MOST_DAYS * DAY_S)
     text = row.cells.get(source)
@@ -224,7 +221,7 @@ def _seconds_late(row: SheetRow, source: str) -> float:
 
 
 def _number(text: str, where: str, unit: str, most: float) -> float:
-    """A number, also with a decimal comma."""
+    """Parses a number, which may have a decimal comma. Raises `UsageError` unless it is within ±`most`."""
     try:
         number = float(text.replace(",", ".", 1) if "." not in text else text)
     except ValueError:

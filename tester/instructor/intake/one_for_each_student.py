@@ -1,7 +1,7 @@
-"""Turns what was read of a class into one submission for each student.
+"""Turns the files that were read from a class into one submission for each student.
 
-A course system's download may have several files of a student, and one file of several students. Who these
-students are is for the roster to say.
+A course system's download may have several files for one student, or one file for several students. Matching these
+students with the roster happens later.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ class Taken:
 
     Attributes:
         committed_at: for a git repository, when its graded files were last changed, in seconds since 1970.
-        among: the folder or archive of many submissions that it was in; "" if it was named itself.
-        handed_in: the name of its file or folder.
-        owners: whose it is, if a course system's name says so.
+        among: the class's folder or archive that contained the submission, or "" if the user named it directly.
+        handed_in: the name of the submission's file or folder.
+        owners: its authors, if a course system named the file.
     """
 
     result: Submission | Refusal
@@ -37,12 +37,12 @@ class Taken:
 
     @property
     def original(self) -> str:
-        """The name of the student, or that under which it was handed in."""
+        """The student's name, or the name under which the submission was handed in."""
         return self.result.original or self.result.name
 
 
 def one_for_each_student(read: Sequence[Taken]) -> list[Taken]:
-    """One submission for each owner in a download; those without a course system's name stay as they are."""
+    """Returns one submission for each owner in a download. Submissions without an owner are returned unchanged."""
     groups: dict[tuple[str, str, str], dict[str, Taken]] = {}
     for taken in read:
         for owner in taken.owners:
@@ -55,10 +55,9 @@ def one_for_each_student(read: Sequence[Taken]) -> list[Taken]:
 
 
 def one_of(files: Mapping[str, Taken]) -> Taken:
-    """The one of a student's files that is the submission: the only one that can be graded.
+    """Chooses a student's submission from `files`, which maps each file name to the result of reading that file.
 
-    Args:
-        files: the name of each file -> the result of reading it.
+    Returns a refusal if no file can be graded, or if several can and they differ.
     """
     if len(files) == 1:
         return next(iter(files.values()))
@@ -77,7 +76,7 @@ def one_of(files: Mapping[str, Taken]) -> Taken:
 
 
 def _refused(chosen: Taken, reason: str, files: Mapping[str, Taken]) -> Taken:
-    """Refuses all `files` of a student under the name of the `chosen` one."""
+    """Returns one refusal for all `files` of a student, under the name of `chosen`."""
     results = [each.result for each in files.values()]
     hashes = sorted(each.content if isinstance(each, Refusal) else each.digest for each in results)
     content, first = hashlib.sha256(" ".join(hashes).encode()).hexdigest(), chosen.result

@@ -2,8 +2,8 @@
 
     PATH or PATH@REV --find--> submissions --read, each in its own process--> one Submission or Refusal for each student
 
-A class may be as a course system's download has it: see `tester.instructor.intake.download_names`.
-What cannot be graded is refused, with a reason; the others are graded.
+A class may be a course system's download, unchanged: see `tester.instructor.intake.download_names`.
+A submission that cannot be graded is refused with a reason, and does not stop the others.
 """
 
 from __future__ import annotations
@@ -53,13 +53,13 @@ __all__ = [
 ]
 
 Deadlines = Callable[[str], float | None]
-"""The name of a repository's folder -> its deadline in seconds since 1970, or None."""
+"""Returns the deadline for a repository's folder name, in seconds since 1970, or None."""
 
 _FEW = 5
-"""This many folders with a raft/ are taken for a class without asking; fewer may be versions of one student's work."""
+"""An archive with fewer submissions than this gets a warning, since they may be versions of one student's work."""
 _MOST_METADATA = 64 << 20
 _MOST_ARCHIVES = 8
-"""The most archives of one student that are opened to find the submission."""
+"""At most this many archives of one student are opened to find the submission."""
 
 _BUNDLE = ".bundle"
 _LOOSE = (*OTHER_ARCHIVES, ".py", _BUNDLE)
@@ -79,18 +79,18 @@ def take_all(
     Args:
         arguments: paths of submissions, or of folders or archives of many; for git repositories also `path@rev`.
         parts: the parts that are graded; see `files_of`.
-        until: commits after that time are ignored.
+        until: gives each repository's deadline. Later commits are ignored.
 
     Raises:
         UsageError: a path does not exist, nothing in it is a submission, or git is needed but not installed.
     """
-    skeleton()  # cached here, so that the processes which read do not each make it
+    skeleton()  # fills the cache, so that the child processes do not each build the skeleton
     read = [taken for argument in arguments for taken in _take_argument(argument, parts, until)]
     return sorted(one_for_each_student(read), key=lambda each: each.result.name)
 
 
 def passed_over(arguments: Sequence[str]) -> list[str]:
-    """The entries in folders of many submissions that `take_all` ignores, since they are not submissions."""
+    """Returns the entries in a class's folder or archive that `take_all` ignores because they are not submissions."""
     found = []
     for folder in [_class_in(Path(argument)) for argument in arguments if _is_of_many(Path(argument))]:
         entries = _entries(folder)
@@ -101,7 +101,7 @@ def passed_over(arguments: Sequence[str]) -> list[str]:
 
 
 def doubtful(taken: Sequence[Taken]) -> list[str]:
-    """Warnings about folders and archives that were taken for a class, but may be one student's work."""
+    """Returns warnings about folders and archives that were treated as a class, but may be one student's work."""
     among: dict[str, list[str]] = {}
     for each in taken:
         if not each.owners and Path(each.among).name != "submissions":
@@ -114,7 +114,7 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
     ]
 
 
-# ------------------------------------------------------------------ finding them
+# ------------------------------------------------------------------ finding submissions
 
 
 def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> Iterator[Taken]:
@@ -141,7 +141,7 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
 
 
 def _with_content(taken: Taken, argument: Path) -> Taken:
-    """Gives a refusal the hash of what was handed in. `argument` is that, or the class that it is in."""
+    """Adds the upload's hash to a refusal. `argument` is the path of the upload, or of the class that contains it."""
     if not isinstance(taken.result, Refusal):
         return taken
     place, entry = (Path(taken.among), taken.handed_in) if taken.among else (argument, "")
@@ -160,7 +160,7 @@ def _is_of_many(path: Path) -> bool:
 
 
 def _class_in(folder: Path) -> Path:
-    """The folder that contains the class: `folder`, or the only one in it, if that is a course system's download."""
+    """Returns the class's folder: `folder` itself, or its only subfolder if that is a course system's download."""
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry)]
     if len(entries) != 1 or entries[0].is_symlink() or not entries[0].is_dir() or not _is_of_many(entries[0]):
         return folder
@@ -169,7 +169,7 @@ def _class_in(folder: Path) -> Path:
 
 
 def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines) -> Iterator[Taken]:
-    """Reads the submissions in a folder of many."""
+    """Reads the submissions in a class's folder."""
     folder = _class_in(path)
     owners = _owners([entry.name for entry in _entries(folder)], folder.resolve().name, lambda: FolderSource(folder))
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry) or entry.name in owners]
@@ -194,7 +194,7 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
 def _owners(
     names: Collection[str], folder: str, source: Callable[[], SubmissionSource]
 ) -> dict[str, tuple[Owner, ...]]:
-    """The owner of each submission in a download. Gradescope's list is read from `source`, which has the same files."""
+    """Returns the owners of each submission in a download. Gradescope's metadata file is read from `source`."""
     found: dict[str, tuple[Owner, ...]] = {name: (owner,) for name, owner in owners_in(names, folder).items()}
     if METADATA in names:
         submitters = _submitters(source)
@@ -207,11 +207,7 @@ def _owners(
 
 
 def _submitters(source: Callable[[], SubmissionSource]) -> dict[str, list[tuple[str, str, str]]]:
-    """Reads Gradescope's list in a process of its own.
-
-    Raises:
-        UsageError: that does not work, so nobody knows whose the submissions are.
-    """
+    """Reads Gradescope's metadata file in a child process. Raises `UsageError` if that fails."""
 
     def read() -> dict[str, list[tuple[str, str, str]]]:
         try:
@@ -236,7 +232,7 @@ def _entries(folder: Path) -> list[Path]:
 
 
 def _may_be_submitted(entry: Path) -> bool:
-    """Whether an entry in a folder of many may be a submission, rather than a list of names or earlier grades."""
+    """Whether an entry in a class's folder may be a submission, rather than a list of names or earlier grades."""
     if is_passed_over([entry.name]) or (entry / GRADES).exists():
         return False
     if entry.name.lower().endswith(_DOCUMENTS) and entry.is_file():
@@ -245,7 +241,7 @@ def _may_be_submitted(entry: Path) -> bool:
 
 
 def _owned(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
-    """`taken` with its owners, if it is what is called `name`, and not from a class inside that."""
+    """Returns `taken` with the file name `name` and its owners. A submission from a nested class stays unchanged."""
     if taken.among:
         return taken
     return replace(taken, handed_in=readable(name), owners=owners.get(name, ()))
@@ -258,8 +254,8 @@ def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bo
     """Reads a file that was handed in.
 
     Args:
-        is_one: it is known to be one student's.
-        is_alone: the user has named it, so that it may also be a class without the names of a course system.
+        is_one: the file is known to be one student's.
+        is_alone: the user named the file directly, so it may be a class even if it is not a course system's download.
     """
     if not is_archive(path) and (is_one or _is_loose(path.name)):
         yield _refusal(path.stem, _why_loose(path.name))
@@ -270,7 +266,7 @@ def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bo
 
 
 def _why_loose(name: str) -> str:
-    """Why the file `name`, which is no archive that can be read, is refused."""
+    """Returns the reason for refusing the file `name`, which is not a readable archive."""
     if name.lower().endswith(".py"):
         return f"{name} is a single file; hand in an archive or a folder with the whole package, such as raft/"
     if name.lower().endswith(_BUNDLE):
@@ -315,7 +311,7 @@ def _is_loose(name: str) -> bool:
 
 
 def _passed_over_in(path: Path) -> list[str]:
-    """The files in an archive of a class that are nobody's."""
+    """Returns the files in a class's archive that belong to no student."""
 
     def look() -> list[str]:
         archive = ClassArchive(path, only_downloads=False)
@@ -332,7 +328,7 @@ def _passed_over_in(path: Path) -> list[str]:
 def _take_from_archive(
     path: Path, name: str, said: dict[str, Any], archives: list[bytes], parts: Collection[str]
 ) -> Taken:
-    """The submission of one student in an archive of many: a folder that was read, or archives inside."""
+    """Returns one student's submission from a class's archive: the folder that was read, or else an inner archive."""
     if archives and ("loose" in said or "nothing" in said):
         return _take_inner(
             plain_name(name) if "loose" in said else name, lambda: archive_source(path, is_class=True), archives, parts
@@ -375,7 +371,7 @@ def _compared(taken: Taken, beside: Submission | Refusal) -> Taken:
 
 
 def _take_student(folder: Path, parts: Collection[str]) -> Taken:
-    """Reads a student's folder. If it has no graded package, the submission is an archive in it."""
+    """Reads a student's folder. If it has no graded package, looks for the submission in the archives inside it."""
     name = folder.resolve().name
 
     def look() -> dict[str, Any]:
@@ -396,7 +392,7 @@ def _take_inner(
     """Reads the archives of one student that are inside `source`, and chooses the one that is the submission.
 
     Args:
-        archives: their paths there, as bytes: not every name is text.
+        archives: their paths in `source`, as bytes, because a file name may not be valid UTF-8.
     """
     found: dict[str, Taken] = {}
     for path in map(os.fsdecode, archives[:_MOST_ARCHIVES]):
@@ -408,7 +404,7 @@ def _take_inner(
     return one_of(found)
 
 
-# ------------------------------------------------------------------ taking one
+# ------------------------------------------------------------------ reading one submission
 
 
 def _take(name: str, make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> Taken:

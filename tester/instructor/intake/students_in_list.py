@@ -1,4 +1,4 @@
-"""The columns of a list that say who a line is about, and the list of names that `--names` takes."""
+"""Reads the columns that identify a student in a list, and the file given to `--names`."""
 
 from __future__ import annotations
 
@@ -25,29 +25,29 @@ _OTHERS = (
     "id number", "student id", "github username", "student repository name", "roster identifier", "login id",
 )  # fmt: skip
 _NUMBERS = {column: system.NAME for system in (moodle, canvas, gradescope) for column in system.NUMBER_COLUMNS}
-"""Columns with the numbers that a course system puts into the names of hand-ins. The first of a system counts."""
+"""Columns with the numbers that each course system puts into file names. If a system has several, the first counts."""
 WHO = frozenset((*_NAMES, *_FIRST, *_LAST, *_OTHERS, *_NUMBERS))
-"""The columns that say who a line is about."""
+"""All columns that identify a student."""
 TEAM = ("team", "team name", "group", "group name")
 """The columns that say in which team a student is."""
 EXPORTED = re.compile("|".join(system.OTHER_COLUMNS for system in (moodle, canvas, gradescope, github)))
-"""The other columns that course systems write. Any further one was added by somebody who expects it to count."""
+"""Matches the other columns that course systems export. Any further column was added by hand, and gets a warning."""
 
 _NOTHING = ("", "-", "n/a")
 
 _STUDENT = ("student", "roster identifier", "identifier")
-"""The columns that `--names` takes the student from: its own, and those of GitHub Classroom's lists."""
+"""The columns from which `--names` takes the student: its own column, and those of GitHub Classroom's lists."""
 
 
 def name_in(row: SheetRow) -> str:
-    """The student's name in a line; "" if it has none."""
+    """Returns the student's name in `row`, falling back on an id or the team. Returns "" if there is none."""
     both = [row.first(_FIRST), row.first(_LAST)]
     name = row.first(_NAMES) or " ".join(filter(None, both)) or row.first((*_OTHERS, *_NUMBERS, *TEAM))
     return plain(name)
 
 
 def identity_in(row: SheetRow) -> Identity:
-    """What a line says of its student. The name is "" if it names only a team."""
+    """Returns the identity of the student in `row`. Its name is "" if the row names only a team."""
     alone = replace(row, cells={column: row.cells[column] for column in WHO.difference(TEAM) & row.cells.keys()})
     cells, numbers = alone.cells, numbers_in(row)
     names = [cells.get(column, "") for column in _NAMES]
@@ -74,7 +74,7 @@ def students_of(rows: Iterable[SheetRow]) -> list[SheetRow]:
 
 
 def numbers_in(row: SheetRow) -> dict[str, str]:
-    """System -> its number for the student in a line, which Moodle writes as “Participant 123”."""
+    """Maps each course system to its number for the student in `row`. Moodle writes it as “Participant 123”."""
     numbers: dict[str, str] = {}
     for column, system in _NUMBERS.items():
         found = re.fullmatch(r"(?:\S+ )?(\d+)", row.cells.get(column, ""))
@@ -84,10 +84,10 @@ def numbers_in(row: SheetRow) -> dict[str, str]:
 
 
 def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) -> dict[str, str]:
-    """Reads the list of `--names`; returns each name of a submission, as `alike` gives it, with the student's.
+    """Reads the file of `--names`. Maps each submission's name, normalised by `alike`, to the student's name.
 
     Args:
-        warn: is told what in the file is ignored.
+        warn: is called with a warning for each part of the file that is ignored.
 
     Raises:
         UsageError: the file cannot be read, or gives two students for one name.

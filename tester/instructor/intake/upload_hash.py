@@ -16,7 +16,7 @@ __all__ = ["upload_hash"]
 
 
 def upload_hash(place: Path, entry: str = "") -> str:
-    """Returns the hash of the file or folder at `place`, or of its `entry` if it is a class.
+    """Returns the hash of the file or folder at `place`. If `place` holds a class, `entry` names the upload in it.
 
     Only paths and contents count, so a download has the same hashes whether it is zipped or unpacked.
 

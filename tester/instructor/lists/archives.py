@@ -23,7 +23,7 @@ _TARS: dict[tuple[str, ...], Callable[[bytes], bytes]] = {
 
 
 def zipped(files: Mapping[str, bytes]) -> bytes:
-    """A zip of `files`: path -> content."""
+    """Returns a zip archive of `files`, which maps each path to its content."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w") as archive:
         for path, content in sorted(files.items()):
@@ -34,7 +34,7 @@ def zipped(files: Mapping[str, bytes]) -> bytes:
 
 
 def packed(files: Mapping[str, bytes], name: str) -> bytes:
-    """An archive of `files` that fits the ending of `name`: a tar file, or else a zip."""
+    """Returns a tar archive of `files` if `name` has a tar extension, such as `.tgz`, and a zip archive otherwise."""
     compress = next((each for endings, each in _TARS.items() if name.lower().endswith(endings)), None)
     if compress is None:
         return zipped(files)

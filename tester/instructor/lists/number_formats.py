@@ -18,7 +18,7 @@ _Time = datetime.date | datetime.time | datetime.timedelta
 
 
 def formatted(value: str | float | _Time, number_format: str) -> str:
-    """The text of a cell, from its value as openpyxl reads it."""
+    """Returns the text that a cell shows, given its value as openpyxl reads it."""
     sections: list[list[str]] = [[]]  # for positive numbers, negative numbers, zero and text
     for token in _TOKEN.findall(number_format or "General"):
         if token == ";":
@@ -91,7 +91,7 @@ def _number(number: Decimal, tokens: list[str]) -> str:
 
 
 def _time(value: _Time, tokens: list[str]) -> str:
-    """A date, a time as h:mm:ss, or both. Units of the time that the sheet hides are 0."""
+    """Formats a date, a time as hh:mm:ss, or both. Units that the format hides, such as seconds, are written as 00."""
     codes = _codes(tokens) or "ydhms"
     if isinstance(value, datetime.timedelta):
         date, seconds = "-" * (value.days < 0), round(abs(value.total_seconds()))

@@ -16,42 +16,40 @@ from tester.base.pages.markup import visible
 __all__ = ["cell", "csv_text", "is_formula", "plain", "plain_lines", "unescaped"]
 
 LONGEST = 600
-"""The most characters of a text that are shown; a longer one ends in …."""
+"""Texts with more characters than this are cut off with an ellipsis."""
 
 _FORMULA = ("=", "+", "-", "@", "\t", "\r", "\n", "|", "%")
 """First characters of spreadsheet formulas; old programs use | and %."""
 _BEFORE_FORMULA = re.compile(
     r"""(?:^|[,;|\t\r\n])(?:"|[^\S\t\r\n])*(?=[=+@-]) | ^(?=[|%]) | [ :]"*(?==[^\s=]|[=+@-]\S{0,99}[(|!])""", re.VERBOSE
 )
-"""Quotes protect a cell only under its own separator. After a blank or a colon, prose such as `late -5` stays."""
+"""Matches where a formula could begin. Quoting is not enough, since a spreadsheet may split at another separator.
+
+After a space or a colon the pattern is narrower, so that prose such as `late -5` stays unchanged.
+"""
 
 
 def plain(text: str, longest: int = LONGEST) -> str:
-    """`text` as one line of at most `longest` characters, without invisible ones."""
+    """Returns `text` as one line of at most `longest` characters, without invisible characters."""
     line = re.sub(r"\s*[\r\n]+\s*", " ", visible(text[: 4 * longest])).strip()
     return line if len(line) <= longest and len(text) <= 4 * longest else line[: longest - 1].rstrip() + "…"
 
 
 def plain_lines(data: bytes, most: int) -> tuple[str, bool]:
-    """The text of a file, with its lines but without invisible characters.
+    """Decodes at most `most` bytes of a file, keeping its line breaks but no invisible characters.
 
-    Args:
-        most: the most bytes to show.
-
-    Returns:
-        the text, and whether it is complete.
+    Returns the text, and whether that is the whole file.
     """
     text = data[:most].decode("utf-8", "replace").replace("\r\n", "\n").replace("\r", "\n")
     return visible(text), len(data) <= most
 
 
 def is_formula(text: str) -> bool:
-    """Whether a spreadsheet may treat `text` as a formula."""
     return text.startswith(_FORMULA)
 
 
 def cell(text: str) -> str:
-    """`text` for a cell in a CSV file. An apostrophe before a formula makes it text."""
+    """Returns `text` made safe for a CSV cell. Formulas get a leading apostrophe, which turns them into text."""
     return _escaped(plain(text))
 
 
@@ -60,12 +58,12 @@ def _escaped(text: str) -> str:
 
 
 def unescaped(text: str) -> str:
-    """`text` without the apostrophes that `cell` adds."""
+    """Removes the apostrophes that `cell` adds."""
     return re.sub(r"""(?<![^\s,;|:"])'(?=[=+@|%-])""", "", text)
 
 
 def csv_text(lines: Iterable[Iterable[str]]) -> str:
-    """A CSV file without formulas. Negative numbers and Moodle's `-` stay, unless they begin a line."""
+    """Returns CSV text with formulas escaped. Negative numbers and Moodle's `-` are escaped only in column 1."""
     out = io.StringIO()
     csv.writer(out, lineterminator="\n").writerows(
         (text if at and re.fullmatch(r"-[\d.,]*", text) else _escaped(text) for at, text in enumerate(line))

@@ -2,7 +2,7 @@
 
     late.csv --read_tables--> Table: columns, rows with their line numbers
 
-What is above the line with the columns' names is ignored, and so are empty lines.
+Lines above the header are ignored, and so are empty lines.
 """
 
 from __future__ import annotations
@@ -31,18 +31,18 @@ _Lines = Iterator[tuple[int, list[str]]]
 
 _MOST_BYTES = 64 << 20
 _MOST_ABOVE = 20
-"""The columns' names are looked for in this many lines."""
+"""The header must be within this many lines of the top."""
 _SEPARATORS = (",", ";", "\t", "|")
 _CODE_PAGES = (
     "cp1252", "cp1250", "mac_roman", "cp1251", "cp1253", "cp1254", "cp1257", "cp850", "gb18030", "big5", "cp932",
     "cp949",
 )  # fmt: skip
-"""What Excel writes where CSV is not UTF-8, by the country. Nothing in the file says which one it is."""
+"""The encodings in which Excel saves CSV, depending on the country. A file does not declare which one it uses."""
 _ERROR = re.compile(r"#(N/A|NAME\?|(DIV/0|NULL|NUM|REF|VALUE|SPILL|CALC|ERROR|UNCALCULATED)!)|Err:\d{3}")
 
 
 class _Cells(UserDict[str, str]):
-    """Raises `UsageError` when a cell with an error is read. Otherwise all whose team is #N/A would be one team."""
+    """A row's cells. Reading an error value raises `UsageError`, so that #N/A is never taken for a team's name."""
 
     where = ""
 
@@ -58,11 +58,11 @@ class _Cells(UserDict[str, str]):
 
 @dataclass(frozen=True)
 class SheetRow:
-    """A line of a table.
+    """A row of a table.
 
     Attributes:
         where: the file and the line, for messages.
-        cells: column -> text without blanks around it, for columns that have a name.
+        cells: the stripped text of each named column.
         written: the cells as they are in the file, one for each column.
     """
 
@@ -71,19 +71,19 @@ class SheetRow:
     written: tuple[str, ...] = ()
 
     def first(self, columns: Collection[str]) -> str:
-        """The first text that is not empty in some columns; "" if there is none."""
+        """Returns the first non-empty cell among `columns`, or "" if all are empty."""
         return next((self.cells[column] for column in columns if self.cells.get(column)), "")
 
 
 @dataclass(frozen=True)
 class Table:
-    """A list.
+    """The header and rows of a CSV file or a sheet.
 
     Attributes:
-        columns: their names in small letters, with blanks between words: `Lateness (H:M:S)` is `lateness h m s`.
-        written: their names as they are in the file.
+        columns: the column names as lower-case words: `Lateness (H:M:S)` becomes `lateness h m s`.
+        written: the column names as they are in the file.
         other_sheets: the names of a workbook's sheets that were not read.
-        numbers: the place of each column in a workbook, from 1. Its empty columns are not among `columns`.
+        numbers: each column's position in a workbook, from 1. `columns` omits a workbook's empty columns.
     """
 
     columns: tuple[str, ...]
@@ -93,7 +93,7 @@ class Table:
     numbers: tuple[int, ...] = ()
 
     def ignored(self, path: Path, is_known: Callable[[str], bool]) -> list[str]:
-        """A warning that names the sheets that were not read, and the columns with content that are not known."""
+        """Returns a warning that names the unread sheets and the unknown columns with content, if there are any."""
         names = [
             f"column {plain(self.written[at])!r}" if column else f"column {number}, which has no name"
             for at, (column, number) in enumerate(zip(self.columns, self.numbers or itertools.count(1), strict=False))
@@ -103,26 +103,22 @@ class Table:
         return [f"{path}: ignored: {', '.join(names)}"] if names else []
 
     def check_once(self, path: Path, columns: Collection[str]) -> None:
-        """Checks that none of these columns occurs twice: `SheetRow.cells` has only the last of a name.
-
-        Raises:
-            UsageError: one does.
-        """
+        """Raises `UsageError` if one of `columns` occurs twice, since `SheetRow.cells` would keep only the last."""
         for column, written in zip(self.columns, self.written, strict=True):
             if column in columns and self.columns.count(column) > 1:
                 raise UsageError(f"{path} has several columns called {plain(written)!r}: remove all but one")
 
 
 def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bool], expected: str) -> Iterator[Table]:
-    """The table in the file at `path`: once, or for each encoding that it may have.
+    """Yields the table in the file at `path`. If the encoding is unknown, yields one table for each candidate.
 
     Args:
-        option: the option that names the file, for messages.
-        is_header: whether a line with these columns is the one with the columns' names.
-        expected: what that line must have, for messages.
+        option: the command-line option that names the file, for messages.
+        is_header: returns whether a row with these cells is the header.
+        expected: the columns that the header must have, for messages.
 
     Raises:
-        UsageError: the file cannot be read, or has no such line.
+        UsageError: the file cannot be read, or has no header.
     """
     data = list_bytes(path, option)
     if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
@@ -139,11 +135,7 @@ def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bo
 
 
 def list_bytes(path: Path, option: str) -> bytes:
-    """Returns the content of a list.
-
-    Raises:
-        UsageError: the file cannot be read, or is too large.
-    """
+    """Returns the file's content. Raises `UsageError` if it cannot be read or is too large."""
     with on_os_error(f"{option} {path} cannot be read"), path.open("rb") as file:
         data = file.read(_MOST_BYTES + 1)
     if len(data) > _MOST_BYTES:
@@ -152,7 +144,7 @@ def list_bytes(path: Path, option: str) -> bytes:
 
 
 def _from_csv(text: str) -> Iterator[_Lines]:
-    """Yields the lines of a CSV file, for each separator that it may have. They are parsed as they are taken."""
+    """Yields a lazy iterator over the rows of a CSV text for each separator that the text may use."""
     said = re.match(r"sep=(.)\r?\n", text, re.IGNORECASE)  # Excel's own line, which names the separator
     for separator in [said[1]] if said else _SEPARATORS:
         yield enumerate(

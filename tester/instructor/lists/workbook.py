@@ -1,6 +1,6 @@
 """Reads the first visible sheet of an Excel workbook as the text that it shows.
 
-The cost depends on the cells of that sheet that have content. Other sheets are read only up to their first such cell.
+Reading time depends only on that sheet's non-empty cells. Other sheets are read up to their first non-empty cell.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class Sheet:
     """The rows and columns of a sheet that have content. Both are numbered from 1.
 
     Attributes:
-        lines: a row's number -> its text in each of `columns`.
+        lines: maps each row number to the row's text in each of `columns`.
         others: the names of the other sheets that are not empty.
     """
 
@@ -36,10 +36,10 @@ class Sheet:
 
 
 def read_workbook(path: Path, data: bytes) -> Sheet:
-    """Reads `data`, the content of the file at `path`. A merged cell belongs to each of its rows.
+    """Parses `data`, the content of the file at `path`. A merged cell's text is repeated in each row that it spans.
 
     Raises:
-        UsageError: it is no workbook that can be read, or openpyxl is not installed.
+        UsageError: the file is not a readable workbook, or openpyxl is not installed.
     """
     how = "save it as CSV UTF-8"
     if not data.startswith(b"PK"):
@@ -59,7 +59,7 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
             for row, column, text in _cells(first, merged):
                 rows.setdefault(row, {})[column] = text
             others = tuple(sheet.title for sheet in rest if next(_cells(sheet, []), None))
-    except Exception as error:  # whatever the library raises over a file that is no workbook
+    except Exception as error:  # openpyxl raises many kinds of error for a file that is not a workbook
         raise UsageError(f"{path} cannot be read as an Excel workbook ({str(error)[:100]}); {how}") from None
     for area in merged:
         text = rows.get(area.min_row, {}).get(area.min_col, "")

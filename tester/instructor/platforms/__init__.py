@@ -1,1 +1,1 @@
-"""What the lab assumes of each course system. Nothing here knows about a term or a grading."""
+"""The lab's assumptions about each course system's formats. These modules do not depend on a term or a grading."""

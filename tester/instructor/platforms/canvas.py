@@ -1,8 +1,8 @@
 """What the lab assumes of Canvas: its download, its list of submissions, and its gradebook.
 
-    mullerzoe_LATE_12346_678902_hand-in.zip     a file of the download: the student's number, then the file's
+    mullerzoe_LATE_12346_678902_hand-in.zip     a downloaded file: 12346 is the student's ID, 678902 the file's
 
-A team's file has the number of one member. A report is uploaded under the name of the submitted file.
+A team's file has the ID of one member. A report is uploaded under the name of the submitted file.
 Source: `Tardiness` and `apply_late_policy` in Canvas's app/models/submission.rb.
 """
 
@@ -43,14 +43,14 @@ __all__ = [
 
 NAME = "Canvas"
 ID = "canvas user id"
-"""The kind of id under which the roster keeps Canvas's number, which never changes."""
+"""The roster's label for Canvas's user ID. A student's ID in Canvas never changes."""
 NUMBER_COLUMNS = (ID, "id", "user id")
 OTHER_COLUMNS = r"(canvas )?group id"
 """A pattern for exported columns that say nothing about a student's identity or lateness."""
 SECONDS_LATE, DEDUCTED, UNCOUNTED = "seconds late", "points deducted", "late without a time"
-"""The cells of an entry in the list of submissions; see `_cells_of_entry`."""
+"""The column names that `_cells_of_entry` gives to fields of Canvas's list of submissions."""
 POINTS_POSSIBLE = "points possible"
-"""The first cell of the gradebook's row with the maximum of each assignment."""
+"""The first cell of the gradebook row that holds each assignment's maximum points."""
 TEST_STUDENT = "studenttest"
 """The test student's name in a download."""
 LATE_POLICY = (
@@ -66,7 +66,7 @@ _ANONYMOUS_FILE = re.compile(
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
-    """Returns the owner of each of `names` that is a file of Canvas's download."""
+    """Returns the owner of each file in `names` that is named as in a Canvas download."""
     owners, files = {}, []
     for name in names:
         if found := _ANONYMOUS_FILE.fullmatch(readable(name)):
@@ -78,13 +78,16 @@ def owners_in(names: Iterable[str]) -> dict[str, Owner]:
 
 
 def joined_names(name: str) -> list[str]:
-    """Returns how a file may spell `name`: last name first, without blanks. Without a comma, any word may begin it."""
+    """Returns the possible spellings of a student's `name` in a file name: last name first, without spaces.
+
+    Unless `name` has a comma, the last name could begin at any word, so each rotation of the words is returned.
+    """
     words = name.split()
     return [re.sub(r"\W", "", "".join(words[at:] + words[:at])) for at in range(1 if "," in name else len(words))]
 
 
 def team_spelling(name: str) -> str:
-    """Returns what is left of a team's name in the name of its file: only letters and digits."""
+    """Reduces a team's name to the letters and digits that Canvas keeps in the name of the team's file."""
     return re.sub(r"[\W_]", "", alike(name))
 
 
@@ -93,24 +96,30 @@ def is_gradebook(columns: Collection[str]) -> bool:
 
 
 def is_test_student(name: str, row: SheetRow) -> bool:
-    """Canvas translates the name of its test student. The login is a SHA-1 hash, and there is no SIS ID."""
+    """Whether `row` is Canvas's test student.
+
+    Its name may be translated, so a SHA-1 login with no SIS ID counts too.
+    """
     login = row.first(("sis login id", "login id"))
     is_hash = re.fullmatch(r"[0-9a-f]{40}", login) is not None and row.cells.get("sis user id") == ""
     return name.lower() in ("student, test", "test student") or is_hash
 
 
 def is_assignment(column: str) -> bool:
-    """The gradebook has the number of an assignment after its name."""
+    """Whether a gradebook column is an assignment: its title then ends in a number in parentheses."""
     return re.fullmatch(r".*\(\d+\)\s*", column, re.DOTALL) is not None
 
 
 def columns_to_upload(gradebook: Table, assignment: int) -> list[int]:
-    """Leaves out the other assignments, whose grades may have changed since the export."""
+    """Returns the indexes of the columns that identify the student, and of `assignment`.
+
+    Other assignments are left out, since their grades may have changed since the export.
+    """
     return [*range(gradebook.columns.index("section") + 1), assignment]
 
 
 def steps(gradebook: Table, assignment: int, *, has_reports: bool, has_deductions: bool) -> list[str]:
-    """Returns what the instructor must do for an upload, in order. Canvas applies its late policy to imports too."""
+    """Returns the instructor's steps for an upload, in order. Canvas applies its late policy to imports too."""
     is_posted_by_hand = any(row.written[assignment].strip() and not any(row.written[:2]) for row in gradebook.rows[:2])
     found = [
         has_deductions and f"{LATE_POLICY}, or late work is charged twice",
@@ -122,9 +131,9 @@ def steps(gradebook: Table, assignment: int, *, has_reports: bool, has_deduction
 
 
 def read_submissions(path: Path) -> list[Table]:
-    """The list of an assignment's submissions as Canvas's API gives it to a browser; empty for other files.
+    """Parses an assignment's submissions as saved from Canvas's API. Returns one table, or [] for other files.
 
-    It comes in pages, which may follow each other in the file.
+    The API sends the list in pages, and the file may hold several pages in a row.
     """
     rows: list[SheetRow] = []
     try:
@@ -142,7 +151,7 @@ def read_submissions(path: Path) -> list[Table]:
 
 
 def _cells_of_entry(entry: dict[str, Any]) -> dict[str, str]:
-    """Follows `Tardiness` in Canvas's app/models/submission.rb.
+    """Converts a submission from Canvas's API into cells, following `Tardiness` in its app/models/submission.rb.
 
     `seconds_late` counts from the due date even if the work is excused, or has the status Extended, None, Missing or a
     custom one. Only `late` says whether it counts. Under the status Late, it is the time that the instructor entered.

@@ -2,9 +2,9 @@
 
     ds-2a_submissions_2026_10_02_T_08_30_00/ds-2a-zoe     a repository: the classroom, the assignment, the account
 
-Each of the three may contain hyphens, so only the name of the download's folder says where the account begins. In
-another folder, a student has another name in each assignment. `tester.course.check.classroom50_result` has the format
-in which it takes points.
+Each of the three may contain hyphens, so only the name of the download's folder shows where the account begins. If the
+folder is renamed, a student gets a different name in each assignment. The format in which Classroom 50 accepts points
+is in `tester.course.check.classroom50_result`.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ ROSTER = frozenset(("username", "first name", "last name"))
 
 
 def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
-    """Each account, as `alike` gives it, -> the student's name. Namesakes have their accounts added.
+    """Maps each account, normalised by `alike`, to the student's name. A shared name gets the account appended.
 
     Raises:
         UsageError: an account has two names.
@@ -48,7 +48,7 @@ def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
 
 
 def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
-    """A warning if a grading seems to add the students of earlier ones again, under other names."""
+    """Returns a warning if no name is in `earlier`, which suggests that the same students now have other names."""
     endings = {name.rpartition("-")[2] for name in earlier}
     is_like_one = any(name.rpartition("-")[2] in endings for name in names)
     if not earlier or not set(names).isdisjoint(earlier) or not (len(names) > 1 or is_like_one):

@@ -6,8 +6,8 @@
                                    --> Classroom 50: result.json, which it publishes and collects
                                    --> GitHub Classroom, which is retired: its reporter
 
-Workflows use public seeds: students can read and change all that runs in their repositories. The side that runs there
-is `tester.course.check`. Sources: the documentation of GitHub Actions, and of the reporter that `_CLASSROOM` names.
+Workflows use public seeds, since students can read and change everything that runs in their repositories. The code that
+runs there is `tester.course.check`. Sources: the documentation of GitHub Actions and of the reporter in `_CLASSROOM`.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ OTHER_COLUMNS = r"assignment (name|url)|(starter code|student repository) url|po
 """A pattern for exported columns that say nothing about a student's identity or lateness."""
 
 PLAIN_WORKFLOW, WORKFLOW = map(Path, WORKFLOWS)
-"""The second is where GitHub Classroom looks for it."""
+"""The paths of the two workflows. GitHub Classroom looks for its workflow at `WORKFLOW`."""
 
 _SET_UP_MINUTES = 5
 
@@ -129,7 +129,10 @@ jobs:
 
 
 def owners_in(names: Iterable[str], folder: str, ending: str = "-submissions") -> dict[str, Owner]:
-    """Returns the owner of each repository in `folder`, if that is named by the assignment and the pattern `ending`."""
+    """Returns the owner of each repository in `names`, if `folder` is the assignment's name followed by `ending`.
+
+    `ending` is a regular expression.
+    """
     assignment, count = re.subn(f"{ending}$", "-", readable(folder))
     own = [name for name in names if count and readable(name).startswith(assignment)]
     return {
@@ -138,10 +141,10 @@ def owners_in(names: Iterable[str], folder: str, ending: str = "-submissions") -
 
 
 def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
-    """Writes the workflow `file`, `PLAIN_WORKFLOW` or `WORKFLOW`, into the students' tree `tree`; returns its path.
+    """Writes a workflow into the students' tree and returns its path. `file` is `PLAIN_WORKFLOW` or `WORKFLOW`.
 
     Raises:
-        UsageError: `tree` is no students' tree of this version, it has another workflow, or there is no such part.
+        UsageError: `tree` is not a students' tree of this version, it has another workflow, or a part does not exist.
     """
     text, needs = (_CLASSROOM, "github_report.py") if file == WORKFLOW else (_PLAIN, "classroom50_result.py")
     options = " ".join(["", *check_options(tree, parts, runs, needs=needs)])
@@ -150,7 +153,7 @@ def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, m
 
 
 def check_options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list[str]:
-    """The options of `tester check` in `tree`, whose lab is new enough if it has the module `needs`."""
+    """Returns the options for `tester check`. Raises `UsageError` if `tree` is too old to have the module `needs`."""
     if marker_in(tree) is None:
         raise UsageError(f"{tree} is no students' tree: it has no {MARKER}; make one with tester release")
     if not (is_small_lab(tree) or any(tree.glob(f"tester/**/{needs}"))):

@@ -1,6 +1,6 @@
-"""What the lab assumes of Gradescope: its export of a class, and what it tells an autograder.
+"""What the lab assumes of Gradescope: its export of a class, and the metadata that it gives an autograder.
 
-    submission_439103359     a folder of the export; `METADATA` says whose it is
+    submission_439103359     a folder of the export; the file `METADATA` names its students
 
 `tester.instructor.results.results_json` writes the results in Gradescope's format.
 Source: Gradescope's documentation of autograders, "Autograder Specifications" and "Submission Metadata".
@@ -53,7 +53,7 @@ MOST_MINUTES, DEFAULT_CPUS = 40, 0.5
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
-    """Returns a placeholder for the owner of each of `names` that is a folder of the export."""
+    """Returns a placeholder owner for each submission folder in `names`. The real owners are in `METADATA`."""
     found = {name: match for name in names if (match := re.fullmatch(r"submission_(\d+)", readable(name)))}
     return {name: Owner(match[0], NAME, match[1]) for name, match in found.items()}
 
@@ -67,7 +67,7 @@ def has_no_submission(row: SheetRow) -> bool:
 
 
 def seconds_late(row: SheetRow) -> float:
-    """Raises: UsageError: the row's `LATENESS` is malformed."""
+    """Parses the row's `LATENESS` cell. Raises `UsageError` if it is malformed."""
     text = row.cells[LATENESS]
     if found := re.fullmatch(r"(\d{1,5}):(\d\d):(\d\d)", text):
         return int(found[1]) * 3600 + int(found[2]) * 60 + int(found[3])
@@ -85,10 +85,10 @@ class _Submission(msgspec.Struct):
 
 
 def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
-    """Folder -> name, e-mail address and number of each student, from Gradescope's `submission_metadata.yml`.
+    """Parses `submission_metadata.yml`. Maps each folder to the (name, e-mail address, SID) of its students.
 
     Raises:
-        Refused: it is not such a file.
+        Refused: the file is malformed.
     """
     import yaml  # only this needs it
 
@@ -104,10 +104,10 @@ def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
 
 
 def days_late(metadata: Path, zone: datetime.tzinfo | None = None) -> float:
-    """The days for which the submission is late, from Gradescope's submission_metadata.json; 0 if they are unknown.
+    """Returns the days late according to Gradescope's submission_metadata.json, or 0 if they are unknown.
 
-    If there are several due dates, for several students or for an extension, the latest one counts. Days follow the
-    clocks of `zone`.
+    If there are several due dates, for several students or for an extension, the latest one counts. Days are counted
+    in the local time of `zone`.
     """
     try:
         data = json.loads(metadata.read_text(encoding="utf-8"))

@@ -1,6 +1,6 @@
 """What the lab assumes of Moodle: its download, and its grading worksheet.
 
-    Zoë Müller_123457_assignsubmission_file     a folder of the download; the number is another one in each assignment
+    Zoë Müller_123457_assignsubmission_file     a folder of the download; the number changes with each assignment
 
 Teams and participants are numbered separately. Moodle skips a grade above the maximum.
 Source: `process_import_grades` in Moodle's mod/assign/feedback/offline/locallib.php, and `get_user_grade` and
@@ -52,7 +52,7 @@ OTHER_COLUMNS = (
 """A pattern for exported columns that say nothing about a student's identity or lateness."""
 GRADE, MAXIMUM, COMMENT = "grade", "maximum grade", "feedback comments"
 STATUS, MODIFIED = "status", "last modified submission"
-"""The status says how late a submission is, and respects extensions. The time has no offset from UTC."""
+"""Worksheet columns. `STATUS` has the lateness, and respects extensions. `MODIFIED` has no offset from UTC."""
 
 _FOLDER = re.compile(r"(?P<student>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+(?:_.*)?", re.DOTALL)
 _ANONYMOUS = "Participant"
@@ -62,9 +62,10 @@ _UNITS_S = {"year": 365 * DAY_S, "week": 7 * DAY_S, "day": DAY_S, "hour": 3600.0
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
-    """Returns the owner of each of `names` that is a folder or file of Moodle's download.
+    """Returns the owner of each file or folder in `names` that is named as in a Moodle download.
 
-    Where Moodle hides the names, all students are called Participant, in the site's language. They get their numbers.
+    If Moodle hides the names, it calls every student Participant, in the site's language. Their numbers are then
+    appended to tell them apart.
     """
     found = {name: match for name in names if (match := _FOLDER.fullmatch(readable(name)))}
     owners = {name: Owner(match["student"], NAME, match["number"] or "") for name, match in found.items()}
@@ -75,7 +76,7 @@ def owners_in(names: Iterable[str]) -> dict[str, Owner]:
 
 
 def team_spelling(name: str) -> str:
-    """Returns what is left of a team's name in the name of its folder."""
+    """Normalises a team's name, removing the characters that Moodle drops from the name of the team's folder."""
     return alike(re.sub(r"amp;|[&<>\"`|':\\/]", "", name.replace("_", " ")))
 
 
@@ -114,7 +115,10 @@ def modified_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
 
 
 def seconds_late(row: SheetRow) -> float:
-    """Reads `Submitted for grading - 1 day 2 hours late`. Moodle shows only two units, so a second is added."""
+    """Parses a status such as `Submitted for grading - 1 day 2 hours late`.
+
+    Moodle cuts the time off after two units, so one second is added to a late submission.
+    """
     found = _LATE.search(row.cells.get(STATUS, ""))
     if found is None:
         return 0.0
@@ -128,7 +132,7 @@ def report_name(student: str, number: str) -> str:
 
 
 def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool) -> list[str]:
-    """Returns what the instructor must do for an upload, in order.
+    """Returns the instructor's steps for an upload, in order.
 
     Moodle skips a line whose grade it has changed since the worksheet was downloaded. An upload of reports counts as
     such a change for each student who had no grade.

@@ -1,4 +1,4 @@
-"""The author of a submission, as its name in a download gives it."""
+"""The author of a submission, as given by the submission's file name in a download."""
 
 from __future__ import annotations
 

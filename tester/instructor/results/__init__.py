@@ -1,1 +1,1 @@
-"""Writes what a grading shows: pages, tables, reports, and uploads for a course system."""
+"""Writes the results of a grading: pages, tables, reports, and uploads for a course system."""

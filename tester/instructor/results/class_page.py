@@ -37,12 +37,12 @@ def class_page(
     course: str,
     missing: Mapping[str, Sequence[str]] = MappingProxyType({}),
 ) -> bytes:
-    """The complete page.
+    """Returns the class's page as HTML.
 
     Args:
-        everybody: the scores, sorted by name. A test student is listed, but is in no figure.
+        everybody: the scores, sorted by name. Canvas's test student is listed, but left out of the statistics.
         course: the course's name.
-        missing: a student's name -> the parts without a submission.
+        missing: maps a student's name to the parts without a submission.
     """
     scores = [score for score in everybody if not score.is_trial]
     sections = [
@@ -73,12 +73,12 @@ def class_page(
 
 
 def _table(caption: str, columns: Sequence[Column], rows: Sequence[Sequence[str]]) -> list[Markup]:
-    """The table of a section; nothing without rows, so that the section is left out."""
+    """Returns a section's table, or [] if there are no rows, so that the section is left out."""
     return [table(caption, columns, rows, stacked=True)] if rows else []
 
 
 def _some(pieces: Sequence[Markup], most: int = _MOST_NAMES) -> Markup:
-    """The first few pieces, and the number of the others."""
+    """Joins the first `most` pieces with commas, and adds "and N more" for the rest."""
     return join([join(pieces[:most], ", "), f" and {len(pieces) - most} more" if len(pieces) > most else ""])
 
 
@@ -119,7 +119,7 @@ def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 
 def _five(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal, Decimal]:
-    """The lowest, the quartiles and the highest total. Except for the median, each is the total of some submission."""
+    """Returns the minimum, the three quartiles and the maximum. Only the median may be interpolated."""
     ordered = sorted(totals)
     last = len(ordered) - 1
     return (
@@ -145,7 +145,7 @@ def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 
 def _by_test(scores: Sequence[SubmissionScore]) -> Iterator[tuple[Markup, list[TestScore]]]:
-    """Each test's name, and its scores on the submissions that it was run on."""
+    """Yields each test's name, with its scores on the submissions that it was run on."""
     for same in zip(*(score.tests for score in scores), strict=True):
         yield join([f"{same[0].rule.part} ", code(same[0].rule.test)]), [test for test in same if not test.absent]
 
@@ -287,16 +287,16 @@ def _total(score: SubmissionScore) -> Markup:
 
 
 def _share(tests: Sequence[TestScore]) -> float | None:
-    """The mean share of runs that passed; None if no run counts.
+    """Returns the mean pass rate of `tests`, or None if no run counts.
 
-    Each test weighs the same, however many runs it had: one that fails has fewer.
+    Each test has the same weight regardless of its number of runs, since a failing test gets fewer runs.
     """
     shares = [len(test.passed) / max(test.counted, 1) for test in tests if test.counted or test.never_starts]
     return statistics.fmean(shares) if shares else None
 
 
 def _rate(tests: Sequence[TestScore]) -> tuple[str, str]:
-    """A bar and its text, for the mean share of runs that passed."""
+    """Returns a bar and a percentage for the mean pass rate of `tests`."""
     share = _share(tests)
     return ("", "no run") if share is None else (bar(share), f"{percent(share)} %")
 

@@ -25,14 +25,14 @@ _EXTRAS: dict[str, Callable[[SubmissionScore], str]] = {
     "by hand": lambda score: shown(score.by_hand) if score.by_hand else "",
     "slip days left": lambda score: "" if score.slip_days_left is None else str(score.slip_days_left),
 }
-"""The last columns, which a table has only if somebody has a value in them."""
+"""Optional columns at the end of the table. Each appears only if some student has a value in it."""
 _WIDTH = 24
 
 
 def _table(
     scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], rules: Sequence[TestRule]
 ) -> list[list[str]]:
-    """The columns' names, and a line for each submission, sorted by name.
+    """Returns the header and one row for each submission, sorted by name.
 
     Points of unresolved tests are shown as `pending` and are not in any sum. A refused submission has no total.
     """
@@ -53,7 +53,7 @@ def _table(
 
 
 def grade_cells(score: SubmissionScore) -> dict[str, str]:
-    """Returns a column's name -> the grade that is uploaded, for parts whose points are scaled or cut."""
+    """Returns the uploaded grades by column title, for the parts whose points are scaled or capped."""
     return {
         f"{' '.join(grade.scale.parts)} grade of {shown(grade.scale.most(grade.of))}": shown(grade.value)
         for grade in score.grades
@@ -71,7 +71,7 @@ def _names(name: str, original: str, handed_in: Iterable[Submission | Refusal]) 
 
 
 def class_csv(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], rules: Sequence[TestRule]) -> bytes:
-    """The table as CSV.
+    """Returns the class's table as CSV.
 
     It begins with a byte-order mark, without which Excel misreads accents. An apostrophe precedes text that a
     spreadsheet would treat as a formula.
@@ -84,10 +84,9 @@ def class_csv(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], ru
 def class_workbook(
     scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], rules: Sequence[TestRule]
 ) -> bytes | None:
-    """The table as an Excel workbook, in which text is text and a number is a number in every country.
+    """Returns the class's table as an Excel workbook, or None if openpyxl is not installed.
 
-    Returns:
-        its content, the same for the same table; None if openpyxl is not installed.
+    Cells are typed as text or number, so they read the same in every locale. The same table gives the same bytes.
     """
     try:
         import openpyxl
@@ -145,7 +144,7 @@ def _test(test: TestScore) -> str:
 def class_json(
     scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], course: str, rules: Sequence[TestRule]
 ) -> dict[str, Any]:
-    """The contents of all results.json files, with the course's rules."""
+    """Returns the content of class.json: the course's rules, and every submission's results.json."""
     return {
         "version": 1,
         "course": course,

@@ -1,9 +1,9 @@
-"""Makes what goes back to students with their points: a comment, and their report under a name that finds them.
+"""Builds the feedback for students: a comment, and a report named so that the course system delivers it to them.
 
     Ann Ames_501_assignsubmission_file_report.zip    Moodle reads the number: a participant's, or a team's
     amesann_101_9001_hand-in.zip                     Canvas reads the numbers of the student and of the submitted file
 
-Each is an archive of `report.html` and `failures/`. `results.json` stays behind, because it has the hidden tests.
+Each is an archive of `report.html` and `failures/`. `results.json` is left out, because it shows the hidden tests.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ _SUMMARY = re.compile(r"\[Points: [^\[\]]*\]")
 
 
 class Reports:
-    """The reports of one upload, in `files`.
+    """Collects the students' reports for one upload. `files` maps each report's file name to its content.
 
     Args:
-        scores: those of the whole class.
-        name_for: gives the name under which the course system takes a report.
+        scores: the scores of the whole class.
+        name_for: returns the file name that the course system expects for a student's report.
     """
 
     def __init__(
@@ -46,7 +46,10 @@ class Reports:
         self.files: dict[str, bytes] = {}
 
     def add(self, row: SheetRow, score: SubmissionScore) -> str:
-        """Adds the report for a line. Returns why that cannot be done; "" if it is."""
+        """Adds the report for the student in `row`.
+
+        Returns "" on success, or else the reason why it cannot be added.
+        """
         file, folder = self._name_for(row, score), self._grades / "submissions" / score.name
         if not file:
             how = f"grade that download, or attach {folder} yourself"
@@ -59,7 +62,7 @@ class Reports:
 
 
 def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_report: bool = False) -> str:
-    """`comment` with a summary of the points, in place of an earlier summary or at its end.
+    """Returns `comment` with a summary of the points, which replaces an earlier summary or is appended.
 
     The summary has only numbers and the names of parts. So it is safe as HTML, and in a spreadsheet.
     """
@@ -76,10 +79,10 @@ def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_repo
 
 
 def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
-    """The name of the report for a line of the grading worksheet; "" if its number is not known.
+    """Returns the report's file name for a row of the grading worksheet, or "" if Moodle's number is unknown.
 
-    For teams, Moodle reads the number that its download has: the team's, or in older versions each member's. The
-    worksheet's number of a member could be that of another team.
+    For teams, Moodle expects the number from its download: the team's, or in older versions each member's. A member's
+    number in the worksheet cannot be used, since it could equal the number of another team.
     """
     who, number = name_in(row), numbers_in(row).get("Moodle", "")
     if moodle.is_for_teams(row):
@@ -89,16 +92,12 @@ def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
 
 
 def name_for_canvas(row: SheetRow, score: SubmissionScore) -> str:
-    """The name of the submitted file in Canvas's download; "" if there is none. Canvas passes it on to a team."""
+    """Returns the submitted file's name in Canvas's download, or "". Canvas passes the report on to the whole team."""
     return next((file for file, owner in owners_in(_files(score)).items() if owner.system == "Canvas"), "")
 
 
 def _report_of(grades: Path, score: SubmissionScore, name: str) -> bytes:
-    """The archive of a student's report, of the kind that the ending of `name` says.
-
-    Raises:
-        UsageError: the report cannot be read.
-    """
+    """Packs a student's report in the archive format of `name`. Raises `UsageError` if the report cannot be read."""
     folder = grades / "submissions" / score.name
     if not (folder / REPORT).is_file():
         raise UsageError(f"there is no {folder / REPORT}; repeat the last tester grade command, which writes it")
@@ -108,5 +107,5 @@ def _report_of(grades: Path, score: SubmissionScore, name: str) -> bytes:
 
 
 def _files(score: SubmissionScore) -> list[str]:
-    """The name in the download of the first submission. Points that were set by hand may have none."""
+    """Returns the file name of the first submission as a list, which is empty if all points were set by hand."""
     return [part.submission.handed_in for part in score.parts if part.submission.digest][:1]

@@ -39,18 +39,18 @@ __all__ = ["Filled", "fill", "register"]
 
 @dataclass(frozen=True)
 class Filled:
-    """A list with points.
+    """A course system's list of students, with the points filled in.
 
     Attributes:
-        lines: the columns' names, then the students who have points.
+        lines: the header, then the rows of the students who get points.
         column: the name of the column with the points.
-        count: the number of students who have points.
-        left_out: why others have none, if they should.
+        count: the number of students who get points.
+        left_out: a message for each student whose points or report could not be written.
         notes: warnings about points that were written.
-        reports: the students' reports, by the names under which the course system takes them.
+        reports: the students' reports, by the file names that the course system expects.
         missing: the students who have neither a submission nor points by hand.
-        unrun: the lines that list zeros for work that never ran.
-        steps: what must be done in the course system.
+        unrun: messages about work that gets 0 because it never ran.
+        steps: the instructor's next steps in the course system.
     """
 
     lines: tuple[tuple[str, ...], ...]
@@ -66,8 +66,8 @@ class Filled:
     def write(self, path: Path) -> Path | None:
         """Writes the list as CSV, in the form that Moodle and Canvas read.
 
-        Returns:
-            the copy of a file with other content that was there, such as the export itself; None if there was none.
+        If `path` already has other content, such as the export itself, it is backed up first. Returns the path of the
+        backup, or None if none was needed.
 
         Raises:
             UsageError: the file cannot be written.
@@ -75,7 +75,7 @@ class Filled:
         return _write(path, csv_text(self.lines).encode(), "--out")
 
     def write_reports(self, path: Path) -> Path | None:
-        """Writes the reports as a zip; otherwise like `write`."""
+        """Writes the reports as a zip archive. Backs up an existing file as `write` does."""
         return _write(path, zipped(self.reports), "--feedback")
 
 
@@ -100,21 +100,21 @@ def fill(
     names: Path | None = None,
     missing_as_zero: bool = False,
 ) -> Filled:
-    """Writes the points of some parts into a list, and a summary of them into Moodle's column for comments.
+    """Returns the list `gradebook` with the points of `parts` filled in. Moodle's comments also get a summary.
 
     Args:
-        gradebook: the file that was exported.
+        gradebook: the file that the course system exported.
         grades: the folder with the results of the gradings.
-        column: the name of the column for the points; "" for the one that is named like the part.
-        most: scales the points so that this is the most; None to leave them as they are.
-        teams: a list of who is in which team, if neither the grading nor the gradebook says it.
-        with_reports: whether to pack the reports of those who get points.
+        column: the name of the column for the points, or "" for the column that is named after the part.
+        most: the maximum to scale the points to, or None to leave them unscaled.
+        teams: a list of teams, needed if neither the grading nor the gradebook has them.
+        with_reports: whether to pack the reports of the students who get points.
         course, names: see `Upload`.
         missing_as_zero: whether an empty cell of a student without a submission gets 0.
 
     Raises:
-        UsageError: there is no such grading, part or column; the column has another number of points; or a line may
-            mean several students; or there can be no reports.
+        UsageError: the grading, a part or the column does not exist; the column has a different maximum; a row fits
+            several students; or reports are requested for a list that is not from Moodle or Canvas.
     """
     with open_grading(grades) as store:
         upload = Upload(store, parts, course, names)
@@ -205,7 +205,7 @@ def fill(
 
 
 def _steps(table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool) -> list[str]:
-    """Returns the steps in the course system that `table` is from; none for another list."""
+    """Returns the upload steps for the course system that exported `table`, or [] for any other list."""
     is_late = any(score.deduction for score in scores)
     if moodle.is_worksheet(table.columns):
         return moodle.steps(table, has_reports=has_reports, has_deductions=is_late)
@@ -219,7 +219,7 @@ def _with(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
 
 
 def _why_kept(row: SheetRow, at: int) -> str:
-    """Why a student's cell must stay as it is; "" if it may get points. Canvas writes EX for who is excused."""
+    """Returns why a student's cell must not be overwritten, or "" if it may. Canvas marks excused students with EX."""
     text = row.written[at].strip()
     if moodle.is_locked(row):
         return "Moodle says that the grade cannot be changed"
@@ -227,13 +227,13 @@ def _why_kept(row: SheetRow, at: int) -> str:
 
 
 def _number(text: str) -> Decimal | None:
-    """A number, also with a decimal comma; None for any other text."""
+    """Parses a number, which may have a decimal comma. Returns None for any other text."""
     found = re.fullmatch(r"-?\d*[.,]?\d+", text.strip())
     return Decimal(found[0].replace(",", ".")) if found else None
 
 
 def _if_of_a_team(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
-    """A warning if Canvas's file has another name than its student: a team's has the number of one member."""
+    """Returns a warning for each Canvas file that has the student's ID but another name, since it may be a team's."""
     return [
         f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
         "with --teams FILE"
@@ -245,7 +245,7 @@ def _if_of_a_team(row: SheetRow, score: SubmissionScore, handle: str) -> list[st
 
 
 def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) -> int:
-    """The place of the column for the points."""
+    """Returns the index of the column for the points. Raises `UsageError` unless exactly one column fits."""
     names = [name.strip() for name in table.written]
     if column:
         if names.count(column) != 1:
@@ -263,7 +263,7 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
 
 
 def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
-    """Checks that a full score is one in the course system, too."""
+    """Raises `UsageError` unless the course system grades this assignment in points, with the maximum `of`."""
     if moodle.is_worksheet(table.columns) and moodle.has_scale(table):
         raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")
     texts = [row.written[at] for row in heads] or [row.cells.get(moodle.MAXIMUM, "") for row in table.rows[:1]]
@@ -277,11 +277,10 @@ def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -
 
 
 _FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_zero")
-"""Not the teams: the grading has stored them."""
+"""The options that course.toml can supply. `teams` is not among them, since the grading has stored the teams."""
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "gradebook",
         epilog="Exit codes: 0 written; 1 written, but some points are left out; 2 a usage error; 3 a harness error.",

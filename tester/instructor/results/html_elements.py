@@ -22,7 +22,6 @@ class Column(NamedTuple):
 
 
 def render(title: str, body: Sequence[Markup]) -> bytes:
-    """The complete page in UTF-8."""
     return static_page(title, join(body), css=source("tester.instructor.results", "results.css")).encode()
 
 
@@ -34,7 +33,7 @@ def table(
     *,
     stacked: bool = False,
 ) -> Markup:
-    """A table in which the first cell of each row is its heading.
+    """Returns a table in which the first cell of each row is the row's heading.
 
     Args:
         stacked: on narrow screens, show the cells of a row below each other; otherwise the table scrolls.
@@ -58,34 +57,34 @@ def _row(cells: Sequence[str], columns: Sequence[Column]) -> Markup:
 
 
 def code(name: str) -> Markup:
-    """A name from the code. The browser may break it after an underscore."""
+    """Formats an identifier as code. The browser may wrap it after an underscore."""
     return tag("code", join(name.split("_"), Markup("_<wbr>")))
 
 
 def badge(text: str, kind: str) -> Markup:
-    """A short text on a coloured background; `kind` is `good`, `bad`, `doubt` or `none`."""
+    """Returns `text` on a coloured background. `kind` is `good`, `bad`, `doubt` or `none`."""
     return tag("span", text, class_=f"badge {kind}")
 
 
 def link(text: str, *path: str, fragment: str = "") -> Markup:
-    """A link to a file; `path` holds the names of the folders and the file, relative to the page."""
+    """Returns a link to a file. `path` holds the names of the folders and the file, relative to the page."""
     target = "/".join(name if name == ".." else quote(name, safe="") for name in path)
     return tag("a", text, href=target + (f"#{quote(fragment)}" if fragment else ""))
 
 
 def anchor(test: TestScore) -> str:
-    """The ID of a test's section on the student's page."""
+    """Returns the HTML ID of a test's section on the student's page."""
     return f"{test.rule.part}-{test.rule.test}"
 
 
 def points(test: TestScore) -> Markup:
-    """A test's points, such as `3.33 of 5`, or that they are pending."""
+    """Formats a test's points, such as `3.33 of 5`. A badge replaces points that are pending."""
     of = tag("span", f" of {shown(test.of)}", class_="of")
     return join([badge("pending", "doubt") if test.points is None else shown(test.points), of])
 
 
 def passes(test: TestScore) -> Markup:
-    """How many runs passed, as a bar with the interval and as text."""
+    """Formats how many runs passed, with a bar for the confidence interval if there is one."""
     if test.interval is None:
         return tag("small", f"{len(test.passed)} of {test.counted}, final") if test.counted else Markup("–")
     low, high = test.interval

@@ -1,11 +1,11 @@
-"""Writes the folder of results. Each file is written completely or not at all, and files of others are not touched.
+"""Writes the folder of results. Each file is written atomically, and files that we did not write are left alone.
 
     with ResultsWriter(out) as tree:
         tree.write("class.csv", b"…")
 
-`made.json` lists the written files with their hashes. The next writing removes those that it does not write again,
-unless somebody has changed them. While files are being written, the list is in `made.log`, so it survives if the
-process is killed. A file that somebody has changed is copied into `kept-edits/` before it is replaced.
+`made.json` lists the written files with their hashes. The next writer removes the listed files that it does not write
+again, unless somebody has edited them. While files are being written, the list is in `made.log`, so it survives if the
+process is killed. An edited file is copied into `kept-edits/` before it is replaced.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def is_ours(out: Path) -> bool:
 
 
 def is_edited(out: Path, path: str) -> bool:
-    """Whether the result file `path` is there, and has other content than any grading gave it."""
+    """Whether the result file `path` exists and differs from the content that a grading wrote there."""
     return _is_edited(out / path, _written(out).get(path, ()))
 
 
@@ -42,10 +42,10 @@ class ResultsWriter:
     """Writes result files below `out`. When its `with` block ends normally, outdated files of ours are removed.
 
     Args:
-        on_kept: is told of each file that somebody had changed, and of its copy.
+        on_kept: is called with the path of each edited file that is replaced, and the path of its backup.
 
     Raises:
-        UsageError: at the beginning or the end of the block, `out` cannot be written.
+        UsageError: `out` cannot be written when the block is entered or left.
     """
 
     def __init__(self, out: Path, on_kept: Callable[[Path, Path], object] = lambda file, copy: None) -> None:
@@ -84,7 +84,7 @@ class ResultsWriter:
             raise self._refused(error) from error
 
     def keep_others(self) -> None:
-        """Keeps the files of earlier writings that this one has not written."""
+        """Marks all earlier result files that this writer has not written as current, so that they are not removed."""
         for path in self._before.keys() - self._now.keys():
             digests = sorted(self._before[path])
             self._now[path] = next((it for it in digests[1:] if not _is_edited(self._out / path, [it])), digests[0])
@@ -123,7 +123,7 @@ class ResultsWriter:
 
 
 def _written(out: Path) -> dict[str, set[str]]:
-    """Path -> the hashes of what earlier writings put there. A missing or invalid list counts as empty."""
+    """Returns the hashes that earlier writers recorded for each path. A missing or invalid list counts as empty."""
     found: dict[str, set[str]] = {}
     with contextlib.suppress(FileNotFoundError, ValueError, LookupError, TypeError, AttributeError):
         for path, digest in json.loads((out / MADE).read_text(encoding="utf-8"))["files"].items():
@@ -141,11 +141,7 @@ def _is_edited(file: Path, digests: Collection[str]) -> bool:
 
 
 def keep_copy(file: Path, wanted: Path) -> Path:
-    """Copies `file` to `wanted`, or to a name with a number if that is taken; returns the copy.
-
-    Raises:
-        OSError: that fails.
-    """
+    """Copies `file` to `wanted`, numbering the name if it is taken. Returns the copy's path, or raises `OSError`."""
     names = itertools.chain([wanted], (wanted.with_stem(f"{wanted.stem}-{number}") for number in itertools.count(2)))
     copy = next(name for name in names if not name.exists())
     _write(copy, file.read_bytes())
@@ -161,7 +157,7 @@ def _write(path: Path, content: bytes) -> None:
         if not path.is_symlink() and path.read_bytes() == content:
             return
     path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_name(f".new-{path.name}")  # a fixed name: what a killed writing left is removed next
+    temporary = path.with_name(f".new-{path.name}")  # a fixed name, so that a killed process's leftover is removed
     temporary.unlink(missing_ok=True)
     try:
         with temporary.open("xb") as file:

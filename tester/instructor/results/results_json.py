@@ -51,7 +51,7 @@ _COMMON = {
 }
 
 _NOT_YET_SEEN = frozenset(VISIBILITIES) - {"visible"}
-"""Gradescope hides such tests, for a time or for ever, but shows what is said about the submission as a whole."""
+"""Gradescope hides tests with these visibilities, but always shows the overall output, which must not reveal them."""
 
 _FAULT = (
     "The autograder itself failed, so this 0 is not your score, and says nothing about your submission. "
@@ -60,10 +60,10 @@ _FAULT = (
 
 
 def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = MappingProxyType({})) -> dict[str, Any]:
-    """The results of a submission. A test whose points are pending has no score.
+    """Returns the content of results.json for a submission. A test whose points are pending has no score.
 
     Args:
-        reports: reports of failing runs; for each test, the first one is included.
+        reports: the reports of failing runs. Only the first report of each test is included.
     """
     seen = score.without(_NOT_YET_SEEN)
     lines = [points_sentence(seen, score)]
@@ -104,7 +104,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
 
 
 def refusal_json(refusal: Refusal, of: Decimal) -> dict[str, Any]:
-    """The results of a submission that could not be graded. It has a score, since Gradescope shows nothing without."""
+    """Returns the results of a refused submission. The score is 0, since Gradescope shows nothing without a score."""
     return {
         "score": 0.0,
         **_COMMON,
@@ -122,7 +122,7 @@ def refusal_json(refusal: Refusal, of: Decimal) -> dict[str, Any]:
 
 
 def fault_json(fault: str) -> dict[str, Any]:
-    """The results after an error of the autograder itself. Gradescope requires a score, or a test that has one."""
+    """Returns the results after the autograder itself failed. Gradescope needs a score, so a dummy test has one."""
     output, failed = f"{_FAULT}: {plain(fault)}", {"score": 0.0, "max_score": 0.0, "status": "failed", "tags": []}
     return {
         **_COMMON,
@@ -133,13 +133,13 @@ def fault_json(fault: str) -> dict[str, Any]:
 
 
 def points_sentence(seen: SubmissionScore, score: SubmissionScore) -> str:
-    """A sentence about the total of `seen`, which may be `score` without some tests."""
+    """Formats the total of `seen`, which is `score` without the tests that are hidden from the student."""
     which = "" if len(seen.tests) == len(score.tests) else " in the tests that are shown"
     return f"{shown(seen.total)} of {shown(seen.of)} points{which}"
 
 
 def why_no_points(score: SubmissionScore) -> str:
-    """A sentence with the commonest verdict, if tests have failed and none has earned a point; else ""."""
+    """Returns a sentence with the commonest verdict if tests failed and none earned points, and "" otherwise."""
     found = kinds(failure for test in score.tests for failure in test.failed)
     if score.earned or not found:
         return ""
@@ -148,7 +148,7 @@ def why_no_points(score: SubmissionScore) -> str:
 
 
 def exception_sentences(score: SubmissionScore) -> Iterator[str]:
-    """Why the total is not that of the tests: a sentence on each late submission and each adjustment."""
+    """Yields a sentence for each late submission, for the slip days left, and for each change by the instructor."""
     for late in score.lateness:
         what = "" if len(late.parts) == len(score.parts) else f"{', '.join(late.parts)}: "
         taken = f"{shown(late.deduction)} of {shown(late.earned)} points are deducted"
@@ -166,7 +166,7 @@ def exception_sentences(score: SubmissionScore) -> Iterator[str]:
 
 
 def grade_sentences(score: SubmissionScore) -> Iterator[str]:
-    """Yields a sentence for each grade in the course system that is another number than its points."""
+    """Yields a sentence for each uploaded grade that differs from the points because it is scaled or capped."""
     for grade in score.grades:
         most = grade.scale.most(grade.of)
         if grade.is_cut or most != grade.of:
@@ -176,19 +176,19 @@ def grade_sentences(score: SubmissionScore) -> Iterator[str]:
 
 
 def days_sentence(days: float, extension: float, slip_days: int) -> str:
-    """`3.5 days late, less an extension of 2 days and 1 slip day`."""
+    """Returns a text such as `3.5 days late, less an extension of 2 days and 1 slip day`."""
     less = [f"an extension of {shown_days(extension)}"] if extension else []
     less += [f"{slip_days} slip {'day' if slip_days == 1 else 'days'}"] if slip_days else []
     return f"{shown_days(days)} late{', less ' if less else ''}{' and '.join(less)}"
 
 
 def signed(points: Decimal) -> str:
-    """`+2`, `-3.5`; "" for 0."""
+    """Formats points with their sign, such as `+2` or `-3.5`. Returns "" for 0."""
     return f"{'+' if points > 0 else ''}{shown(points)}" if points else ""
 
 
 def pending_sentence(score: SubmissionScore) -> str:
-    """A sentence about unresolved tests and the bounds of the total."""
+    """Returns a sentence with the number of unresolved tests and the bounds of the total."""
     low, high = score.bounds
     count = len(score.unresolved)
     tests = "1 test is unresolved" if count == 1 else f"{count} tests are unresolved"
@@ -198,7 +198,6 @@ def pending_sentence(score: SubmissionScore) -> str:
 
 
 def as_bytes(data: object) -> bytes:
-    """Indented JSON in ASCII, with keys in their original order."""
     return (json.dumps(data, indent=2, ensure_ascii=True, allow_nan=False) + "\n").encode("ascii")
 
 

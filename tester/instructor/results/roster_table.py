@@ -1,4 +1,4 @@
-"""The roster as a table, in which an instructor can see who is taken for whom."""
+"""Writes the roster as a table, so that an instructor can check which names and IDs were matched to each student."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ __all__ = ["roster_csv"]
 
 
 def roster_csv(facts: Facts, parts: Sequence[str]) -> bytes:
-    """A line for each student, with or without work."""
+    """Returns CSV with a row for each student, including those who handed in nothing."""
     teams = {part: its for part in parts if (its := facts.roster.teams_in(part))}
     missing = missing_students(facts, parts)
     lines = [["student", "key", "names", "addresses and IDs", "no submission", *(f"team in {it}" for it in teams)]]

@@ -28,14 +28,14 @@ class SimilarFailures:
 
 
 def kinds(failures: Iterable[Outcome]) -> list[SimilarFailures]:
-    """Groups `failures`; the largest group comes first, and of groups of equal size the one that began first."""
+    """Groups similar failures, largest group first. Groups of equal size keep their order of appearance."""
     return [SimilarFailures(tuple(same)) for same in alike(failures, lambda failure: failure.verdict)]
 
 
 def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
-    """Groups the failing tests. Tests of which all runs fail in the same way form one group.
+    """Groups the tests whose runs all fail in the same way. Every other failing test forms a group of its own.
 
-    If the code does not even start, that is a single group of all tests.
+    For example, if the code does not even start, all tests form one group.
     """
     found: dict[object, list[TestScore]] = {}
     for test in tests:
@@ -47,5 +47,5 @@ def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
 
 
 def verdict_of(failure: Outcome) -> str:
-    """The failure's verdict, safe to show."""
+    """Returns the text of the failure's verdict, made safe to show."""
     return plain(str(failure.verdict or "")) or NO_VERDICT

@@ -41,16 +41,16 @@ _HOW_TO_READ = (
 
 
 def failure_folder(job: Job) -> str:
-    """The folder for a failing run's files, below failures/."""
+    """Returns the name of the folder for a failing run's files, below failures/."""
     return f"{job.test}-seed-{job.seed}"
 
 
 def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Mapping[str, bytes]]) -> bytes:
-    """The complete page.
+    """Returns a student's page as HTML.
 
     Args:
         course: the course's name.
-        artefacts: the files of failing runs, as far as there are any; they are in failures/<failure_folder>.
+        artefacts: the saved files of failing runs, by name. The page links to them in failures/<failure_folder>.
     """
     name = plain(score.original)
     seen = score.without({"hidden"})
@@ -70,7 +70,6 @@ def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Ma
 
 
 def refusal_page(refusal: Refusal, course: str) -> bytes:
-    """The page of a submission that could not be graded."""
     name = plain(refusal.original or refusal.name)
     head = [tag("p", course, class_="soft"), tag("h1", name)]
     score = tag("p", "not graded", class_="score")
@@ -79,7 +78,6 @@ def refusal_page(refusal: Refusal, course: str) -> bytes:
 
 
 def verdict_badge(test: TestScore) -> Markup:
-    """The test's result in one or two words."""
     if test.absent or (test.never_starts and not test.counted):
         return badge("not run", "none")
     if test.unresolved:
@@ -163,7 +161,7 @@ def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]])
 
 
 def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
-    """Tests that always fail in the same way are described once."""
+    """Yields one shared section for tests that always fail in the same way."""
     yield tag("h3", f"{len(tests)} tests fail in every run, all in the same way")
     names = [tag("span", f"{test.rule.part} ", code(test.rule.test), id=anchor(test)) for test in tests]
     yield tag("p", join(names, ", "))

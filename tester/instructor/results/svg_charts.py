@@ -1,4 +1,4 @@
-"""Draws bars and histograms as SVG in the page's colours. The text beside each drawing says the same."""
+"""Draws bars and histograms as SVG in the page's colours. The page also gives their numbers as text."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ _WIDTH, _HEIGHT = 100, 12
 
 
 def bar(share: float) -> Markup:
-    """A bar for a share in 0..1."""
+    """Draws a bar for a fraction between 0 and 1."""
     return _strip(_rect("fill", 0, share * _WIDTH, 2, 8))
 
 
 def interval_bar(share: float, low: float, high: float) -> Markup:
-    """A bar for a share in 0..1 and its confidence interval."""
+    """Draws a mark at `share` and a band for its confidence interval. All values are between 0 and 1."""
     return _strip(
         _rect("between", low * _WIDTH, max(1.0, (high - low) * _WIDTH), 2, 8),
         _rect("share", min(_WIDTH - 3.0, max(0.0, share * _WIDTH - 1.5)), 3, 0, 12),
@@ -25,7 +25,7 @@ def interval_bar(share: float, low: float, high: float) -> Markup:
 
 
 def histogram(counts: Sequence[int], edges: Sequence[str], *, label: str) -> Markup:
-    """A histogram with a column for each count.
+    """Draws a histogram with a column for each count.
 
     Args:
         edges: the labels at the edges of the columns; one more than there are columns.
@@ -67,5 +67,5 @@ def _label(text: str, middle: float, base: float, kind: str) -> Markup:
 
 
 def _number(value: float) -> str:
-    """The number with one decimal at most, the same on every machine."""
+    """Formats a coordinate with at most one decimal, so that it is the same on every machine."""
     return f"{value:.1f}".rstrip("0").rstrip(".")

@@ -26,7 +26,7 @@ _MOST_NAMES = 8
 
 
 def points_table(course: Course, scores: Sequence[SubmissionScore]) -> Table:
-    """A table with a row for each submission: its points by part, and its failing tests with their passing runs."""
+    """Returns a table with a row for each submission: its points by part, and the pass counts of its failing tests."""
     extras = {
         "slip days left": ["" if score.slip_days_left is None else str(score.slip_days_left) for score in scores],
         "by hand": [signed(score.by_hand) for score in scores],
@@ -57,7 +57,7 @@ def _failing(score: SubmissionScore) -> str:
 
 
 def submissions_table(course: Course, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
-    """Who has handed in which files for the parts of `course`, and what lateness costs."""
+    """Returns the table for a dry run: each student's files for the parts of `course`, and the late penalty."""
     table = Table(title=course.name or None)
     for column in ("student", "handed in as", "graded files", "late"):
         table.add_column(column, overflow="fold")

@@ -30,12 +30,18 @@ _IMPORT_ERRORS = ("ImportError", "ModuleNotFoundError", "SyntaxError", "Indentat
 
 
 def unrun_causes(score: SubmissionScore, parts: Collection[str] = ()) -> list[str]:
-    """Returns "2A, 2B: the cause" for each cause for which some of `parts` never ran. No parts means all."""
+    """Returns a text such as "2A, 2B: the cause" for each cause that kept parts from running.
+
+    Only `parts` are checked, or all parts if it is empty.
+    """
     return _by_cause((part.part, _cause(part)) for part in _of_tests(score, parts))
 
 
 def foreseen_causes(score: SubmissionScore, parts: Collection[str]) -> list[str]:
-    """Like `unrun_causes`, but from the source alone. It misses what only a run shows, such as a misspelt name."""
+    """Like `unrun_causes`, but reads the source without running it.
+
+    It misses runtime errors such as a misspelt name.
+    """
     return _by_cause((part.part, _absent(part) or _foreseen(part)) for part in _of_tests(score, parts))
 
 
@@ -46,7 +52,7 @@ def unrun_lines(causes: Iterable[tuple[SubmissionScore, list[str]]], title: str 
 
 
 def _of_tests(score: SubmissionScore, parts: Collection[str]) -> Iterator[PartScore]:
-    """Yields the parts whose points come from the tests of a submission."""
+    """Yields those of `parts` whose points come from testing a submission, and were not set by hand."""
     chosen = (part for part in score.parts if not parts or part.part in parts)
     return (part for part in chosen if part.submission.digest and part.allowed.points is None and part.tests)
 
@@ -85,7 +91,7 @@ def _foreseen(part: PartScore) -> str:
 
 
 def _import_faults(files: Mapping[str, bytes], packages: Iterable[str]) -> Iterator[str]:
-    """Yields the faults that importing `packages` meets. Imports in functions or under `try` are left out."""
+    """Yields the errors that importing `packages` would raise. Imports in functions or under `try` are not checked."""
     paths = {module_of(path): path for path in files}
     known = {name.rsplit(".", up)[0] for name in paths for up in range(name.count(".") + 1)}
     waiting, seen = list(packages), set()

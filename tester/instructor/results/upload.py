@@ -1,4 +1,4 @@
-"""Brings a term up to date for an upload, and finds the points of each line of the gradebook."""
+"""Brings a term up to date for an upload, and finds the points for each row of the gradebook."""
 
 from __future__ import annotations
 
@@ -32,10 +32,12 @@ __all__ = ["Upload"]
 
 
 class Upload:
-    """The points of `parts` under today's rules. Nothing is stored before `store`. Warnings gather in `notes`.
+    """Computes the points of `parts` under the current rules, for a gradebook.
+
+    Nothing is saved until the method `store` is called. Warnings are collected in `notes`.
 
     Args:
-        course: the course's file, if it is not where the grading has last seen it.
+        course: the course file, if it has moved since the grading.
         names: the list of `--names`.
 
     Raises:
@@ -62,13 +64,15 @@ class Upload:
         apply_names(self.matcher)
         self.points = Points()
         self.students: list[Student | None] = []
-        """The student of each line, after `match`."""
+        """The student of each row. Set by `match`."""
 
     def match(self, rows: Sequence[SheetRow], teams: Path | None) -> list[dict[str, str]]:
-        """For each line: part -> the key that has its points or its refusal. That may be a team's.
+        """Matches the gradebook's rows with the roster, and computes `points`.
+
+        Returns a dict for each row, from a part to the key that holds its points or refusal. That may be a team's key.
 
         Raises:
-            UsageError: see `Matcher.find`; or two lines are of one student, or `teams` contradicts the grading.
+            UsageError: `Matcher.find` fails, two rows are the same student, or `teams` contradicts the grading.
         """
         facts, matcher = self._facts, self.matcher
         of_teams = () if teams is None else read_teams(teams, matcher)
@@ -98,21 +102,21 @@ class Upload:
         return found
 
     def graded(self) -> dict[tuple[str, str], str]:
-        """(key, part) -> the name, for all points and refusals in its parts."""
+        """Maps each (key, part) of this upload that has points or a refusal to the student's name."""
         scores, refused = self.points.scores.items(), self.points.refused.items()
         found = {(key, part): it.original or it.name for key, its in refused for part, it in its.items()}
         found |= {(key, it.part): score.original for key, score in scores for it in score.parts if it.is_graded}
         return {(key, part): plain(name) for (key, part), name in found.items() if part in self._parts}
 
     def obstacle(self, key: str, part: str) -> str:
-        """Why these points cannot be uploaded; "" if they can."""
+        """Returns why the points of `key` in `part` cannot be uploaded, or "" if they can."""
         if part in self.points.refused.get(key, {}):
             return "refused, so there are no points"
         is_pending = any(each.unresolved for each in self.points.scores[key].parts if each.part == part)
         return "some points are pending; repeat the grading" if is_pending else ""
 
     def score(self, keys: dict[str, str]) -> SubmissionScore:
-        """The score of a line with these keys, in the parts of this upload alone."""
+        """Returns a row's score in the parts of this upload. `keys` is the row's result from `match`."""
         scores = {part: self.points.scores[keys.get(part) or min(keys.values())] for part in sorted(self._parts)}
         parts = (each for part, score in scores.items() for each in score.parts if each.part == part)
         return SubmissionScore(tuple(each for each in parts if each.part in keys or not each.is_graded))
@@ -122,7 +126,7 @@ class Upload:
         self._facts.set_scale(scale)
 
     def store(self) -> None:
-        """Stores what the lists have shown. If points or rules have changed, writes tables and reports again."""
+        """Saves what was learnt from the lists. If points or rules have changed, rewrites the tables and reports."""
         before = self._facts.shown
         self.notes += changes(self._facts, self.points, ())
         now, self._facts.shown = self._facts.shown, before
@@ -140,7 +144,7 @@ class Upload:
             write_roster(self._facts, self.course, self._out, self._note_edit)
 
     def _beside_points(self) -> tuple[object, ...]:
-        """Returns what the pages show beside points, and a gradebook can change."""
+        """Returns the other data on the pages that a gradebook can change: names, missing work and test students."""
         facts = self._facts
         trials = [key for key, each in facts.roster.students.items() if each.is_trial]
         return facts.roster.titles(), missing_students(facts, self.course.parts), trials

@@ -5,8 +5,8 @@
 
 The same outcomes always give the same bytes: no file contains a date, a duration, or anything about the machine.
 
-`failures/` has the first two failing runs of each test. Where several tests always fail in the same way, only the first
-has them.
+`failures/` has the first two failing runs of each test. If several tests always fail in the same way, only the first
+test's runs are included.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def check_place(out: Path) -> None:
     """Checks before a grading, which may take hours, that its results can be written into `out`.
 
     Raises:
-        UsageError: `out` contains files with the names of results that no grading has written.
+        UsageError: `out` has files that are named like results, but were not written by a grading.
     """
     there = [name for name in _WRITTEN if (out / name).exists()]
     if there and not is_ours(out):
@@ -84,7 +84,7 @@ def write(
 
 
 def write_roster(facts: Facts, course: Course, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
-    """As `write`, but only the table of the roster."""
+    """Like `write`, but writes only students.csv and keeps the other files."""
     with ResultsWriter(out, on_kept) as tree:
         tree.write(_ROSTER, roster_csv(facts, course.parts))
         tree.keep_others()

@@ -1,4 +1,4 @@
-"""A term: who the students are, what they handed in and when, and the points that follow.
+"""Tracks a course's term: who the students are, what they handed in and when, and the resulting points.
 
     downloads, lists --matching--> the roster's keys --> Facts (stored) --+
                                                                           +--> derive --> tables, reports, uploads

@@ -20,10 +20,12 @@ __all__ = ["by_author"]
 
 
 def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
-    """Key -> submission. Unknown students are enrolled. Of several that have one author, the others are refused.
+    """Returns the submissions by their author's roster key, and enrols unknown students.
+
+    If an author has several submissions, at most one is graded.
 
     Raises:
-        UsageError: see `Matcher.find`; or nothing tells two namesakes apart, or a member of a team has own work too.
+        UsageError: `Matcher.find` fails, two namesakes cannot be told apart, or a team member also handed in alone.
     """
     students, identities = matcher.facts.roster.students, [identity_of(each) for each in download]
     known = {alike(name): each for each in students.values() if each.key in matcher.facts.work for name in each.names}
@@ -57,7 +59,7 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
 
 
 def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
-    """The author of a team's file; None if it is a student's."""
+    """Returns the roster entry that holds a team's work if the file is a team's, and None if it is a student's."""
     given = [matcher.names[each] for each in (*identity.aliases, alike(identity.name)) if each in matcher.names][:1]
     roster, author = matcher.facts.roster, None
     for part in matcher.parts:

@@ -1,4 +1,4 @@
-"""Lists the points that differ from those that the last command showed: whose, from what to what, and why.
+"""Lists the points that have changed since the last command showed them: the student, both values, and the cause.
 
 The shown points are stored, so a change is also listed if the command that caused it was interrupted.
 """
@@ -26,7 +26,10 @@ _DEDUCTION = "late deduction"
 
 
 def recall_shown(facts: Facts, store: Store) -> list[str]:
-    """Fills `facts.shown` for a grading of format 2. Returns the totals that its release had computed otherwise."""
+    """Fills in `facts.shown`, which a database in the older format 2 lacks.
+
+    Returns a warning for each total that differs from the one that the older release wrote to class.json.
+    """
     if store.fact("shown") or not facts.work:
         return []
     points, said = derive(facts, stored_course(store), store.outcomes), []
@@ -43,7 +46,10 @@ def recall_shown(facts: Facts, store: Store) -> list[str]:
 
 
 def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
-    """A sentence for each change. `facts.shown` becomes `points`. First points in a `graded` part are no change."""
+    """Returns a message for each part whose points differ from `facts.shown`, and updates `facts.shown` to `points`.
+
+    A student's first points in a part of `graded` do not count as a change.
+    """
     before, facts.shown, said, titles = facts.shown, {}, [], facts.roster.titles()
     for key, score in points.scores.items():
         for part in score.parts:
@@ -70,7 +76,7 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
 
 
 def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:
-    """A warning for each part whose due date has moved, if some lateness in it is known only in days."""
+    """Returns a warning for each part whose due date has moved while some students' lateness is known only in days."""
     titles, said = facts.roster.titles(), []
     for part in (each for each in before.due if now.due_at(each) != before.due_at(each)):
         work = (its.get(part) for its in facts.work.values())

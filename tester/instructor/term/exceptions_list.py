@@ -41,7 +41,7 @@ _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_WHAT, *_REASON))
 
 
 def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> list[str]:
-    """Sets the exceptions to those in the list beside `course_file`. Without a list they stay. Returns warnings."""
+    """Replaces `facts.exceptions` with the list beside `course_file`, if there is such a list. Returns warnings."""
     path = _beside(course_file)
     if path is None:
         kept = "there is no exceptions.csv beside --course, so the exceptions of the last grading stay"
@@ -51,10 +51,9 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
 
 
 def _beside(course: Path | None) -> Path | None:
-    """The list of exceptions beside the file `course`; None if there is none.
+    """Returns the path of the exceptions list beside the file `course`, or None.
 
-    Raises:
-        UsageError: there are two.
+    Raises `UsageError` if there are two.
     """
     found = [] if course is None else [path for path in course.parent.iterdir() if path.name.lower() in _FILES]
     if len(found) > 1:
@@ -63,7 +62,7 @@ def _beside(course: Path | None) -> Path | None:
 
 
 def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
-    """The exceptions for the parts of `course`, and warnings. Lines for other parts wait until those are graded.
+    """Returns the exceptions for the parts of `course`, and warnings. Rows for other parts are skipped.
 
     Raises:
         UsageError: the file cannot be read, a line is invalid, or two lines contradict each other.
@@ -74,7 +73,7 @@ def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exception
 
     tables = read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
     readings = (_read(path, table, course, facts) for table in tables)
-    return min(readings, key=lambda each: len(each[1]))  # in a wrong encoding, names meet nobody
+    return min(readings, key=lambda each: len(each[1]))  # a wrong encoding gives more warnings about unknown names
 
 
 def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
@@ -123,12 +122,12 @@ def _parts_in(row: SheetRow, course: Course) -> list[str]:
 
 
 class _Names:
-    """What a line may call a student or a team in one part."""
+    """An index of all names by which a row may refer to a student or a team in one part."""
 
     def __init__(self, facts: Facts, part: str) -> None:
         self._matcher = Matcher(facts, [part])
         self._keys: dict[tuple[str, str], list[str]] = defaultdict(list)
-        """(the kind of name, its text) -> keys."""
+        """Maps (kind of name, text) to roster keys."""
         keys, students = self._keys, facts.roster.students
         self._files = files = {
             key: its[part].handed_in for key, its in facts.work.items() if part in its and its[part].handed_in
@@ -156,7 +155,7 @@ class _Names:
                 keys["row", alike(each.name)].append(key)
 
     def meant_by(self, row: SheetRow) -> list[str]:
-        """The keys that a line is about. A team's name, or that of its file, means its members in this part."""
+        """Returns the roster keys that `row` refers to. A team's name or file name means its members in this part."""
         keys, name, identity = self._keys, name_in(row), identity_in(row)
         team = keys["team", team_spelling(name)] or keys["Canvas's team", team_spelling(name, is_canvas=True)]
         if holders := ([] if identity.marks else team or keys["team's work", name]) or keys["file", name]:

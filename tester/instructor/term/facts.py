@@ -1,4 +1,7 @@
-"""All that is stored of a term, beside its runs. No points are among it that anything is computed from."""
+"""Everything that is stored about a term, except its runs.
+
+Points are always derived, never computed from stored ones.
+"""
 
 from __future__ import annotations
 
@@ -29,14 +32,14 @@ __all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "open_grading", "st
 
 Work = Submission | Refusal
 Exceptions = dict[str, dict[str, Allowance]]
-"""Key -> part -> what the instructor has allowed."""
+"""The extensions and points that the instructor has granted, by roster key and then by part."""
 
 SECOND = "~"
-"""`KEY~2` holds the refusal of a student's second submission in one command. No key has this character."""
+"""The key `KEY~2` holds the refusal of a student's second submission in one command. No roster key contains `~`."""
 
 
 class Shown(msgspec.Struct, frozen=True):
-    """A student's points in a part as a command last showed them, with what they followed from."""
+    """A student's points in a part as a command last showed them, with the values that they were derived from."""
 
     name: str
     points: Decimal
@@ -45,13 +48,13 @@ class Shown(msgspec.Struct, frozen=True):
 
 @dataclass
 class Facts:
-    """`work`, `exceptions`, `shown` and `replaced` each map a key to parts.
+    """The stored state of a term. `work`, `exceptions`, `shown` and `replaced` are indexed by roster key, then by part.
 
     Attributes:
-        replaced: the marks of uploads whose place the stored work has taken; see `repairs`.
-        scales: how points become the grades that are uploaded. Invariant: a part is in at most one.
-        dates: part -> the due dates under which it has been graded.
-        contested: (key, part) -> a sentence, where this command has given a student two submissions. It is not stored.
+        replaced: the fingerprints of earlier uploads that the stored work has replaced; see `repairs`.
+        scales: how points become the grades that are uploaded. Invariant: a part is in at most one scale.
+        dates: for each part, the due dates under which it has been graded.
+        contested: an error message for each (key, part) that got two submissions in this command. It is not stored.
     """
 
     roster: Roster = field(default_factory=Roster)
@@ -87,7 +90,6 @@ class Facts:
                 store.set_fact(name, msgspec.json.encode(getattr(self, name)).decode())
 
     def put(self, key: str, work: Work, parts: Iterable[str]) -> None:
-        """Makes `work` that of `key` in these parts."""
         self.work.setdefault(key, {}).update({part: replace(work, name=key, parts=(part,)) for part in parts})
 
     def drop(self, key: str, parts: Iterable[str]) -> None:
@@ -98,7 +100,7 @@ class Facts:
             self.work.pop(key, None)
 
     def move(self, source: Student, target: Student, parts: Iterable[str]) -> None:
-        """Gives `target` the work of `source` in these parts, with the files' names and Moodle's numbers."""
+        """Moves the work in `parts` from `source` to `target`, along with its file names and Moodle's numbers."""
         for part in list(parts):
             work, marks = self.work[source.key][part], self.replaced.get(source.key, {}).get(part)
             self.drop(source.key, [part])
@@ -111,21 +113,17 @@ class Facts:
                 target.files.append(work.handed_in)
 
     def set_scale(self, scale: Scale) -> None:
-        """Records how some parts are uploaded, in place of what was known of them."""
+        """Records how some parts are uploaded, replacing any earlier scale that covers one of them."""
         others = [each for each in self.scales if {*each.parts}.isdisjoint(scale.parts)]
         self.scales = sorted([*others, scale], key=lambda each: each.parts)
 
     def check_uncontested(self) -> None:
-        """Call it before the facts are stored.
-
-        Raises:
-            UsageError: a student has two submissions for a part, and this command has replaced neither.
-        """
+        """Raises `UsageError` if a student still has two submissions for a part. Call it before saving the facts."""
         for (_, part), both in sorted(self.contested.items()):
             raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
 
     def merge(self, source: Student, target: Student) -> None:
-        """Makes two entries one student. Parts for which they have different work become `contested`."""
+        """Merges the roster entry `source` into `target`. Parts in which their work differs become `contested`."""
         own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
         for part in own.keys() & others.keys():
             if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
@@ -149,7 +147,7 @@ class Facts:
         self.roster.remove(source)
 
     def counted(self) -> dict[str, dict[str, Work]]:
-        """As `work`, but a shared team's work is that of each member who has none of their own."""
+        """Returns a copy of `work` in which a shared team's work belongs to each member who has none of their own."""
         found = {key: dict(its) for key, its in self.work.items()}
         for part, teams in self.roster.teams.items():
             for team in teams:
@@ -159,7 +157,10 @@ class Facts:
         return {key: its for key, its in found.items() if its}
 
     def _adopt(self, keys: Iterable[str], ids: dict[str, list[str]], course: Course) -> None:
-        """Makes the roster of a grading of format 2. Each name in it is one student, so all points stay."""
+        """Builds the roster for a database in the older format 2.
+
+        Each name becomes one student, so no points change.
+        """
         holders = Counter((part, each.handed_in) for its in self.work.values() for part, each in its.items())
         teams: dict[tuple[str, str], Team] = {}
         self.dates = {part: [due.timestamp()] for part, due in course.due.items()}
@@ -185,11 +186,7 @@ class Facts:
 
 
 def open_grading(folder: Path) -> Store:
-    """The grading in `folder`.
-
-    Raises:
-        UsageError: there is none.
-    """
+    """Opens the database of the grading in `folder`. Raises `UsageError` if there is none."""
     if (folder / FILE).exists():
         store = Store(folder)
         if stored_course(store).parts:  # a grading that ended with an error leaves an empty file
@@ -199,6 +196,6 @@ def open_grading(folder: Path) -> Store:
 
 
 def stored_course(store: Store) -> Course:
-    """The rules of all graded parts, as the last command knew them."""
+    """Returns the rules of all graded parts, as the last command stored them."""
     earlier = json.loads(store.fact("course", "{}"))
     return Course(earlier.get("name", ""), ()).with_parts_of(earlier)

@@ -29,17 +29,19 @@ from tester.instructor.term.matching import Matcher, near
 __all__ = ["Times", "by_commit", "by_file", "by_system", "counted_from_earlier"]
 
 _MOST_HINTS = 10
-"""Each search for a similar name goes through the whole class."""
+"""At most this many unknown names get a "did you mean" hint, since each hint searches the whole class."""
 
 Times = dict[str, tuple[Arrival, float]]
-"""An author's key -> the arrival, and the days if it has no time."""
+"""Maps an author's key to (arrival, days late). The days are used only if the arrival has no time."""
 
 
 def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, download: Mapping[str, Taken]) -> Times:
-    """The times that the list at `path` gives the submissions in `download`. It may also name others in the roster.
+    """Returns the hand-in time of each submission in `download`, according to `late_list`, which was read from `path`.
+
+    The list may also name students of the roster who are not in `download`.
 
     Raises:
-        UsageError: lines contradict each other, or somebody who is late cannot be found.
+        UsageError: rows contradict each other, or a student who is late cannot be found.
     """
     facts, said, part = matcher.facts, matcher.notes, course.parts[0]
     teams, when = facts.roster.teams_in(part), (course.due_at(part), course.timezone)
@@ -116,7 +118,10 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
 
 
 def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:
-    """Whether a course system's line knows no submission, or has the time of one with other files."""
+    """Whether `taken` seems newer than its row in a course system's list.
+
+    That is so if the row shows no submission, or has the time of a stored submission with different files.
+    """
     if not isinstance(taken.result, Submission):
         return False
     if arrival.at is None:
@@ -125,7 +130,10 @@ def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None
 
 
 def _authors(matcher: Matcher, download: Mapping[str, Taken]) -> Callable[[str], str]:
-    """Returns a function from the name of a team or a file to the key of its work, or "". The download comes first."""
+    """Returns a function that maps a team's or a file's name to its author's key, or to "" if it is unknown.
+
+    The function searches `download` before the stored work.
+    """
     new: dict[tuple[bool | None, str], str] = {}
     old: dict[tuple[bool | None, str], str] = {
         (False, team_spelling(it.name)): it.author for it in matcher.facts.roster.teams.get(matcher.parts[0], ())
@@ -143,7 +151,7 @@ def _authors(matcher: Matcher, download: Mapping[str, Taken]) -> Callable[[str],
 
 
 def by_commit(course: Course, download: Mapping[str, Taken], said: list[str]) -> Times:
-    """The time of the last commit to each submission's graded files. Warnings are added to `said`.
+    """Returns the time of the last commit to each submission's graded files, and appends warnings to `warnings`.
 
     Raises:
         UsageError: there is no due date.
@@ -161,7 +169,7 @@ def by_commit(course: Course, download: Mapping[str, Taken], said: list[str]) ->
 
 
 def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
-    """Warnings about submissions that a course system marks as late, where no list says how late they are.
+    """Returns a warning about submissions that a course system marks as late, but whose days late are unknown.
 
     Raises:
         UsageError: the course deducts points for lateness.
@@ -178,7 +186,7 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
 
 
 def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
-    """A warning if a course system counts lateness from an earlier date than the course does."""
+    """Returns a warning if a course system counts lateness from an earlier due date than the course does."""
     due = course.due_at(course.parts[0])
     timed = (each for each in work if isinstance(each, Submission) and each.arrival.at is not None)
     # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
@@ -188,7 +196,7 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
 
 
 def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
-    """A warning about students who pay for a day more or less if summer time began or ended after the due date."""
+    """Returns a warning that the late days of `names` depend on summer time, if the course deducts points for them."""
     if not names or not course.late.percent_per_day:
         return []
     return [
@@ -198,7 +206,7 @@ def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
 
 
 def _doubts(course: Course, *, is_anybody_late: bool) -> list[str]:
-    """Warns of a due date in the future: then the date in course.toml is probably that of the example."""
+    """Returns a warning if the due date is in the future, since it was then probably copied from the example course."""
     due = course.due_date()
     if due is None or due.timestamp() <= time.time():
         return []

@@ -1,9 +1,9 @@
-"""Finds the student whom a file or a line means. Every download and every list goes through this.
+"""Finds the student whom a file name or a row of a list refers to. All downloads and lists are matched here.
 
-    --names --> ids, and Moodle's number in this part --> names, from those that are equal to those that are alike
+    --names --> ids, and Moodle's number in this part --> names: exact matches first, then similar spellings
 
-Whoever is found by an id is nobody else in the same list, so namesakes with ids need no help. What fits two students,
-or contradicts a known id, is an error.
+A student who is matched by an id cannot match another person in the same list, so namesakes with ids are told apart
+automatically. A mention that fits two students, or contradicts a known id, is an error.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ __all__ = ["Matcher", "near"]
 
 
 class Matcher:
-    """Matches input about `parts` with the roster in `facts`. Warnings gather in `notes`.
+    """Matches files and rows that concern `parts` with the roster in `facts`. Warnings are collected in `notes`.
 
     Args:
-        names: the list of `--names`: a text, as `alike` gives it, -> the student's name.
+        names: the list of `--names`, which maps a text, normalised by `alike`, to the student's name.
     """
 
     def __init__(self, facts: Facts, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
@@ -37,7 +37,7 @@ class Matcher:
         self.refresh()
 
     def refresh(self) -> None:
-        """Must be called after others have changed the roster."""
+        """Rebuilds the indexes. Call it after other code has changed the roster."""
         self._spelt: dict[Spelling, set[Student]] = defaultdict(set)
         self._marked: dict[Id, set[Student]] = defaultdict(set)
         roster = self.facts.roster
@@ -54,13 +54,13 @@ class Matcher:
                 self._marked[_comparable(mark)].add(each)
 
     def knows(self, identity: Identity) -> bool:
-        """Whether any student has a name like it."""
+        """Whether any student matches a spelling of `identity`."""
         return not self._spelt.keys().isdisjoint(identity.sought)
 
     def record(
         self, identities: Sequence[Identity], *, enrols: bool, among: Collection[str] = ()
     ) -> list[Student | None]:
-        """As `find`. The roster learns what is new, and if it `enrols`, who is."""
+        """Like `find`, but also adds new names and ids to the roster. With `enrols`, unknown students are added too."""
         self.refresh()
         found = self.find(identities, among=among)
         self._check_namesakes(identities, found)
@@ -79,13 +79,13 @@ class Matcher:
         return found
 
     def find(self, identities: Sequence[Identity], *, among: Collection[str] = ()) -> list[Student | None]:
-        """The student whom each line of one list means, or each file of one download; None if there is none.
+        """Returns the student for each identity, or None for an unknown one. All come from one list or one download.
 
         Args:
-            among: the keys of those who are meant if a name also fits others.
+            among: the keys of the students to prefer if a name fits several.
 
         Raises:
-            UsageError: one fits two students, two fit one, or one contradicts what is known.
+            UsageError: an identity fits two students, two people fit one student, or an id contradicts the roster.
         """
         found = [self._by_names(each, each.aliases) for each in identities]
         taken = {student: each for student, each in zip(found, identities, strict=True) if student}
@@ -104,7 +104,10 @@ class Matcher:
         return [student and joined.get(student, student) for student in found]
 
     def called(self, name: str, holders: Collection[Student]) -> Student | None:
-        """The student whom `--names` calls so, if there is one. Among namesakes, `holders` of its line come first."""
+        """Returns the student that a `name` in `--names` refers to, or None.
+
+        Among namesakes, `holders` are preferred.
+        """
         if name in self._titled and self._titled[name].key in self.facts.roster.students:
             return self._titled[name]
         identity = Identity(name, "--names", (name,))
@@ -113,7 +116,7 @@ class Matcher:
         return self._one(found.intersection(holders) or found, identity)
 
     def rename(self, student: Student, name: str) -> Student:
-        """Gives a student the name that `--names` has."""
+        """Gives `student` a name from `--names`."""
         if self._titled.get(student.name) is student:
             del self._titled[student.name]
         student.name, student.is_named, self._titled[name] = readable(name), True, student
@@ -153,7 +156,7 @@ class Matcher:
         return student
 
     def _holders(self, identity: Identity) -> list[Student]:
-        """Those who have one of its ids."""
+        """Returns the students who have one of the ids of `identity`, or its participant number."""
         found = {
             each
             for mark in identity.marks
@@ -163,7 +166,10 @@ class Matcher:
         return sorted(found, key=lambda each: each.key)
 
     def _is_participant(self, identity: Identity, student: Student) -> bool:
-        """Moodle numbers teams and participants separately: `Team Blue_13` is not the work of Participant 13."""
+        """Whether a matching Moodle number really means `student`, judging by the names.
+
+        Moodle numbers teams and participants separately: `Team Blue_13` is not the work of Participant 13.
+        """
         files, names = (identity.files, student.names) if identity.is_file else (student.files, identity.names)
         in_files = [owner.student for owner in map(owner_of, files) if owner.number == identity.participant]
         words = _words(" ".join(in_files or student.names))
@@ -194,7 +200,10 @@ class Matcher:
         return self._one([each for each in fitting if each.key in among] or fitting, identity)
 
     def _join_work(self, student: Student, identity: Identity, taken: dict[Student, Identity]) -> None:
-        """A list may show at last which submission is that of a listed student, as when it has her login too."""
+        """Merges a listed `student` who has no work with the unlisted entry that is named after an id in `identity`.
+
+        For example, a list may reveal that a submission was handed in under the student's login.
+        """
         if student.key in self.facts.work or student.is_named or identity.is_file or not identity.ids:
             return
         by_ids = replace(identity, names=(), files=(), hints=())
@@ -204,7 +213,10 @@ class Matcher:
             self.facts.merge(other, student)
 
     def _join_names(self, taken: Mapping[Student, Identity]) -> dict[Student, Student]:
-        """One list may have only a student's id, and another only the name. Returns the first entry -> the second."""
+        """Merges each student who is known only by an id into the entry that has only the student's name.
+
+        This happens when one list has only ids and another only names. Maps each removed entry to the one that stays.
+        """
         nameless: dict[Student, Student] = {}
         for student, identity in taken.items():
             if student.names or student.key not in self.facts.roster.students:
@@ -249,7 +261,7 @@ class Matcher:
     # -------------------------------------------------------------- errors
 
     def _check_namesakes(self, identities: Sequence[Identity], found: Sequence[Student | None]) -> None:
-        """Work of several parts that only a name has joined may be that of a namesake whom a list now shows."""
+        """Raises `UsageError` if a list reveals a namesake of a student whose files were matched by name alone."""
         pairs = [(each, student) for each, student in zip(identities, found, strict=True) if not each.is_file]
         new = {each.name for each, student in pairs if student is None and each.marks}
         for each, student in pairs:
@@ -282,32 +294,38 @@ class Matcher:
 
 
 def near(name: str, names: Iterable[str]) -> str:
-    """A question that has the most similar of `names`; "" if none is similar."""
+    """Returns " (did you mean X?)" with the most similar of `names`, or "" if none is similar."""
     known = {alike(each): each for each in names}
     found = difflib.get_close_matches(alike(" ".join(name.split(",")[::-1])), known, 1)
     return f" (did you mean {plain(known[found[0]])}?)" if found else ""
 
 
 def _comparable(mark: Id) -> Id:
-    """An address or a login is the same in any column. A course system's own numbers are not."""
+    """Drops an id's kind, so that an address or a login matches in any column.
+
+    Canvas and Moodle numbers keep theirs.
+    """
     return mark if mark[0] in (CANVAS, "participant") else ("", mark[1])
 
 
 def _conflict(some: Collection[Id], others: Collection[Id]) -> str:
-    """A kind of id that both have, without a common value; Canvas's before the others, since it never changes."""
+    """Returns a kind of id that both sides have, but with no value in common, or "" if there is no such kind.
+
+    A conflict in Canvas's ID is returned first, since that ID never changes.
+    """
     kinds = ({kind for kind, _ in some} & {kind for kind, _ in others}) - {each[0] for each in some if each in others}
     return CANVAS if CANVAS in kinds else min(kinds, default="")
 
 
 def _differ(first: Identity, second: Identity) -> bool:
-    """Whether two lines of one list, or two files of one download, are of two people."""
+    """Whether two rows of one list, or two files of one download, refer to different people."""
     if first.marks and second.marks:
         return bool(_conflict(first.marks, second.marks))
     return first.is_file and first.name != second.name
 
 
 def _listed_name(student: Student, line: Identity) -> str:
-    """Returns the student's name after a list's `line`. An ID, or some of the known name's words, is no new name."""
+    """Returns the name in `line`, or the current `listed_name` if `line` has only an ID or a part of that name."""
     is_id = not line.names or any(alike(line.name) == value for _, value in student.ids) or "@" in line.name
     return student.listed_name if is_id or _words(line.name) <= _words(student.listed_name) else readable(line.name)
 

@@ -1,7 +1,7 @@
-"""Recovers teams from a grading of format 2, which has only a copy of the team's work for each member.
+"""Recovers teams from a database in the older format 2, which stored only a copy of the team's work for each member.
 
-There a team of one looks like a student whom `--names` has renamed, and a team on GitHub has only the name of its
-repository. A later list shows which is which.
+In that format, a team of one looks like a student whom `--names` has renamed, and a team on GitHub has only the name of
+its repository. A later list of teams resolves both cases.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ __all__ = ["name_old_teams", "names_of_copies"]
 
 
 def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
-    """Key -> what its author may be called, for work that is stored under another name than that of its file.
+    """Finds work that is stored under a name other than its file's. Maps its key to the possible names of its author.
 
-    `lab-2a-team-red` beside `lab-2a-team-blue` may be the work of `red`, `team-red`, and so on.
+    For example, `lab-2a-team-red` beside `lab-2a-team-blue` may be the work of `red`, `team-red`, and so on.
     """
     work = {key: its[part] for key, its in facts.work.items() if part in its and its[part].handed_in}
     common = os.path.commonprefix([each.handed_in for each in work.values()])  # noqa: RUF071 (these are no paths)
@@ -36,7 +36,7 @@ def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
 
 
 def name_old_teams(facts: Facts, teams: TeamNames, listed: Iterable[Identity]) -> None:
-    """Makes each `listed` student a member of that one of `teams` of whose work the student has a copy."""
+    """Adds each `listed` student who holds a copy of a team's work to that team, if it is among `teams`."""
     sought = {spelling for each in listed for spelling in each.sought}
     for part in sorted({part for its in facts.work.values() for part in its}):
         stored = facts.roster.teams_in(part)

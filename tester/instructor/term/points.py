@@ -1,4 +1,4 @@
-"""Derives lateness, slip days, penalties and points from the facts and the rules. Everything shows this result."""
+"""Derives lateness, slip days, penalties and points from the facts and the rules. All outputs use this one result."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from tester.instructor.term.facts import Facts, Work
 __all__ = ["Outcomes", "Points", "derive", "missing_students", "without_work"]
 
 Outcomes = Callable[[str], Sequence[Outcome]]
-"""A submission's digest -> its runs."""
+"""Returns the runs of the submission with the given digest."""
 
 
 @dataclass
 class Points:
-    """The result of a term, by key and sorted by name.
+    """The points of a term, indexed by roster key and sorted by name.
 
     Attributes:
-        scores: of those who have a submission or points by hand.
-        refused: part -> the refusal, unless the instructor has set its points.
+        scores: the scores of the students who have a submission or points by hand.
+        refused: each student's refusals by part, except in parts whose points the instructor has set.
     """
 
     scores: dict[str, SubmissionScore] = field(default_factory=dict)
@@ -35,14 +35,14 @@ class Points:
 
     @property
     def refusals(self) -> list[Refusal]:
-        """One for each student of whom nothing could be graded."""
+        """One combined refusal for each student who has no score at all."""
         only = (list(its.values()) for key, its in self.refused.items() if key not in self.scores)
         return [replace(its[0], reason="; ".join(dict.fromkeys(each.reason for each in its))) for its in only]
 
 
 @collection_paused()
 def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
-    """A pure function. Its time is proportional to the number of students."""
+    """Computes every student's points. It has no side effects, and takes time linear in the number of students."""
     found, counted, titles = Points(), facts.counted(), facts.roster.titles()
     by_hand = {key for key, its in facts.exceptions.items() if any(each.is_by_hand for each in its.values())}
     handles = facts.roster.handles()
@@ -75,7 +75,7 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
 
 
 def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
-    """The keys of the students who have no work for any of `parts`, alone or in a team, and no points by hand."""
+    """Returns the keys of students with no work for any of `parts`, alone or in a team, and no points by hand."""
     done = {key for key, its in facts.work.items() if not its.keys().isdisjoint(parts)}
     done |= {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in done}
     done |= {key for key, its in facts.exceptions.items() for part in parts if part in its and its[part].is_by_hand}
@@ -85,7 +85,7 @@ def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
 
 
 def missing_students(facts: Facts, parts: Sequence[str]) -> dict[str, list[str]]:
-    """Returns a student's name -> those of `parts` for which the student has no work, sorted by name."""
+    """Maps each student's name to the `parts` for which the student has no work. The names are sorted."""
     titles, found = facts.roster.titles(), dict[str, list[str]]()
     for part in parts:
         for key in without_work(facts, [part]):
@@ -114,7 +114,7 @@ def _score(
             why, file = ("it was refused", work[part].handed_in) if part in work else ("nothing was handed in", "")
             absent = score_submission(replace(nothing, handed_in=file), course.of_part(part), (), absent={part: why})
             scored[part] = absent.parts[0]
-        elif part not in scored:  # a run of one part may show that the same code starts in no part
+        elif part not in scored:  # score parts with the same code together: a failure to start may apply to all
             same = [other for other, each in submissions.items() if each.digest == submissions[part].digest]
             for its in score(submissions[part], outcomes(submissions[part].digest), course, same).parts:
                 scored[its.part] = replace(its, submission=submissions[its.part])

@@ -1,4 +1,4 @@
-"""Reads what a grading is about: who handed in what and how late, and the instructor's exceptions."""
+"""Reads the input of a grading: who handed in what and how late, and the instructor's exceptions."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def read_class(
     """Adds the command's submissions and lists to `facts`. Returns the submissions by key. Warnings go to `err`.
 
     Args:
-        term: `course` with the parts that were graded before.
+        term: `course`, extended by the parts that were graded before.
 
     Raises:
         UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
@@ -94,7 +94,7 @@ def read_class(
 def record_download(
     facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Course, outcomes: Outcomes
 ) -> tuple[dict[str, Taken], list[str]]:
-    """Records whose each submission is, and when it came. Returns them by key, and warnings."""
+    """Records the author and the hand-in time of each submission. Returns the submissions by key, and warnings."""
     said: list[str] = []
     names = {} if request.names_file is None else read_names(request.names_file, said.append)
     matcher = Matcher(facts, course.parts, names)
@@ -141,7 +141,7 @@ def record_download(
 
 
 def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
-    """In a wrong encoding, names meet nobody."""
+    """Reads the list of late students in the encoding under which the most names match a student or a file."""
     files = {it for each in map(identity_of, taken) for it in spellings(each.names, (), each.files)}
 
     def met(reading: LateList) -> int:
@@ -152,7 +152,10 @@ def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Tak
 
 
 def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[SheetRow]) -> None:
-    """Lists come before the download, since they tell its namesakes and its teams apart."""
+    """Records the students and teams in the command's lists. `of_system` holds the rows that a course system exported.
+
+    This must precede matching the download, since the lists tell its namesakes and its teams apart.
+    """
     of_teams = () if request.teams is None else read_teams(request.teams, matcher)
     claim_work(matcher.facts, of_teams or of_system)
     students = matcher.record([*map(identity_in, of_system)], enrols=True)
@@ -170,7 +173,7 @@ def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[She
 
 
 def _same(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:
-    """The stored submission, if it has the same files."""
+    """Returns the stored submission if it has the same files as `taken`, and None otherwise."""
     before = facts.work.get(key, {}).get(part)
     return before if isinstance(before, Submission) and before.digest == getattr(taken.result, "digest", "") else None
 
@@ -183,7 +186,7 @@ def _record_work(
     course: Course,
     repairs: Repairs,
 ) -> list[str]:
-    """Returns a warning for each submission that replaces another: it may be an older version."""
+    """Puts the download into `facts`. Returns a warning for each replaced submission, in case the new one is older."""
     before, titles = facts.counted(), facts.roster.titles()
     is_timed = request.submitted is not None or request.late_by_commit or request.at_deadline
     needed = {key for key, each in facts.roster.students.items() if each.is_listed or each.is_team}
@@ -220,7 +223,10 @@ def _record_work(
 def _timed(
     work: Work, time: tuple[Arrival, float], same: Submission | None, due: float | None, former: Sequence[float]
 ) -> Work:
-    """`work` with its time. What is known of the same files stays, unless the command says something new."""
+    """Returns `work` with its hand-in time. `same` is the stored submission with the same files, if there is one.
+
+    If the time has not changed, the stored arrival is kept, with the due date that it was recorded under.
+    """
     arrival, days = time
     if same is not None and time == (structs.replace(same.arrival, due_then=None), same.days_late):
         return replace(work, arrival=same.arrival, days_late=same.days_late)
@@ -235,7 +241,7 @@ def _version(work: Work, course: Course) -> str:
 
 
 def _later_deadlines(due: float, course: Course, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
-    """The name of a repository's folder -> its deadline, for students with an extension in all graded parts.
+    """Maps a repository's folder name to its extended deadline, for students with an extension in all graded parts.
 
     A team's repository has the latest deadline of its members.
     """

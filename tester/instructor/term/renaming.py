@@ -1,7 +1,7 @@
 """Applies the list of `--names` to the students who are in the roster already.
 
-A line renames a student, or joins two entries that are one student. If it names only some of a student's files, or if
-the list still has that student, it gives those files or that id to the other student.
+A row renames a student, or merges two entries that are one student. If the row names only some of an entry's files, or
+if the list also keeps that entry's name, the entry is split: only the named files or id go to the row's student.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ __all__ = ["apply_names"]
 
 
 def apply_names(matcher: Matcher) -> None:
-    """Changes the roster and whose the stored work is. All lines apply at once, so two students can swap work.
+    """Applies `matcher.names` to the roster and the stored work. All rows apply at once, so students can swap work.
 
     Raises:
         UsageError: the lines contradict each other.
@@ -62,7 +62,10 @@ def apply_names(matcher: Matcher) -> None:
 
 
 def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) -> Student:
-    """Returns a new entry with the work of `holder` in `parts`, and with the names, files and ids that go with it."""
+    """Moves the work of `holder` in `parts` to a new entry, with the related names, files and ids.
+
+    Returns that entry.
+    """
     new = facts.roster.enrol(f"the author of {alias}")
     facts.move(holder, new, parts)
     moved, kept = ({*map(_author, facts.work.get(each.key, {}).values())} for each in (new, holder))
@@ -77,13 +80,13 @@ def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) ->
 
 
 def _author(work: Work) -> str:
-    """What the download says of the author in every part: Canvas's ID, or else the name or login."""
+    """Returns a label for the author that is the same in every part: Canvas's ID, or else the name or login."""
     owner = owner_of(work.handed_in)
     return owner.number if owner.system == "Canvas" else alike(work.original)
 
 
 def _aliases(work: Work) -> set[str]:
-    """What a line may call the file of this work. `original` is the name that it was handed in under."""
+    """Returns the texts by which a row of `--names` may refer to the file of `work`."""
     if not work.handed_in:
         return {alike(work.original)}
     owner = owner_of(work.handed_in)

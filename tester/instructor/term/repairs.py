@@ -2,8 +2,8 @@
 
     the download: refused  -->  the repair, graded alone: counts  -->  the same download again: the repair stays
 
-Work that was replaced is remembered if it earned nothing, or if its replacement came from outside a download. Between
-two downloads of a class, the one that is graded last counts, so grading the wrong download can be undone.
+A replaced upload is remembered if it earned nothing, or if its replacement came from outside a download. Otherwise the
+download that is graded last counts, so grading the wrong download can be undone.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ __all__ = ["Repairs"]
 
 
 class Repairs:
-    """Applies the rule to one command, which grades `parts`.
+    """Keeps and records repairs during one command, which grades `parts`.
 
     Args:
-        earns_nothing: whether a stored submission has no points in a part.
+        earns_nothing: returns whether a stored submission has no points in a part.
         is_single: whether the command names just one path.
     """
 
@@ -35,12 +35,12 @@ class Repairs:
     ) -> None:
         self._facts, self._parts, self._earns_nothing, self._is_single = facts, parts, earns_nothing, is_single
         self._kept: dict[tuple[str, str], Submission] = {}
-        """(key, part) -> the repair that stays."""
+        """The repairs that stay in place, by (key, part)."""
 
     def keep(self, download: dict[str, Taken]) -> list[str]:
-        """Puts stored repairs in place of the work in `download` that they have replaced. Returns a message for each.
+        """Swaps each upload in `download` that was repaired before for its stored repair. Returns a message for each.
 
-        Work that is graded by itself is never put back: that is how the instructor withdraws a repair.
+        An upload that is graded on its own is never swapped, which lets the instructor withdraw a repair.
         """
         said = []
         for key, taken in download.items():
@@ -63,8 +63,8 @@ class Repairs:
         A repair takes over the upload's name in the course system, through which its report reaches the student.
 
         Args:
-            new: the work of `taken`, with its time.
-            is_timed: whether the command says how late work is. Otherwise a repair is as late as the upload.
+            new: the work of `taken`, with its hand-in time.
+            is_timed: whether the command gives hand-in times. If not, a repair keeps the time of the upload.
         """
         old = self._facts.work.get(key, {}).get(part)
         if repair := self._kept.get((key, part)):
@@ -94,7 +94,7 @@ class Repairs:
 
 
 def _mark(work: Work) -> str:
-    """Returns a text that identifies what a student has handed in. Earlier releases stored no hash of a refusal."""
+    """Returns a fingerprint of an upload. Refusals from earlier releases have no hash, so their file name is used."""
     if isinstance(work, Submission):
         return digest_of(own_files(work.files))
     return work.content or f"refused {work.handed_in}"

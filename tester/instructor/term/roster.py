@@ -14,18 +14,18 @@ __all__ = ["Roster", "Student", "Team"]
 
 
 class Student(Struct, omit_defaults=True, eq=False):
-    """Somebody who can hand in work, with all that downloads and lists have shown.
+    """A student, or a team as an author, with all names, ids and files seen in downloads and lists.
 
     Attributes:
-        key: never changes.
+        key: identifies the entry, and never changes.
         name: the name in the downloads, or from `--names`; see `Roster.handles`.
         listed_name: the name in the latest list of the class; see `Roster.titles`.
-        participants: part -> Moodle's numbers in it.
-        is_named: whether `--names` has set `name`. Otherwise it follows the downloads.
-        is_listed: whether a list has the student, who then stays in the roster without any work.
-        is_team: whether it stands for the author of a team's work.
-        is_trial: whether it is Canvas's test student, with which instructors try an assignment.
-        old_title: the name in a grading of format 2, where the key was its folder.
+        participants: Moodle's participant numbers for each part.
+        is_named: whether `--names` has set `name`. Otherwise the name follows the downloads.
+        is_listed: whether a list has the student, who then stays in the roster even without work.
+        is_team: whether the entry holds a team's work, and is not a person.
+        is_trial: whether this is Canvas's test student, with which instructors try an assignment.
+        old_title: the student's name in a database of the older format 2, which used the key as the folder's name.
     """
 
     key: str
@@ -42,11 +42,11 @@ class Student(Struct, omit_defaults=True, eq=False):
     is_trial: bool = False
 
     def folder(self, handle: str) -> str:
-        """The name of the folder with the student's reports."""
+        """Returns the name of the folder with the student's reports."""
         return self.key if handle == self.old_title else safe_name(handle)
 
     def learn(self, identity: Identity, parts: Iterable[str]) -> None:
-        """Adds what `identity` says."""
+        """Adds the names, ids and files of `identity`, and records its participant number for `parts`."""
         self.names = [*dict.fromkeys((*self.names, *identity.names))]
         self.ids = [*dict.fromkeys((*self.ids, *identity.ids))]
         self.is_trial |= identity.is_trial
@@ -59,7 +59,7 @@ class Team(Struct, omit_defaults=True):
     """A team in one part.
 
     Attributes:
-        members: their keys.
+        members: the roster keys of the members.
         author: the key under which the team's work is stored; "" if it has none.
         is_shared: whether that work counts as each member's own. Otherwise the team has a row and slip days itself.
     """
@@ -70,18 +70,18 @@ class Team(Struct, omit_defaults=True):
     is_shared: bool = False
 
     def is_called(self, name: str, file: str = "") -> bool:
-        """Whether `name` is this team's, as a list has it or as the name of `file` does."""
+        """Whether `name` is this team's name, when both are normalised as by the course system that named `file`."""
         is_canvas = owner_of(file).system == "Canvas"
         return team_spelling(name, is_canvas=is_canvas) == team_spelling(self.name, is_canvas=is_canvas)
 
 
 class Roster(Struct):
-    """Key -> student, and part -> its teams. Invariant: in a part, a student is in at most one team."""
+    """The students by key, and the teams by part. Invariant: in a part, a student is in at most one team."""
 
     students: dict[str, Student] = {}
     teams: dict[str, list[Team]] = {}
     retired: list[str] = []
-    """The keys of those who have left. Nobody else gets them."""
+    """The keys of removed students. They are never reused."""
 
     def enrol(self, name: str) -> Student:
         """Adds a student with a new key."""
@@ -94,19 +94,19 @@ class Roster(Struct):
         self.retired.append(student.key)
 
     def teams_in(self, part: str) -> dict[str, Team]:
-        """A member's key -> the team."""
+        """Maps each member's key to the member's team in `part`."""
         return {key: team for team in self.teams.get(part, ()) for key in team.members}
 
     def titles(self) -> dict[str, str]:
-        """Returns key -> the name that all results show. A list's name wins over that of a file, such as `amesann`."""
+        """Maps each key to the name shown in all results. A name from a list wins over a file's, such as `amesann`."""
         return self._unique(lambda each: each.name if each.is_named or each.is_team else each.listed_name or each.name)
 
     def handles(self) -> dict[str, str]:
-        """Returns key -> the name that folders and seeds are made from. A later list does not change it."""
+        """Maps each key to the name that folders and seeds are made from. A later list does not change that name."""
         return self._unique(lambda each: each.name)
 
     def _unique(self, name_of: Callable[[Student], str]) -> dict[str, str]:
-        """Namesakes after the first have an id behind their name."""
+        """Maps each key to a unique name. Namesakes after the first get an id or a number appended."""
         found: dict[str, str] = {}
         for each in sorted(self.students.values(), key=lambda each: (each.is_team, not each.is_named)):
             name, marks = name_of(each), itertools.chain((value for _, value in each.ids), itertools.count(2))

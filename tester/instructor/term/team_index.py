@@ -15,7 +15,7 @@ __all__ = ["TeamIndex", "TeamNames"]
 
 
 class TeamNames:
-    """Some teams, by the spellings of their names."""
+    """An index of teams by the normalised spellings of their names."""
 
     def __init__(self, teams: Iterable[Team] = ()) -> None:
         self._spelt: dict[tuple[bool, str], list[Team]] = defaultdict(list)
@@ -27,14 +27,14 @@ class TeamNames:
             self._spelt[is_canvas, team_spelling(team.name, is_canvas=is_canvas)].append(team)
 
     def like(self, name: str, *, is_canvas: bool) -> list[Team]:
-        """Those whose names have the same `team_spelling`."""
+        """Returns the teams whose names have the same `team_spelling` as `name`."""
         return self._spelt.get((is_canvas, team_spelling(name, is_canvas=is_canvas)), [])
 
     def of_file(self, names: Collection[str], file: str) -> Team | None:
-        """The team whose work a file is that goes by one of these names.
+        """Returns the team that matches one of `names`, the possible names of the author of `file`, or None.
 
         Raises:
-            UsageError: there are two.
+            UsageError: several teams match.
         """
         is_canvas = owner_of(file).system == "Canvas"
         found = {team.name: team for name in names for team in self.like(name, is_canvas=is_canvas)}
@@ -45,7 +45,7 @@ class TeamNames:
 
 
 class TeamIndex:
-    """The teams of a roster. While it is in use, only its methods may add teams and authors."""
+    """An index of a roster's teams. While it is in use, only its methods may add teams and authors."""
 
     def __init__(self, roster: Roster) -> None:
         self._roster = roster
@@ -54,8 +54,8 @@ class TeamIndex:
         self._authors = {team_spelling(each.names[0]): each for each in roster.students.values() if each.is_team}
 
     def named(self, part: str, name: str) -> Team:
-        """The team that a list calls so. It is added if it is new."""
-        same = alike(name), team_spelling(name, is_canvas=True)  # a grading of format 2 knows only the file's name
+        """Returns the team called `name` in `part`, and adds it if it is new."""
+        same = alike(name), team_spelling(name, is_canvas=True)  # a database of format 2 has only the file's spelling
         team = next((each for each in self._names[part].like(name, is_canvas=True) if alike(each.name) in same), None)
         if team is None:
             self._roster.teams.setdefault(part, []).append(team := Team(name))
@@ -63,7 +63,10 @@ class TeamIndex:
         return team
 
     def of_file(self, part: str, names: Collection[str], file: str, notes: list[str]) -> Team | None:
-        """As `TeamNames.of_file`. A team that has no list in this part goes on as in the nearest part that has it."""
+        """Like `TeamNames.of_file`, for `part`. A team that this part lacks is copied from another part.
+
+        Earlier parts are searched first, starting with the nearest.
+        """
         if (team := self._names[part].of_file(names, file) or self._names[part].of_file([file], file)) is not None:
             return team
         for other in sorted(self._roster.teams, key=lambda each: (each < part, each), reverse=True):
@@ -81,9 +84,9 @@ class TeamIndex:
         return None
 
     def author_of(self, team: Team, name: str, entry: Student | None = None) -> Student:
-        """The entry that holds the work of the teams of this name, in all parts.
+        """Returns the roster entry that holds the work of all teams with this team's name, in any part.
 
-        If there is none, `entry` becomes it, or else a new one that is called `name`.
+        If there is none yet, `entry` takes that role. Without `entry`, a new entry called `name` is enrolled.
         """
         author = self._authors.get(team_spelling(team.name)) or entry or self._roster.enrol(name)
         author.is_team, author.names, author.ids = True, [team.name], []

@@ -26,16 +26,12 @@ __all__ = ["best_reading", "claim_work", "read_teams", "set_teams"]
 
 
 def best_reading(tables: Iterable[Table], matcher: Matcher) -> Table:
-    """In a wrong encoding, names meet nobody."""
+    """Given one file's table in several encodings, returns the one in which the most rows match a known student."""
     return max(tables, key=lambda table: sum(matcher.knows(identity_in(row)) for row in table.rows))
 
 
 def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
-    """The lines of a list of teams.
-
-    Raises:
-        UsageError: the file cannot be read.
-    """
+    """Returns the rows of a list of teams. Raises `UsageError` if the file cannot be read."""
 
     def is_header(columns: Sequence[str]) -> bool:
         return not {*columns}.isdisjoint(TEAM) and not {*columns}.isdisjoint(WHO - {*TEAM})
@@ -47,9 +43,9 @@ def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
 
 
 def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
-    """Gives the teams in `rows` the stored work that has their names, and was taken for a student's.
+    """Moves stored work to a team in `rows` if it has the team's name but was mistaken for a student's work.
 
-    Call it before the lines are matched: Canvas's file of a team has the ID of one member.
+    Call it before the rows are matched, because Canvas names a team's file with the ID of one member.
     """
     names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
     people = {alike(it) for each in map(identity_in, rows) for it in (*each.names, *(id[1] for id in each.ids))}
@@ -92,11 +88,11 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
 def set_teams(
     matcher: Matcher, rows: Sequence[SheetRow], students: Sequence[Student | None], *, replaces: str
 ) -> list[str]:
-    """Records the teams of a list. Returns a sentence for each student whose stored team stays in spite of it.
+    """Records the teams of a list. Returns a message for each student whose stored team overrules the list.
 
     Args:
-        students: the one of each line.
-        replaces: which stored teams give way: "all", which makes the list's teams shared; "unshared"; or "none".
+        students: the student of each row.
+        replaces: which stored teams the list replaces: "all", "unshared" or "none". "all" also makes its teams shared.
 
     Raises:
         UsageError: a student is in two teams.

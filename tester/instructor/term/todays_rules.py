@@ -1,6 +1,6 @@
-"""Finds the course's file again, and applies it to the parts that were graded with it before.
+"""Finds the course file of earlier gradings, and applies its current rules to the parts that were graded with it.
 
-A part that was graded with another file, or with none, keeps the rules that it had. So does the number of its runs.
+A part that was graded with another file, or with none, keeps its stored rules. No part's number of runs changes.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class CourseFile(msgspec.Struct):
     """Where the course's file was, and the parts that it governs.
 
     Attributes:
-        places: paths to try, seen from the folder of the results. A relative one survives a move of the whole course.
+        places: paths to try, from the results folder. The relative path still works if the whole course is moved.
     """
 
     places: list[str] = []
@@ -42,13 +42,13 @@ class CourseFile(msgspec.Struct):
         return cls([path], [part for part, late in earlier["late_of"].items() if late == earlier["late"]])
 
     def find(self, out: Path) -> Path | None:
-        """The file as it is today; None if there was none, or if it is gone."""
+        """Returns the current path of the course file, or None if there was no file or it is gone."""
         paths = [out.resolve() / each for each in self.places]
         paths += [folder / each.name for each in paths[:1] for folder in (out.resolve().parent, Path())]
         return next((each.resolve() for each in paths if each.is_file()), None)
 
     def after(self, path: Path | None, out: Path, graded: Collection[str]) -> CourseFile:
-        """What holds once the parts `graded` have been graded with the file at `path`."""
+        """Returns the updated record after the parts `graded` have been graded with the course file at `path`."""
         if path is None:
             return CourseFile(self.places, sorted({*self.parts} - {*graded}))
         kept = self.parts if self.find(out) in (None, path.resolve()) else ()
@@ -63,7 +63,7 @@ class CourseFile(msgspec.Struct):
 def with_todays_rules(
     store: Store, graded: Course, path: Path | None, governed: Collection[str]
 ) -> tuple[Course, list[str]]:
-    """The rules of all parts, and warnings.
+    """Returns the current rules of all parts, including those graded earlier, and warnings.
 
     Args:
         graded: the rules of the parts that are being graded now.
@@ -78,7 +78,7 @@ def with_todays_rules(
     today = load_course(path, parts=parts).as_begun(stored.as_json())
     rules = {rule.test: rule for rule in today.tests}
     tests = tuple(replace(rules.get(each.test, each), runs=each.runs, all_runs=each.all_runs) for each in whole.tests)
-    # A course may set the date at the top of its file anew for each assignment. That does not move an earlier one.
+    # A course may change the date at the top of its file for each assignment. That must not move earlier due dates.
     common = [part for part in governed if {**today.due, **graded.due}.get(part) == today.common_due]
     is_one = len({stored.due.get(part) for part in common}) == 1
     is_moved = is_one and {*named, *graded.parts} <= {*stored.parts}
