@@ -1,4 +1,4 @@
-"""The commands of `tester` that students do not have, in the form of the table in `tester.cli`."""
+"""The `tester` commands that students do not get, in the same format as the command table in `tester.cli`."""
 
 from __future__ import annotations
 

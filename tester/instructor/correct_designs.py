@@ -2,9 +2,9 @@
 
     tests/correct/batching/ --plant--> DIR/raft/ (the design's), DIR/kvraft/ (the reference's)   --solution DIR
 
-Each has a `variant.toml`, which describes the design and lists the graded tests that it may fail, since they demand
-more than correctness. It has a package of its own, such as raft/, or it is another design (`of`) with some changes.
-Its `raft/messages.py` may be a link to the reference's: planting copies the file, so the solution is whole anywhere.
+Each design has a `variant.toml`, which describes it and lists the graded tests that it may fail because they demand
+more than correctness. A design either has its own package, such as raft/, or changes another design (the key `of`).
+Its `raft/messages.py` may be a link to the reference's. Planting copies that file, so the solution is self-contained.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Variant(Planted, frozen=True):
 
     @property
     def parts(self) -> list[str]:
-        """The parts whose tests it is run on: those that use a package of its own."""
+        """The parts whose tests are run on this variant: those for which its design has a package of its own."""
         base = self.folder.parent / self.of if self.of else self.folder
         return [
             part
@@ -54,7 +54,7 @@ class Variant(Planted, frozen=True):
 
 
 def load_all(root: Path) -> list[Variant]:
-    """The reference, followed by all variants in `root`, sorted by name.
+    """Returns the reference, followed by all variants in the checkout `root`, sorted by name.
 
     Raises:
         UsageError: there are none, or a `variant.toml` is invalid.

@@ -1,4 +1,4 @@
-"""Estimates what a course's runs cost and catch, and compares them with other choices of `runs`."""
+"""Estimates a grading's CPU time and how many mutants it catches, and compares them with other settings of `runs`."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from tester.parts import TABLE
 __all__ = ["choices_table", "cpu_seconds"]
 
 _TUNED = "tuned-1"
-"""It also holds the CPU time of each test, and how many mutants each number of runs catches."""
+"""The run table that also supplies each test's CPU time, and how many mutants each number of runs catches."""
 _CHOICES: tuple[int | str, ...] = (3, 5, _TUNED, DEFAULT_RUNS)
 _RARE = 0.1
-"""The share of one test's runs that a rare failure spoils."""
+"""The fraction of one test's runs in which a rare failure occurs."""
 
 
 def cpu_seconds(course: Course) -> float:
-    """Roughly the CPU time of a correct submission. A test that was never timed counts as an average one."""
+    """Estimates the CPU time to grade one correct submission. A test that was never timed counts as an average one."""
     table, seconds = tuned_table(_TUNED), 0.0
     for part in course.parts:
         timed = {name: test.cpu_s for name, test in table[part].tests.items()} if part in table else {}
@@ -32,7 +32,7 @@ def cpu_seconds(course: Course) -> float:
 
 
 def choices_table(course: Course, submissions: int) -> Table:
-    """A row for the course as it is, and one for each usual choice."""
+    """Returns a table of cost and benefit, with a row for the course's `runs` and one for each common alternative."""
     shown = Table("runs", "of a test", "CPU time", "mutants caught", "rare failure seen", box=None, pad_edge=False)
     shown.caption_justify = "left"
     shown.caption = (
@@ -58,7 +58,10 @@ def _range(numbers: list[int]) -> str:
 
 
 def _caught(course: Course) -> str:
-    """The held-out mutants that the runs catch. If just these runs were not measured, fewer runs give a bound."""
+    """Describes how many of the held-out mutants the course's runs catch.
+
+    If exactly these run counts were not measured, the result for smaller counts is given as a lower bound.
+    """
     mutants, caught, is_exact = 0, 0, True
     for name, part in tuned_table(_TUNED).items():
         runs = {rule.test: rule.runs for rule in course.of_part(name)}

@@ -1,8 +1,8 @@
 """Fills in the options that a command line leaves out, from [instructor] in course.toml.
 
-The file is that of --course. Without that option it is the one in the current folder, but only if the command line
-lacks something that the command needs. A course's own tests are trusted code, and the current folder may be a
-submission, so a complete command line never depends on it.
+The file is the one that --course names. Without that option, the current folder's course.toml is used, but only if the
+command line lacks a required value. A course's own tests are trusted code, and the current folder may be a submission,
+so a complete command line never depends on the current folder.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ _Options = dict[str, Any]
 
 
 def with_course_defaults(command: Callable[..., None], *same: str, **renamed: str) -> Callable[..., None]:
-    """Returns `command` for Typer, with defaults from the course. It needs a parameter `course`.
+    """Wraps the Typer command `command` so that it takes defaults from course.toml. It must have a parameter `course`.
 
     Args:
-        same: the parameters that have a key of their own name.
-        renamed: parameter -> key, for the others that have one.
+        same: the parameters whose key in [instructor] has the same name.
+        renamed: the key in [instructor] of each parameter whose key has another name.
     """
     keys = {**renamed, **{name: name for name in same}}
     parameters = inspect.signature(command, eval_str=True).parameters
@@ -73,7 +73,7 @@ def _as_in_help(name: str) -> str:
 
 
 def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Path | None:
-    """The file in the current folder, if the command is to use it."""
+    """Returns the current folder's course.toml if it has [instructor] and the command line is incomplete, else None."""
     path, is_grading = Path(FILE), "submissions" in options
     lacks_seeds = is_grading and not any(map(options.get, ("dry_run", *alternatives_of("seeds"))))
     if all(map(options.get, needed)) and not lacks_seeds:
@@ -90,7 +90,7 @@ def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Pa
 
 
 def _defaults(path: Path, keys: Mapping[str, str], parts: list[str], spelled: Mapping[str, str]) -> _Options:
-    """Parameter -> value, for those of `keys` that the file sets."""
+    """Returns the defaults that the course file sets, by parameter. `keys` maps each parameter to its key there."""
     table = InstructorTable(path)
     if not parts and "submissions" in spelled and has_table(path):
         parts = [*load_course(path).parts]

@@ -34,7 +34,7 @@ __all__ = ["DaskPool", "do_task"]
 
 _PATIENCE_S = 30.0
 _LOGGERS = ("distributed", "distributed.client", "tornado.application", "asyncio")
-"""These log tracebacks about a lost scheduler before the pool can know of it, so they are off while it is open."""
+"""Loggers that are muted while the pool is open: they print tracebacks for a lost scheduler before we can detect it."""
 _AHEAD = 2
 """How many jobs are sent to the cluster for each of its threads, so that a thread never waits for the next one."""
 
@@ -67,7 +67,7 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
 
 
 def _connect(distributed: Any, address: str) -> Any:
-    """Returns a client. Dask's own time-out does not cover a scheduler that accepts the connection and stays silent."""
+    """Returns a Dask client. Connects in a thread, since Dask's timeout misses a scheduler that accepts but hangs."""
     client: Future[Any] = Future()
 
     def connect() -> None:
@@ -126,7 +126,7 @@ class DaskPool:
         return max(1, self._threads())
 
     def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
-        """See `Pool.run`."""
+        """Runs `tasks` on the cluster, and yields each job with its result as soon as it ends; see `Pool.run`."""
         todo = iter(tasks)
         under_way: dict[Future[Any], Job] = {}
         try:
@@ -167,7 +167,7 @@ class DaskPool:
         return sum((await asyncio.wait_for(self._client.nthreads(), _PATIENCE_S)).values())
 
     async def _watch(self) -> None:
-        """Ends when the scheduler does not answer. A machine that loses power closes no connection."""
+        """Polls the scheduler, and raises when it stops answering. A machine that loses power closes no connection."""
         while True:
             await asyncio.sleep(1)
             await self._ask_for_threads()
@@ -176,7 +176,10 @@ class DaskPool:
         return asyncio.run_coroutine_threadsafe(work, self._loop)
 
     def _first_of(self, *futures: Future[Any]) -> Future[Any]:
-        """Waits until one is done. All waiting happens here, since Dask may wait forever for a lost scheduler."""
+        """Waits for the first of `futures` to finish, and returns it. Raises `UsageError` if the scheduler is lost.
+
+        All waiting goes through this method, since Dask itself may wait forever for a lost scheduler.
+        """
         while self._stream is not None and not self._stream.closed() and not self._watchdog.done():
             for future in filter(Future.done, futures):
                 return future

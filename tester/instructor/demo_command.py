@@ -26,11 +26,11 @@ from tester.instructor.mutants import Mutant
 __all__ = ["register"]
 
 _FIRST_SEED = 2
-"""Under this one the default mutant fails within a second, so its timeline is short. The README shows that run."""
+"""Under this seed the default mutant fails within a second, so its timeline is short. The README shows that run."""
 
 _BROKEN_RUNS = 50
 _MOST_WORKERS = 8
-"""More take longer to start than the runs take."""
+"""Starting more workers would take longer than the runs themselves."""
 
 _FOLDER = Path(".raftlab") / "demo"
 
@@ -42,7 +42,6 @@ class _Failure(NamedTuple):
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command("demo")(demo)
 
 
@@ -66,11 +65,11 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
     from rich.syntax import Syntax
 
     root, material = reference_root().resolve(), material_root()
-    here = root if material == root else Path.cwd()  # where the commands that are shown can be repeated
+    here = root if material == root else Path.cwd()  # the folder in which the printed commands can be repeated
     tests = relative(material / LABS / "test_2a_election.py", here)
     mutant = _mutant(material, mutant_name)
     broken = ["--solution", str(_plant(mutant, root, here))]
-    broken += ["--no-recording"] * (here != root)  # a kept recording has the source, which is nearly the reference
+    broken += ["--no-recording"] * (here != root)  # a saved recording contains the source: nearly the reference
     reference = [] if here == root else ["--solution", str(root)]
     seeded = [tests, "-q", "--seed", str(_FIRST_SEED)]
 
@@ -98,10 +97,10 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
 
 
 def _plant(mutant: Mutant, root: Path, here: Path) -> Path:
-    """Writes the broken Raft, and returns its folder as seen from `here`. It is kept, so that users can replay the run.
+    """Writes the mutant, and returns its folder as seen from `here`. It stays on disk so that users can replay the run.
 
-    It is the reference but for a few lines. So only a checkout gets it: any other folder may be a student's, and be
-    handed in or published.
+    A mutant is nearly the whole reference, so it is written below `here` only in a checkout. Any other folder may be a
+    student's, and may be handed in or published.
 
     Raises:
         UsageError: the folder cannot be written.
@@ -143,7 +142,7 @@ def _pytest(console: Console, here: Path, arguments: list[str], *not_shown: str)
 
 
 def _failure(console: Console, here: Path, arguments: list[str]) -> _Failure | None:
-    """Runs pytest, and returns its first failure; None if it did not end with failed tests."""
+    """Runs pytest, and returns its first failure, or None if its exit code is not that of failed tests."""
     with tempfile.TemporaryDirectory() as folder:
         results = Path(folder) / "results.xml"
         if _pytest(console, here, arguments, f"--junitxml={results}") != 1:

@@ -170,7 +170,6 @@ _FROM_COURSE = (
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "grade",
         epilog="Exit codes: 0 graded; 1 some submissions were refused, or some runs are unresolved; 2 a usage error, "
@@ -185,7 +184,7 @@ _MOST_NAMES = 8
 
 
 def grade(out: Console, err: Console, request: GradeRequest) -> int:
-    """Grades; returns the exit code: 0, or 1 if a submission was refused or a run is unresolved.
+    """Grades, and returns the exit code: 1 if a submission was refused or a run is unresolved, 130 if stopped, else 0.
 
     Raises:
         UsageError: an argument is invalid, or something that it names does not exist.
@@ -252,7 +251,10 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
 def _read(
     err: Console, store: Store, request: GradeRequest, course: Course
 ) -> tuple[Facts, CourseFile, Course, dict[str, Taken]]:
-    """The term with this command's input: its facts, its file, the rules of all parts; and the new submissions."""
+    """Loads the stored facts about the term, and adds this command's submissions and lists to them.
+
+    Returns the facts, the location of the course file, the rules of all parts, and the new submissions by key.
+    """
     facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
     whole, said = with_todays_rules(store, course, request.course, file.parts)
     warn(err, *recall_shown(facts, store), *said)
@@ -264,7 +266,7 @@ def _read(
 
 
 def _record_scales(facts: Facts, path: Path | None, course: Course) -> None:
-    """Records `of` from the course's file, so that reports show the grade before the first upload."""
+    """Records each new part's grade scale (`of` in course.toml), so that reports show grades before any upload."""
     known = {part for scale in facts.scales for part in scale.parts}
     table = InstructorTable(path) if path is not None and has_table(path) else None
     for part in (each for each in course.parts if each not in known and course.points_of(each)):
@@ -291,7 +293,7 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
 
 
 def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Course) -> list[SubmissionScore]:
-    """Returns the scores that the work of `keys` counts for."""
+    """Returns the scores of the students for whom one of the submissions named in `keys` counts."""
     counted = facts.counted()
     work = {key: counted.get(key, {}).get(course.parts[0]) for key in points.scores}
     return [points.scores[key] for key, its in work.items() if its is not None and its.name in keys]
@@ -326,7 +328,7 @@ def _seeds(err: Console, request: GradeRequest) -> Seeds:
 
 
 def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
-    """The protections that this machine cannot provide; "" if the sandbox is complete.
+    """Returns the protections that this machine cannot provide, or "" if none, and prints the state of the sandbox.
 
     Raises:
         UsageError: the sandbox is incomplete, and that is not allowed.
@@ -345,9 +347,9 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
 
 
 def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Course:
-    """`course` without the tests that releases have added to a part since its grading began.
+    """Returns `course` without the tests that newer releases added to a part after its grading began, and warns.
 
-    So a part's total stays what students were told, and all are graded by the same tests.
+    This keeps a part's total as it was announced, and grades all students by the same tests.
     """
     added = course.added_since(earlier)
     if added:
@@ -357,9 +359,10 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
 
 
 def _tell_of_earlier(err: Console, facts: Facts, course: Course, keys: Collection[str], changed: Sequence[str]) -> None:
-    """Says which results of earlier gradings stay.
+    """Prints which results of earlier gradings are kept.
 
     Args:
+        keys: the submissions that are being graded now.
         changed: the parts that were graded by other rules before.
     """
     titles = facts.roster.titles()

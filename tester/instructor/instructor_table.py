@@ -1,8 +1,8 @@
-"""The table [instructor] of course.toml: what the instructor's commands would otherwise be told each time.
+"""Reads the table [instructor] of course.toml, which holds default options for the instructor's commands.
 
     an option  >  [instructor.2A]  >  [instructor]  >  the option's own default
 
-Paths are relative to the file. No copy of the file that a command hands out has this table.
+Paths are relative to course.toml. Commands remove this table from every copy of the file that they hand out.
 """
 
 from __future__ import annotations
@@ -32,19 +32,19 @@ _MOST = 1_000_000
 KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least")
 
 _OF_TERM = ("lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least")
-"""These are the same for all parts."""
+"""Keys that have one value for the whole term, and so for all parts."""
 _OF_PART = ("submissions", "submitted", "teams", "column")
-"""These are never shared by default: a regrade of 2A would use the file that has since been replaced for 2B."""
+"""Keys that need a value for each part. Otherwise a regrade of 2A would use a file since replaced by that of 2B."""
 _ALTERNATIVES = (("hidden_seed_file", "seeds", "hidden_seed"), ("submitted", "late_by_commit", "at_deadline"))
 
 
 def alternatives_of(key: str) -> tuple[str, ...]:
-    """The keys that answer the same question, including `key`. Setting one overrides them all."""
+    """Returns the group of mutually exclusive keys that includes `key`. Setting one of them overrides the others."""
     return next((each for each in _ALTERNATIVES if key in each), (key,))
 
 
 def has_table(path: Path) -> bool:
-    """Whether there is a course's file at `path`, with this table.
+    """Whether `path` is a course file that has an [instructor] table.
 
     Raises:
         UsageError: the file cannot be read.
@@ -53,13 +53,13 @@ def has_table(path: Path) -> bool:
 
 
 def without_table(path: Path) -> bytes:
-    """The course's file as others get it. If it has the table, comments go too, since they may be about it."""
+    """Returns the course file without [instructor]. If it had the table, comments go too, as they may be about it."""
     data = read_course(path)
     return path.read_bytes() if data.pop(INSTRUCTOR, None) is None else tomli_w.dumps(data).encode()
 
 
 class InstructorTable:
-    """The table in the file at `path`; empty if the file has none.
+    """The [instructor] table of the course file at `path`. It is empty if the file has no such table.
 
     Raises:
         UsageError: the file cannot be read, or the table is invalid.
@@ -83,10 +83,10 @@ class InstructorTable:
         self._check_lab()
 
     def value(self, key: str, parts: Sequence[str], option: str) -> Any:
-        """What the table says for `parts`; None if it says nothing.
+        """Returns the value of `key` for `parts`, or None if the table does not set it.
 
         Raises:
-            UsageError: it differs between the parts. The message suggests `option`.
+            UsageError: the value differs between the parts. The message suggests the command-line option `option`.
         """
         found = {self._value(key, part) for part in parts or [""]}
         if len(found) > 1:
@@ -111,7 +111,7 @@ class InstructorTable:
 
 
 def _values(table: CourseTable) -> dict[str, Any]:
-    """The keys that one table sets. `false` leaves any key without a value."""
+    """Returns the validated keys and values of one table. Any key may be `false`, which means that it has no value."""
     if "hidden_seed" in table.data:
         raise table.wrong("hidden_seed", "must not be in this file; put the secret into a hidden_seed_file")
     found = {key: table.data[key] is not False and _checked(table, key) for key in KEYS if key in table.data}

@@ -20,7 +20,6 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command("plant", epilog="Exit codes: 0 written, 2 a usage error, 3 a harness error.")(plant)
 
 

@@ -21,7 +21,6 @@ _FORCE = typer.Option("--force", help="Replace a file that is there.")
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the commands to `app`."""
     epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
     app.command("github", epilog=epilog)(github_command)
     app.command("classroom50", epilog=epilog)(classroom50_command)

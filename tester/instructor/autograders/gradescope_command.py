@@ -21,7 +21,6 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
     app.command("gradescope", epilog=epilog)(with_course_defaults(gradescope_command, "hidden_seed_file"))
 

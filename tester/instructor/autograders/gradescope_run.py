@@ -2,7 +2,7 @@
 
     submission/, submission_metadata.json --> tester grade, in a process with a time limit --> results/results.json
 
-If the autograder itself fails, results.json says so in place of a result. Only the instructor sees what is printed.
+If the autograder itself fails, results.json reports that failure. Only the instructor sees the printed output.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from tester.instructor.results.write_results import write
 __all__ = ["main", "run"]
 
 NAME = "submission"
-"""The name of the submission here. Gradescope knows who handed it in."""
+"""The fixed name of every submission here. Gradescope itself keeps track of who handed it in."""
 
 _RESERVE_S = 60.0
 """Time that is reserved for starting, stopping and writing results."""
@@ -42,7 +42,7 @@ _NOT_TAKEN = {".git"}
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Grades the submission below the given folder; returns 0, or 1 if the autograder failed. results.json says why."""
+    """Grades the submission below the given folder, and writes results.json. Returns 1 if the autograder failed."""
     root = Path((sys.argv[1:] if arguments is None else arguments)[0])
     try:
         results = run(root)
@@ -86,7 +86,10 @@ def run(root: Path) -> dict[str, Any]:
 
 
 def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
-    """A file with a secret for these students alone. All submissions have one name here, so they would share seeds."""
+    """Returns a file with a secret that is derived for this submission's students, or `secret` if they are unknown.
+
+    All submissions have the same name here, so with one secret they would all get the same seeds.
+    """
     users = users_in(metadata)
     if users is None:
         print("the submission has the seeds of a trial, since its students are unknown")
@@ -96,7 +99,7 @@ def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
 
 
 def _within(command: Sequence[str], limit_s: float) -> int:
-    """Runs `command`; returns its exit code. After `limit_s` seconds it is told to stop, and killed if it does not."""
+    """Runs `command` and returns its exit code. After `limit_s` seconds it gets SIGTERM, then SIGKILL if needed."""
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as process:
         try:
             return process.wait(limit_s)
@@ -120,7 +123,7 @@ def _write_what_is_known(out: Path, course: Path, settings: dict[str, Any]) -> N
 
 
 def _copy(folder: Path, to: Path) -> None:
-    """Copies files, folders and links unchanged, but not a repository's history, nor special files."""
+    """Copies files, folders and symbolic links unchanged. Skips .git and special files."""
     to.mkdir(parents=True)
     for below, folders, files in os.walk(folder):
         here = Path(below)

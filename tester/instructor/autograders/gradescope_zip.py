@@ -1,4 +1,4 @@
-"""Makes the zip with which Gradescope grades.
+"""Builds the autograder zip that an instructor uploads to Gradescope.
 
     setup.sh, run_autograder      called by Gradescope: once to build the image, then for each submission
     settings.json, fault.json     what to grade, and the result to show if the autograder is killed
@@ -55,7 +55,7 @@ class AutograderSettings:
         parts: the parts to grade; if empty, those in the course's file, or all.
         runs: the number of runs of each test; None means as in the course's file.
         minutes: Gradescope's time limit for a submission. Runs that are not made by then are unresolved.
-        workers: how many runs at the same time; None means as many as the container has CPUs and memory for.
+        workers: the number of parallel runs; None means as many as the container has CPUs and memory for.
     """
 
     parts: tuple[str, ...] = ()
@@ -65,7 +65,7 @@ class AutograderSettings:
     allow_unsandboxed: bool = False
 
     def as_json(self) -> dict[str, object]:
-        """The content of settings.json: the options of the grading command, and the time limit."""
+        """Returns the content of settings.json: the options of the grading command, and the time limit."""
         options: list[str] = []
         if self.parts:
             options += ["--parts", ",".join(self.parts)]
@@ -86,12 +86,12 @@ class AutograderSettings:
 
 
 def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, root: Path | None = None) -> bytes:
-    """The complete zip.
+    """Returns the bytes of the autograder zip.
 
     Args:
         course: the file with the course's rules.
         secret: the file with the secret for hidden seeds.
-        root: the folder with the project's packages; None means the one that is running.
+        root: the folder with the project's packages; None means that of the running program.
 
     Raises:
         UsageError: a file cannot be read or is invalid, or the project is incomplete.
@@ -144,7 +144,7 @@ def _code(root: Path) -> Sequence[tuple[str, bytes]]:
 
 
 def _requirements(root: Path) -> bytes:
-    """The project's dependencies, one on each line; their versions are in constraints.txt."""
+    """Returns a requirements.txt with the project's dependencies, and checks that constraints.txt pins them all."""
     try:
         project = tomllib.loads(place_of(root, "pyproject.toml").read_text(encoding="utf-8"))["project"]
         needed: list[str] = project["dependencies"]
@@ -160,7 +160,7 @@ def _requirements(root: Path) -> bytes:
 
 
 def _zipped(files: dict[str, tuple[bytes, int]]) -> bytes:
-    """The zip with `files`, uncompressed: compressed bytes would differ between machines."""
+    """Zips `files` (content and mode by path) without compression, whose output would differ between machines."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as archive:
         for path, (content, mode) in sorted(files.items()):

@@ -13,7 +13,7 @@ __all__ = ["GalleryEntry", "chosen", "load_entries"]
 
 
 class GalleryEntry(Struct, frozen=True, forbid_unknown_fields=True):
-    """One mistake.
+    """The description of one mistake in entries.toml.
 
     Attributes:
         mutant: the name of its file in tests/mutants.
@@ -37,7 +37,7 @@ class _File(Struct, forbid_unknown_fields=True):
 
 
 def load_entries(path: Path) -> list[GalleryEntry]:
-    """The entries in a TOML file, which are [[mistake]] tables, in their order.
+    """Reads the [[mistake]] tables of a TOML file, in the file's order.
 
     Raises:
         UsageError: the file cannot be read, a field is missing or unknown, or two entries have the same mutant.
@@ -50,7 +50,7 @@ def load_entries(path: Path) -> list[GalleryEntry]:
 
 
 def chosen(entries: list[GalleryEntry], names: list[str]) -> list[GalleryEntry]:
-    """The entries for the mutants in `names`; if that is empty, all entries.
+    """Returns the entries for the mutants in `names`, or all entries if `names` is empty.
 
     Raises:
         UsageError: there is no entry for a name.

@@ -33,7 +33,7 @@ Progress = Callable[[str], None]
 """Called with a short text about the progress of a search."""
 
 SEEDS = 40
-"""The number of seeds to try."""
+"""How many seeds are tried in the search for a failing run."""
 
 WIDTH = 112
 """The width of the timeline in characters."""
@@ -51,7 +51,7 @@ class Exhibit:
     Attributes:
         kept: the shrunk run.
         detail: where the code under test failed, if it raised an error.
-        left: how much of the original run remains, in words.
+        left: a phrase that describes how much of the original run remains after shrinking.
         story: the remaining faults and decisions, each in a sentence.
         picture: the lines of the timeline.
     """

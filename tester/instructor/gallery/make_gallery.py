@@ -32,7 +32,7 @@ _ENTRIES = FOLDER / "entries.toml"
 def make_gallery(
     out: Console, err: Console, *, names: list[str], folder: Path | None, search: bool, check: bool
 ) -> int:
-    """Writes the pages; returns the exit code: 0 if they are written or, with `check`, up to date, else 1.
+    """Writes the pages, or with `check` compares them. Returns the exit code: 1 if `check` finds outdated pages.
 
     Args:
         names: the mutants to show; empty means all.
@@ -77,14 +77,14 @@ def make_gallery(
 
 
 def _kept(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path) -> Exhibit | None:
-    """The exhibit from the saved run; None if there is no such run of this test, or it no longer fails."""
+    """Replays the saved run and returns its exhibit. Returns None if none is saved for this test, or it now passes."""
     file = folder / f"{mutant.name}.json"
     kept = ShrunkRun.load(file) if file.exists() else None
     return None if kept is None or kept.test != entry.test else replay(entry, mutant, solution, kept)
 
 
 def _found(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path, progress: Progress) -> Exhibit:
-    """The exhibit from a new run, which is saved."""
+    """Searches for a new failing run, saves it, and returns its exhibit."""
     try:
         kept = catch(entry, solution, progress)
     except CannotShrink as reason:
@@ -120,13 +120,12 @@ def _text(file: Path) -> str | None:
 
 @contextlib.contextmanager
 def _progress(err: Console, name: str) -> Iterator[Progress]:
-    """Yields a function that shows what is being done for the mutant `name`."""
+    """Yields a callback that updates the progress line of the mutant `name`."""
     with ProgressLine(err, f"{name}: replaying") as line:
         yield lambda text: line.update(f"{name}: {text}")
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "gallery",
         epilog="Exit codes: 0 the pages are written, or up to date (--check); 1 pages are out of date (--check); "

@@ -80,7 +80,7 @@ The first pytest command repeats the whole failing run. The second repeats the s
 
 
 def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
-    """File name -> content, for an exhibit's page and timeline.
+    """Returns the Markdown page and the SVG timeline of an exhibit, by file name.
 
     Args:
         difference: the mistake as a diff.
@@ -111,7 +111,6 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
 
 
 def index(exhibits: Sequence[Exhibit]) -> str:
-    """The gallery's first page."""
     rows = ["| | mistake | part | what the tester says |", "|--:|---|---|---|"]
     for number, exhibit in enumerate(exhibits, start=1):
         link = f"[{exhibit.entry.name}]({exhibit.mutant.name}.md)"
@@ -121,7 +120,7 @@ def index(exhibits: Sequence[Exhibit]) -> str:
 
 
 def _more(exhibit: Exhibit) -> str:
-    """What the report says in addition to the verdict."""
+    """Returns the Markdown that follows the verdict: later symptoms, warnings and the server's threads, if any."""
     parts = []
     if exhibit.symptoms:
         parts.append("Consequences in the same run:")
@@ -143,5 +142,5 @@ def _story(exhibit: Exhibit) -> str:
 
 
 def _filled(text: str, heading: str = "") -> str:
-    """`text` wrapped to 120 characters; the first line leaves room for `heading`."""
+    """Wraps `text` to 120 columns, leaving room for `heading` on the first line."""
     return textwrap.fill(" ".join(text.split()), 120, initial_indent=heading).removeprefix(heading)

@@ -5,7 +5,7 @@
                                               table, JSON, docs/mutants.md <-----+
 
 A mutant counts as caught if a test of its own part fails under one of the seeds. Results are stored with a hash of
-the code, so a campaign that was stopped can continue.
+the code, so a command that was interrupted can resume.
 
 `false_alarms.py` looks for false positives in the same way: it runs the tests on correct solutions, and none may fail.
 `tune_runs.py` derives from the mutants how many runs of each test a grading needs.

@@ -18,9 +18,9 @@ from tester.instructor.mutants import Mutant
 __all__ = ["Rate", "RateRuns"]
 
 _FAILURES, _MOST_REPEATS = 3, 7
-"""A test that has failed is repeated until it has failed so often, but no more than so many times."""
+"""A test that has failed is repeated until it has `_FAILURES` failures, but at most `_MOST_REPEATS` times."""
 _EASY_RUNS = 4
-"""If the failures take no more runs than this, the mutant is easy, and no other test need catch it."""
+"""A mutant is easy if one test's repeats end within this many seeds. No other test is then tried on it."""
 
 
 class Rate(NamedTuple):
@@ -31,10 +31,10 @@ class Rate(NamedTuple):
 
 
 class RateRuns(PlannedRuns[Mutant]):
-    """Those runs of a mutant's part that its rates need. Each depends on the results of those before it."""
+    """The runs that measure a mutant's failure rates. Each run is chosen from the results of the earlier ones."""
 
     def missing(self, known: Known) -> list[Group]:
-        """The runs that may still be needed."""
+        """Returns the runs that may still be needed. This is an upper bound, since results decide which are made."""
         is_complete = all(run in known for run in self._chosen(lambda: known))
         return [[] if is_complete else [run for run in self.groups[self.planted.part] if run not in known]]
 
@@ -42,7 +42,7 @@ class RateRuns(PlannedRuns[Mutant]):
         return ((self.planted.part, *run) for run in self._chosen(known) if run not in known())
 
     def rates(self, known: Known) -> dict[str, Rate]:
-        """Test -> its rate, for the tests that catch the mutant. Runs that other commands made do not count."""
+        """Returns the failure rate of each test that catches the mutant. Runs outside this plan are ignored."""
         verdicts: dict[str, list[bool]] = {}
         for test, seed in self._chosen(lambda: known):
             verdicts.setdefault(test, []).append(bool(known[test, seed].verdict))

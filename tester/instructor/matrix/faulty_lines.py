@@ -1,4 +1,4 @@
-"""Where a mutant's mistake is: the statements that it changes, and the functions from which it removes code."""
+"""Locates a mutant's mistake: the statements that it changes, and the functions from which it removes code."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class FaultyLines(NamedTuple):
 
     Attributes:
         changed: `file:line` of every line of each statement that is new or differs.
-        removed_from: (file, function) where statements are gone with nothing in their place, such as
+        removed_from: (file, function) for each function that lost statements without a replacement, such as
             ("raft/raft.py", "Raft.persist").
     """
 
@@ -25,7 +25,7 @@ class FaultyLines(NamedTuple):
     removed_from: frozenset[tuple[str, str]]
 
     def includes(self, site: str, function: str) -> bool:
-        """Whether a report that cites `site`, which is in `function`, cites the mistake."""
+        """Whether `site`, a `file:line` inside `function`, is one of the places of the mistake."""
         return site in self.changed or (site.rpartition(":")[0], function) in self.removed_from
 
 
@@ -37,7 +37,9 @@ class _Statement(NamedTuple):
 
 
 def faulty_lines(solution: ChangedSolution) -> FaultyLines:
-    """Compares statement by statement. Indentation counts only in a function in which nothing else differs.
+    """Finds the places of the mistake by comparing the original and the changed files statement by statement.
+
+    A change of indentation counts only in a function in which nothing else differs.
 
     Raises:
         UsageError: a change does not fit.
@@ -66,7 +68,7 @@ def _blocks(old: list[_Statement], new: list[_Statement]) -> Iterator[tuple[bool
 
 
 def _statements(file: str, text: str) -> list[_Statement]:
-    """Without comments and docstrings. A line such as `except KeyError:` counts as a statement."""
+    """Splits `text` into statements, without comments and docstrings. A line such as `except KeyError:` is one too."""
     source, found, function = SourceLines({file: text}), dict[str, _Statement](), ""
     for number, line in enumerate(text.split("\n"), 1):
         statement = source[site := f"{file}:{number}"]

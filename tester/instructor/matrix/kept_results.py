@@ -1,9 +1,9 @@
-"""The results of earlier runs, so that they are not made again. Each is a line of JSON:
+"""Caches the results of runs on disk, so that they need not be repeated. Each result is a line of JSON:
 
     .raftlab/mutants/runs.jsonl     {"solution": "double-vote", "schedule": "mix", "key": "…", "test": …, "seed": 2, …}
 
-The key is made of hashes: of the judge, the solution and the test's file. A line with another key is outdated and
-does not count; nor does a line that is incomplete because the process was killed.
+The key consists of hashes of the judge, the solution and the test's file. A line with another key is outdated, and is
+ignored. So is a line that is incomplete because the process was killed.
 """
 
 from __future__ import annotations
@@ -34,19 +34,19 @@ class StoredRun(Result, frozen=True):
 
 
 Subject = tuple[str, str]
-"""A solution's name and a schedule."""
+"""The pair (solution name, schedule) under which results are stored."""
 
 Known = Mapping[tuple[str, int], StoredRun]
-"""(test, seed) -> the run's result."""
+"""The known results of one subject, by (test, seed)."""
 
 
 class Results:
-    """The results kept in `file`.
+    """A cache of run results that is stored in `file`.
 
     Args:
-        keys: the current key of each subject; results of these subjects under other keys are dropped.
-        tests: the current key of each test; likewise.
-        fresh: the subjects whose runs are to be repeated. Their old results count until the new ones are there.
+        keys: the current key of each subject. Its results under any other key are dropped.
+        tests: the current key of each test. Its results under any other key are dropped too.
+        fresh: the subjects whose runs are to be repeated. Their old results count until new ones replace them.
     """
 
     def __init__(
@@ -70,7 +70,7 @@ class Results:
             written.write_text("".join(f"{line}\n" for line in kept), encoding="utf-8")
 
     def _take(self, line: str) -> bool:
-        """Takes over the result in `line`; returns whether the line stays in the file."""
+        """Loads the result in `line` if it is current. Returns False if the line is outdated or damaged."""
         try:
             data = json.loads(line)
             subject, key = (data.pop("solution"), data.pop("schedule")), data.pop("key")
@@ -87,12 +87,12 @@ class Results:
         return self.keys[subject] + self.tests.get(trial.test, "")
 
     def known(self, subject: Subject) -> Known:
-        """All results of `subject`."""
+        """Returns all results of `subject`, including those that are to be repeated."""
         with self._lock:
             return dict(self._known[subject])
 
     def done(self, subject: Subject) -> Known:
-        """The results of `subject` that need not be repeated."""
+        """Returns the results of `subject` that need not be repeated."""
         with self._lock:
             return dict(self._again.get(subject, self._known[subject]))
 
@@ -103,7 +103,7 @@ class Results:
                 self._known[subject].setdefault((trial.test, trial.seed), trial)
 
     def add(self, subject: Subject, trial: StoredRun) -> None:
-        """Adds one result, also to `file`; any thread may call it."""
+        """Adds a result, and appends it to `file`. Any thread may call this."""
         solution, schedule = subject
         line = json.dumps(
             {"solution": solution, "schedule": schedule, "key": self._key(subject, trial), **msgspec.to_builtins(trial)}

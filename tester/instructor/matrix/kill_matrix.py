@@ -101,7 +101,6 @@ class MutantsRequest:
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "mutants",
         epilog="Exit codes: 0 every mutant is caught, 1 some survive, 2 a usage error, 3 a harness error, "
@@ -192,7 +191,7 @@ def check_arguments(parts: Sequence[str], schedule: str, *files: Path | None) ->
 
 
 def command_words(command: str, names: Sequence[str], parts: Sequence[str], runs: int, schedule: str) -> list[str]:
-    """The command line that selects these runs."""
+    """Returns the words of the `tester` command line that selects these runs."""
     return [
         *("tester", command, *names),
         *(word for part in parts for word in ("--part", part)),
@@ -202,7 +201,7 @@ def command_words(command: str, names: Sequence[str], parts: Sequence[str], runs
 
 
 def chosen_mutants(folder: Path, names: Sequence[str], parts: Sequence[str]) -> list[Mutant]:
-    """The mutants with these names and parts, sorted by part."""
+    """Loads the mutants in `folder` that match `names` and `parts`, sorted by part. An empty filter matches all."""
     if not folder.is_dir():
         raise UsageError(f"this command needs a checkout of the project: there is no {folder}")
     known = [mutants.find(folder, name) for name in dict.fromkeys(names)] or mutants.load_all(folder)

@@ -17,7 +17,7 @@ __all__ = ["Measurement"]
 
 @dataclass(frozen=True)
 class Measurement:
-    """The circumstances of one measurement, each as Markdown.
+    """The command, code version and machine of one measurement, each as Markdown text.
 
     Attributes:
         code: the commit, or the version of an installed package.
@@ -29,18 +29,17 @@ class Measurement:
 
     @classmethod
     def here(cls, root: Path, command: Iterable[str]) -> Measurement:
-        """A measurement that begins now, on this machine, of the code in `root`."""
+        """Describes a measurement that begins now, on this machine, of the code in `root`."""
         cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
         machine = f"{platform.system()}, {cores} core{'s' * (cores != 1)}, Python {platform.python_version()}"
         return cls(f"`{shlex.join(command)}`", _code(root), machine)
 
     def markdown(self) -> str:
-        """A list with one line for each field."""
         return f"- **Command:** {self.command}\n- **Code:** {self.code}\n- **Machine:** {self.machine}"
 
 
 def _code(root: Path) -> str:
-    # A package may be installed somewhere inside another project's repository, whose commit says nothing about it.
+    # A package may be installed inside another project's repository, whose commit is unrelated to ours.
     commit = _git(root, "rev-parse", "--short=7", "HEAD") if (root / ".git").exists() else ""
     if not commit:
         return f"raftlab {lab_version()}"
@@ -49,7 +48,7 @@ def _code(root: Path) -> str:
 
 
 def _git(root: Path, *arguments: str) -> str:
-    """What git prints; "" if it fails, or is not installed."""
+    """Runs git in `root` and returns its output, or "" if git fails or is not installed."""
     try:
         done = subprocess.run(
             ["git", "--no-optional-locks", *arguments], cwd=root, capture_output=True, text=True, check=True

@@ -1,4 +1,4 @@
-"""What the runs on one mutant show: which tests caught it, and how soon."""
+"""Summarises the runs on one mutant: which tests caught it, and how soon."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ class MutantResult:
     Attributes:
         runs: the number of seeds for each test.
         full: whether the runs continued after the first failure.
-        own: the runs of its part's tests, in their order.
-        others: part -> the runs of that part's tests.
+        own: the runs of the tests of the mutant's own part, in the planned order.
+        others: for each other part, the runs of its tests.
         report: the figures of its first failure's report, if they were measured.
     """
 
@@ -49,14 +49,14 @@ class MutantResult:
 
     @classmethod
     def of(cls, plan: PlannedRuns[Mutant], known: Known) -> MutantResult:
-        """The results in `known` for a plan whose first group is the mutant's own part."""
+        """Collects the results of `plan` from `known`. The plan's first group must be the mutant's own part."""
         parts = plan.counted(known)
         own = parts.pop(next(iter(parts)))
         return cls(plan.planted, plan.runs, plan.full, own, parts, plan.schedule)
 
     @property
     def catch(self) -> Catch | None:
-        """The first failure of a test of its own part; None if the mutant survives."""
+        """The first failure among the tests of the mutant's own part, or None if the mutant survives."""
         return first_catch(self.own)
 
     @property
@@ -65,22 +65,21 @@ class MutantResult:
 
     @property
     def seeds_caught(self) -> int:
-        """The number of seeds under which a test of its part fails."""
+        """The number of seeds under which a test of the mutant's own part fails."""
         return len({trial.seed for trial in self.own if trial.verdict})
 
     @property
     def tests(self) -> dict[str, tuple[int, int]]:
-        """test -> (failing runs, first failing seed), for the tests of its part that catch it, the best first."""
+        """Maps each failing test of the mutant's own part to (failures, first failing seed), most failures first."""
         return _by_test(self.own)
 
     @property
     def tests_of_other_parts(self) -> dict[str, dict[str, tuple[int, int]]]:
-        """part -> the same for the tests of that part, if any of them fails."""
+        """Maps each other part that catches the mutant to its failing tests, in the same form as `tests`."""
         found = {part: _by_test(trials) for part, trials in self.others.items()}
         return {part: tests for part, tests in found.items() if tests}
 
     def as_json(self) -> dict[str, Any]:
-        """All results, as plain data."""
         catch = self.catch
         return {
             "mutant": self.mutant.name,
@@ -108,7 +107,7 @@ class MutantResult:
 
 
 def first_catch(trials: Iterable[StoredRun]) -> Catch | None:
-    """The first failure in `trials`, if there is one."""
+    """Returns the first failing run in `trials` with the CPU time spent up to it, or None if no run failed."""
     cpu_s = 0.0
     for trial in trials:
         cpu_s += trial.cpu_s

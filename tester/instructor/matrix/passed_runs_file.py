@@ -2,8 +2,8 @@
 
     [{"solution": "batching", "schedule": "mix", "key": "…", "tests": ["…"], "passed": {"test_…": 100}}]
 
-The number means that the test has passed under all seeds from 1 to it. An entry counts only if its key is current, and
-a test only if the current key of its file is among "tests". If runs have failed, the entry also has
+The number 100 means that the test has passed under all seeds from 1 to 100. An entry counts only if its key is current,
+and a test only if the current key of its file is among "tests". If runs have failed, the entry also has
 "failed": [{"test": …, "seed": …, "verdict": …, "details": {"rule": …}}]. So a page that is made from the record cannot
 hide a known failure.
 
@@ -48,13 +48,13 @@ class _Entry(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_over: bool = False) -> int:
-    """Adds the runs in `file` that count to `results`. The file need not exist.
+    """Adds the still valid runs in `file` to `results`. The file need not exist.
 
     Args:
-        carry_over: whether runs that passed under another judge count too. Runs that failed under it never do.
+        carry_over: whether runs that passed under another judge are valid too. Runs that failed under it never are.
 
     Returns:
-        How many runs of the subjects in `keys` do not count. `write` drops them.
+        The number of outdated runs of the subjects in `keys`. `write` drops them.
 
     Raises:
         UsageError: the file is not a record of passed runs.
@@ -79,7 +79,7 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_ove
 
 
 def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
-    """Records in `file` the runs of the subjects in `keys`; its entries for other subjects stay."""
+    """Records the runs of the subjects in `keys` in `file`. The file's entries for other subjects are kept."""
     entries = {subject: entry for subject, entry in _entries(file).items() if subject not in keys}
     for subject, key in keys.items():
         known = results.known(subject)
@@ -112,7 +112,7 @@ def _trials(passed: Mapping[str, int], *, carried_over: Mapping[str, int]) -> It
 
 
 def _passed(known: Known) -> dict[str, int]:
-    """test -> the last seed such that the test has passed under this seed and all lower ones."""
+    """Returns, for each test, the highest n such that the test has passed under all seeds from 1 to n."""
     passed = {}
     for test in sorted({test for test, _ in known}):
         trials = (known.get((test, seed)) for seed in count(1))

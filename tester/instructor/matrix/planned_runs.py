@@ -1,4 +1,4 @@
-"""Which runs the matrix makes on a solution, and which of them count."""
+"""Plans which runs the kill matrix makes on a solution, and computes the keys under which results are cached."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tester.instructor.planted_changes import Planted
 __all__ = ["WORKER", "Group", "PlannedRuns", "is_same_solution", "key_of", "keys_of_tests", "order"]
 
 WORKER = "tester.instructor.matrix.worker"
-"""The module that makes the runs."""
+"""The module that the worker processes run."""
 
 P = TypeVar("P", bound=Planted)
 
@@ -26,22 +26,22 @@ Group = Sequence[tuple[str, int]]
 
 
 def order(tests: Sequence[str], seeds: Iterable[int]) -> list[tuple[str, int]]:
-    """The runs of a part: all its tests under the first seed, then all under the second, …"""
+    """Returns the runs of a part in order: all tests under the first seed, then all under the second, and so on."""
     return [(test, seed) for seed in seeds for test in tests]
 
 
 def key_of(planted: Planted, root: Path) -> str:
-    """A hash of all that a run's result depends on beside its test: the solution, the simulator and the judge."""
+    """Returns the cache key of a solution's results: hashes of the simulator and the judge, and of the solution."""
     return f"{fingerprint.without_tests(WORKER)[:16]}-{planted.fingerprint(root)[:16]}"
 
 
 def is_same_solution(key: str, other: str) -> bool:
-    """Whether two results of `key_of` are equal except, perhaps, for the simulator and the judge."""
+    """Whether two keys from `key_of` are of the same solution, even if the simulator or the judge differs."""
     return key.rpartition("-")[2] == other.rpartition("-")[2]
 
 
 def keys_of_tests() -> dict[str, str]:
-    """Each graded test -> a hash of its file. So a change of one part's tests leaves the runs of the others valid."""
+    """Maps each graded test to a hash of its file, so that editing one file invalidates only the runs of its tests."""
     files = {test.name: test.file for part in graded_parts() for test in graded_tests(part)}
     keys = {file: fingerprint.file_of_tests(material_root() / file)[:16] for file in set(files.values())}
     return {test: keys[file] for test, file in files.items()}
@@ -52,7 +52,7 @@ class PlannedRuns(Generic[P]):
     """A solution and the runs to make on it.
 
     Attributes:
-        groups: part -> its runs.
+        groups: the runs of each part, by the part's name.
         runs: the number of seeds of each test.
         full: whether a group continues after its first failure.
         schedule: the schedule of all these runs.
@@ -66,11 +66,11 @@ class PlannedRuns(Generic[P]):
 
     @property
     def subject(self) -> Subject:
-        """What the results are stored under."""
+        """The pair (solution name, schedule) under which the results are stored."""
         return self.planted.name, self.schedule
 
     def missing(self, known: Known) -> list[Group]:
-        """The runs still to make, group by group, without those that a known failure makes needless."""
+        """Returns each group's runs that have no result yet. Unless `full`, a group ends at its first known failure."""
         groups: list[Group] = []
         for group in self.groups.values():
             todo = []
@@ -84,7 +84,7 @@ class PlannedRuns(Generic[P]):
         return groups
 
     def to_make(self, known: Callable[[], Known]) -> Iterator[tuple[str, str, int]]:
-        """(part, test, seed) of each run to make. `known()` must have its result before the next is asked for."""
+        """Yields (part, test, seed) for each run to make. Its result must be in `known()` before the next is taken."""
         for part, group in zip(self.groups, self.missing(known()), strict=True):
             for test, seed in group:
                 yield part, test, seed
@@ -92,7 +92,10 @@ class PlannedRuns(Generic[P]):
                     break
 
     def counted(self, known: Known) -> dict[str, list[StoredRun]]:
-        """part -> the runs that count, in their order. It does not depend on who made the runs, or when."""
+        """Returns each part's results in the planned order. Unless `full`, they end at the first failure.
+
+        So the answer does not depend on which command made the runs, or when.
+        """
         return {part: list(self._counted(group, known)) for part, group in self.groups.items()}
 
     def _counted(self, group: Group, known: Known) -> Iterator[StoredRun]:

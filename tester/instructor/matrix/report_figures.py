@@ -1,4 +1,4 @@
-"""Measures the report that pytest prints of a mutant: its length, its functions, and whether it cites the mistake.
+"""Measures a mutant's failure report: its length, how many functions it cites, and whether it cites the mistake.
 
 The figures come from the printed text alone, so they hold for what a student reads, in any version of the lab.
 """
@@ -35,11 +35,11 @@ _TIMEOUT_S = 300
 
 
 class ReportFigures(Struct, frozen=True):
-    """One report.
+    """The measurements of one failure report.
 
     Attributes:
         cites: whether it cites a changed statement, or a function from which code is removed.
-        lines: its length in a terminal of `COLUMNS`.
+        lines: its length in a terminal that is `COLUMNS` wide.
         functions: how many functions of the solution it cites, by `file:line` or as `Class.method`.
     """
 
@@ -49,7 +49,7 @@ class ReportFigures(Struct, frozen=True):
 
 
 class ReportSummary(NamedTuple):
-    """Several reports. A failure that pytest does not repeat counts as a report that cites nothing."""
+    """Counts and medians over several reports. A failure that pytest does not reproduce counts as citing nothing."""
 
     reports: int
     citing: int
@@ -82,7 +82,7 @@ def printed_report(
 
     Args:
         start: starts pytest, as `start_pytest` does.
-        folder: has the file of the test, if that is to be another version's.
+        folder: the folder that contains the test's file, to use the tests of another version of the lab.
         planted_in: the solution's folder in that lab, which the replay command names.
     """
     with TemporaryDirectory(prefix="raftlab-report-") as name:
@@ -102,7 +102,7 @@ def printed_report(
 
 
 def figures_of(report: str, solution: ChangedSolution) -> ReportFigures:
-    """The figures of the text `report`, which is about `solution`."""
+    """Measures `report`, the text that pytest printed for a failure of `solution`."""
     sources, faulty = solution.sources(), faulty_lines(solution)
     lines = SourceLines(sources)
     sites = {
@@ -118,7 +118,7 @@ def figures_of(report: str, solution: ChangedSolution) -> ReportFigures:
 
 
 def _methods(names: set[str], sources: Mapping[str, str]) -> set[tuple[str, str]]:
-    """(file, name) of each of `names` that is a method."""
+    """Returns (file, name) for each of the dotted `names` that is a method defined in `sources`."""
     lines, files = SourceLines(sources), dict[str, str]()
     for name in names:
         owner, _, method = name.rpartition(".")

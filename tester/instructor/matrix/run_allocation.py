@@ -1,10 +1,10 @@
-"""Shares out CPU time among tests: each further run goes to the test where it catches most per second.
+"""Divides a CPU budget among tests: each further run goes to the test that catches the most mistakes per second.
 
 The model is a list of mistakes, each with the rates at which tests fail on it. Only a few mutants are hard to catch,
 and the next mistake will not be one of them. So the estimates are smoothed in two ways:
 
-- A measured rate is uncertain. It counts with its whole posterior distribution, under Jeffreys' prior.
-- Every test is given unseen mistakes that only it catches. Their rates are those of all mutants together.
+- A measured rate is uncertain, so its whole posterior distribution is used, under Jeffreys' prior.
+- Every test is credited with unseen mistakes that only it catches. Their rates are drawn from those of all mutants.
 """
 
 from __future__ import annotations
@@ -19,22 +19,25 @@ from tester.instructor.matrix.failure_rates import Rate
 __all__ = ["CatchModel", "allocate", "chance_to_pass"]
 
 _UNSEEN = 0.5
-"""The weight of the unseen mistakes. The mutants have the rest."""
+"""The model's weight for unseen mistakes. The known mutants have the remaining weight."""
 _PRIOR_CATCHES = 0.5
-"""Tests share the unseen mistakes by the mutants on which they are flaky. Each test is credited with so many more."""
+"""A pseudocount added to each test's catches.
+
+A test's share of the unseen mistakes is proportional to the mutants that it catches in only some of its runs.
+"""
 
 
 @functools.cache
 def chance_to_pass(rate: Rate, runs: int) -> float:
-    """The probability that `runs` further runs all pass: the beta-binomial distribution at 0."""
+    """Returns the probability that `runs` further runs all pass: the beta-binomial distribution at 0."""
     return math.prod((rate.passed + 0.5 + run) / (rate.passed + rate.failed + 1 + run) for run in range(runs))
 
 
 class CatchModel:
-    """Estimates what runs catch.
+    """Estimates what fraction of mistakes a further run of a test would catch.
 
     Args:
-        mutants: for each mutant, the rates of the tests that catch it. One without any is ignored.
+        mutants: for each mutant, the failure rates of the tests that catch it. Uncaught mutants are ignored.
     """
 
     def __init__(self, tests: Collection[str], mutants: Sequence[Mapping[str, Rate]]) -> None:
@@ -49,7 +52,7 @@ class CatchModel:
         self._shares = {test: weight / sum(weights.values()) for test, weight in weights.items()}
 
     def gain(self, test: str, runs: Mapping[str, int]) -> float:
-        """The share of all mistakes that one more run of `test` catches, and that `runs` miss."""
+        """Returns the fraction of all mistakes that the run counts `runs` miss, but one more run of `test` catches."""
 
         def first_failure(rate: Rate) -> float:
             return chance_to_pass(rate, runs[test]) - chance_to_pass(rate, runs[test] + 1)
@@ -71,12 +74,13 @@ def allocate(
     share: float,
     budgeted: Collection[str],
 ) -> dict[str, int]:
-    """Test -> its runs, from `least` to `most`. Runs are added until the best one exceeds the budget.
+    """Returns how often to run each test. Starts from `least`, and adds the best run until it would exceed the budget.
 
     Args:
-        cpu_s: test -> the CPU time of one run.
-        share: the budget, as a share of the time of `most` runs.
-        budgeted: the tests that the budget is for. The others get every run that catches as much per second.
+        cpu_s: the CPU time of one run of each test.
+        most: the maximum number of runs of a test.
+        share: the budget, as a fraction of the time that `most` runs of each test would take.
+        budgeted: the tests whose time counts against the budget. Other tests get runs by the same ranking, for free.
     """
     runs = dict(least)
     left = sum(cpu_s[test] * (share * most - runs[test]) for test in budgeted)

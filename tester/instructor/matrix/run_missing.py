@@ -31,7 +31,7 @@ __all__ = ["CONTINUES", "run_missing"]
 CONTINUES = "stopped; the results are kept, and the same command continues from there"
 
 _LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
-"""Only for workers that hang: a run ends by its own limit of CPU time, however busy the machine is."""
+"""These limits only catch workers that hang. A run is ended by its own CPU limit, however busy the machine is."""
 
 
 def run_missing(
@@ -48,7 +48,7 @@ def run_missing(
 
     Args:
         root: the project's checkout.
-        describe: sums up the known results of a plan, when its last run has ended.
+        describe: returns a summary of a plan's results, which is printed when its last run has ended.
         program: the module that the workers run.
 
     Raises:
@@ -94,7 +94,7 @@ def _children_cpu() -> float:
 
 
 def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[Any]) -> Iterator[StoredRun]:
-    """The missing runs of `plan`, one after the other."""
+    """Makes the missing runs of `plan` on `worker`, one after the other, and yields their results."""
     for number, (part, test, seed) in enumerate(plan.to_make(lambda: results.done(plan.subject))):
         if number == 0:
             files, digest = _files(plan, root), plan.planted.fingerprint(root)
@@ -111,14 +111,14 @@ def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[
 
 
 def _files(plan: PlannedRuns[Any], root: Path) -> dict[str, bytes]:
-    """Relative path -> content, of the solution's Python files."""
+    """Returns the content of each of the solution's Python files, by relative path."""
     with TemporaryDirectory() as folder:
         solution = plan.planted.plant(root, Path(folder))
         return {path.relative_to(solution).as_posix(): path.read_bytes() for path in solution.rglob("*.py")}
 
 
 def _check_code(plan: PlannedRuns[Any], root: Path, results: Results) -> None:
-    """The worker has read the code by now: it must be the code that the results are stored for."""
+    """Raises `UsageError` unless the code, which the worker has loaded by now, still matches the cache keys."""
     fingerprint.forget()
     if key_of(plan.planted, root) != results.keys[plan.subject] or keys_of_tests() != results.tests:
         raise UsageError("the code has changed since this command began; run it again to test the new code")

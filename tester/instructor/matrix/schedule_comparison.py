@@ -15,7 +15,7 @@ from tester.instructor.matrix.mutant_result import MutantResult
 __all__ = ["MUCH_SOONER", "ScheduleRow", "compare", "comparison_table"]
 
 MUCH_SOONER = 4
-"""“Much sooner” means under a seed that is this many times lower."""
+"""A schedule catches a mutant “much sooner” than another if its first failing seed is this many times lower."""
 
 _PURE = tuple(name for name in SCHEDULES if name != "mix")
 """The schedules that are compared with each other. Mix is not one of them, since it combines them."""
@@ -48,12 +48,10 @@ class ScheduleRow:
 
     @property
     def cells(self) -> list[str]:
-        """Its name and its figures, for a table."""
         runs = f"{self.mean_runs:.1f}", f"{self.median_runs:g}"
         return [self.schedule, str(self.at_once), f"{self.caught} of {self.mistakes}", *runs, f"{self.cpu_s:.0f}"]
 
     def as_json(self) -> dict[str, Any]:
-        """All of it, for programs."""
         return {**vars(self), "only": list(self.only), "sooner": list(self.sooner)}
 
 
@@ -61,7 +59,7 @@ def compare(findings: Mapping[str, Sequence[MutantResult]]) -> list[ScheduleRow]
     """Makes a row for each schedule.
 
     Args:
-        findings: schedule -> the findings on the same mutants, in the same order.
+        findings: the results under each schedule. All must be of the same mutants, in the same order.
     """
     seeds = {
         schedule: {each.mutant.name: each.catch.trial.seed for each in found if each.catch}
@@ -97,12 +95,11 @@ def _row(schedule: str, findings: Sequence[MutantResult], seeds: Mapping[str, Ma
 
 
 def _runs(finding: MutantResult) -> int:
-    """The number of runs up to and including the first failure."""
+    """Returns the number of runs up to and including the first failure, or of all runs if none failed."""
     return next((place for place, trial in enumerate(finding.own, 1) if trial.verdict), len(finding.own))
 
 
 def comparison_table(rows: Sequence[ScheduleRow]) -> Table:
-    """The comparison as a table for the terminal."""
     shown = Table(box=None, pad_edge=False, header_style="bold")
     titles = ("schedule", "seed 1", f"{rows[0].runs} seeds", "runs, mean", "median", "CPU s", "only it", "much sooner")
     for title in titles:

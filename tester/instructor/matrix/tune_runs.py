@@ -3,7 +3,7 @@
     half of the mutants --> failure rates --+
     the reference, sandboxed --> CPU times -+--> runs of each test --> the other half, other seeds --> tuned-*.toml
 
-Nothing of the second half has an influence on the runs. Mutants whose files say that they survive are left out.
+The second half is held out: it has no influence on the table. Mutants that are marked `survives` are left out.
 """
 
 from __future__ import annotations
@@ -69,7 +69,6 @@ class TuneRunsRequest:
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "tune-runs",
         epilog="Exit codes: 0 done, 2 a usage error, 3 a harness error, 130 stopped by Ctrl-C.",
@@ -77,9 +76,9 @@ def register(app: typer.Typer) -> None:
 
 
 _LEAST_RUNS = 3
-"""Also for a test that catches no mutant: students make other mistakes."""
+"""The minimum runs of a test. It applies even to a test that catches no mutant, since students make other mistakes."""
 _LEAST_ELECTIVE_RUNS = 5
-"""These parts have fewer mutants to learn from."""
+"""The minimum in elective parts is higher, since they have fewer mutants to learn from."""
 
 _TUNING_SEEDS = range(1, DEFAULT_RUNS + 1)
 _HELD_OUT_SEEDS = range(1001, 1001 + DEFAULT_RUNS)
@@ -95,12 +94,12 @@ class _Stopped(Exception):
 
 
 def is_held_out(name: str) -> bool:
-    """Whether a mutant is in the half that checks the runs. New mutants move no others."""
+    """Whether a mutant is in the held-out half. Only its name decides, so adding mutants never changes the answer."""
     return hashlib.sha256(name.encode()).digest()[0] % 2 == 1
 
 
 def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
-    """Derives, checks and prints the runs; returns the exit code.
+    """Computes how often to run each test, tries that on the held-out mutants, and prints it. Returns the exit code.
 
     Raises:
         UsageError: an argument is invalid, no mutant to learn from is caught, or the reference fails a test.
@@ -145,7 +144,7 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
 
 
 class _Campaign:
-    """The measurements. Each makes the runs that are not known yet, and may raise `_Stopped`."""
+    """Takes the measurements for a tuning. Each method makes the runs that are not cached, and may raise `_Stopped`."""
 
     def __init__(self, err: Console, chosen: Sequence[Mutant], workers: int) -> None:
         self._err, self._workers, self._root = err, workers, reference_root()
@@ -155,7 +154,7 @@ class _Campaign:
         self.tests = {part: [test.name for test in graded_here(part)] for part in parts}
 
     def rates(self) -> list[dict[str, Rate]]:
-        """The rates of each mutant of the first half."""
+        """Returns the tests' failure rates on each mutant that is not held out."""
         groups = {part: order(tests, _TUNING_SEEDS) for part, tests in self.tests.items()}
         plans = [RateRuns(it, {it.part: groups[it.part]}, DEFAULT_RUNS, full=True) for it in self._tuning]
         results = self._run(plans)
@@ -165,7 +164,7 @@ class _Campaign:
         return rates
 
     def cpu_times(self) -> dict[str, float]:
-        """Test -> the CPU seconds of a graded run on the reference."""
+        """Returns the CPU seconds of one sandboxed run of each test on the reference."""
         reference = correct_designs.load_all(self._root)[0]
         plans = [
             PlannedRuns(reference, {part: order(tests, [_TIMED_SEED])}, 1, full=True)
@@ -180,7 +179,7 @@ class _Campaign:
         }
 
     def caught(self, runs: Mapping[str, int]) -> set[str]:
-        """The names of the held-out mutants that fail one of `runs`."""
+        """Returns the names of the held-out mutants that are caught if each test is run `runs[test]` times."""
         earlier, plans = self._results([PlannedRuns(it, {}, 0, full=False) for it in self.held_out], WORKER), []
         for mutant in self.held_out:
             tests = self.tests[mutant.part]
@@ -202,7 +201,7 @@ class _Campaign:
 
 
 def _likely_first(runs: list[tuple[str, int]], known: Known) -> list[tuple[str, int]]:
-    """Known failures first, then the other runs of their tests. The order changes only how long the search takes."""
+    """Sorts `runs` to find a failure sooner: known failures first, then the other runs of the tests that failed."""
     failed = {run for run, result in known.items() if result.verdict}
     tests = {test for test, _ in failed}
     return sorted(runs, key=lambda run: (run not in failed, run[0] not in tests))

@@ -1,7 +1,7 @@
-"""A worker process for solutions of our own.
+"""The worker process that runs tests on the project's own solutions: mutants and correct designs.
 
-It answers the same questions as `tester.course.runs.worker`. But servers are threads of this process, without a
-sandbox: the code can be trusted, and a run takes less CPU time.
+It accepts the same tasks as `tester.course.runs.worker`, but runs servers as threads of this process, without a
+sandbox. The code can be trusted, and a run takes less CPU time that way.
 """
 
 from __future__ import annotations

@@ -7,5 +7,5 @@
 secret_tests.py takes secret tests out of the tree. With --wheel, `tester.course.update.students_wheel` packs the tree,
 and wheel_checks.py checks the result.
 
-release.toml decides about every file. A file that it does not mention stops the release.
+release.toml classifies every file of the project. A file that it does not mention stops the release.
 """

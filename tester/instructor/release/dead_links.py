@@ -13,7 +13,7 @@ _FENCED = re.compile(r"^```.*?^```$", re.DOTALL | re.MULTILINE)
 
 
 def without_dead_links(file: str, text: str, files: Collection[str]) -> str:
-    """The page `file`, in which links to anything outside `files` are replaced by their text."""
+    """Returns `text`, the Markdown of `file`, with each link to a path outside `files` replaced by the link's text."""
     code = [range(*block.span()) for block in _FENCED.finditer(text)]
 
     def replacement(link: re.Match[str]) -> str:

@@ -1,7 +1,7 @@
 """Compares the lab that students were given with the tests and rules that they are graded by.
 
 A grading runs the installed tests and the course's own, under the instructor's course.toml. It never uses the files in
-the students' lab, so an edit there, or a missed update, gives students other results than they can see.
+the students' lab. So after an edit there, or a missed update, students are graded differently from what they can see.
 """
 
 from __future__ import annotations
@@ -30,10 +30,12 @@ __all__ = ["drift", "drift_from_course"]
 
 
 def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
-    """Returns a warning with its remedy for each way in which `lab` differs; none if `lab` is no release.
+    """Returns warnings, each with a remedy, about how the students' `lab` differs from what they are graded with.
+
+    Returns no warnings if `lab` is not a release.
 
     Args:
-        course: the instructor's file. Its parts must be in use.
+        course: the instructor's course.toml. It must be the course that is in use.
         parts: the parts whose tests are compared.
     """
     if marker_in(lab) is None:
@@ -62,7 +64,7 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
 
 
 def drift_from_course(lab: Path) -> list[str]:
-    """Like `drift`, for the rules and own tests of the course in the current folder, if that course names `lab`."""
+    """If the current folder's course names `lab`, returns warnings about outdated rules and own tests in `lab`."""
     course = Path(FILE)
     named = has_table(course) and InstructorTable(course).value("lab", (), "")
     if not named or named.resolve() != lab.resolve():
@@ -83,7 +85,7 @@ def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:
 
 
 def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> dict[str, str]:
-    """Returns path -> a remark such as " (changed test_idle)", for each file of tests whose code differs."""
+    """Maps the path of each test file whose code differs to a remark, such as " (changed test_idle)"."""
     found = {}
     for path in sorted({*graded, *(each for each in given if each.startswith(f"{LABS}/"))}):
         ours = without_secret_tests(graded[path]) if path in graded and graded[path].is_file() else b""

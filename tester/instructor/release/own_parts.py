@@ -1,11 +1,11 @@
-"""Makes what students get of a course's own parts: public tests, handouts, and skeletons of its packages.
+"""Builds the students' files for a course's own parts: public tests, handouts, and skeletons of its packages.
 
     def vote(self) -> bool:                        def vote(self) -> bool:
         # BEGIN SOLUTION 7A: save the vote   -->       raise NotImplementedError("7A: save the vote")
         ...
         # END SOLUTION
 
-Lines between marks without a text are left out, with nothing in their place.
+If the BEGIN mark has no text, the lines between the marks are removed with nothing in their place.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _LIKE_A_MARK = re.compile(r"#\W*(BEGIN|END)[\W_]*SOLUTION", re.IGNORECASE)
 
 
 def files_of_own_parts() -> dict[str, bytes]:
-    """Path in the tree -> content, for the parts of the course that is in use.
+    """Returns the students' files for the current course's own parts, by their path in the tree.
 
     Raises:
         UsageError: a handout or a package is missing, a mark is wrong, or students would get some of the solution.
@@ -42,7 +42,7 @@ def files_of_own_parts() -> dict[str, bytes]:
 
 
 def own_secret_lines() -> dict[str, str]:
-    """The lines of the course's solutions that students must not see: line -> a file that has it.
+    """Maps each line of the course's solutions that students must not see to a file that contains it.
 
     Raises:
         UsageError: as for `files_of_own_parts`.
@@ -51,7 +51,7 @@ def own_secret_lines() -> dict[str, str]:
 
 
 def own_skeletons() -> dict[str, bytes]:
-    """Returns path -> source, for the course's packages as students are given them.
+    """Returns the skeleton of each module in the course's own packages, by path.
 
     A course that only grades may have no solution, or no marks in it. Such a package has no skeleton.
     """
@@ -66,7 +66,7 @@ def own_skeletons() -> dict[str, bytes]:
 
 
 def _modules_of(folder: Path, package: str) -> dict[str, tuple[str, list[str]]]:
-    """Returns path -> the result of `without_solution`, for each module of a package."""
+    """Applies `without_solution` to each module of `package`, and returns the results by path."""
     files = (file for _, file in modules_in(package, folder / package) if file.stem.isidentifier())
     return {file.relative_to(folder).as_posix(): without_solution(file) for file in files}
 
@@ -103,7 +103,7 @@ def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
 
 
 def without_solution(file: Path) -> tuple[str, list[str]]:
-    """The skeleton of a module, and the lines that are left out of it.
+    """Removes the marked solution from a module. Returns the remaining skeleton, and the removed lines.
 
     Raises:
         UsageError: the marks are misspelt or not in pairs, or what is left is not Python.

@@ -1,4 +1,4 @@
-"""Searches the site and the printed handouts for lines of the solutions, with the search of `tree_checks`."""
+"""Searches the site and the printed handouts for leaked lines of the solutions, using `tree_checks.leaks`."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ _PACKED = re.compile(r'<script id="data" type="text/plain">([^<]*)</script>')
 
 
 def leaks_in_pages(root: Path, files: Mapping[str, bytes], quoting: Collection[str] = ()) -> dict[str, str]:
-    """Returns name -> its first line of a solution, for each of `files` that must not be published.
+    """Finds the `files` that leak solution lines and must not be published. Returns the first leak of each, by name.
 
     Args:
         root: the checkout with the solutions.
-        quoting: the files that may have up to `MOST_QUOTED` such lines.
+        quoting: the files that may quote up to `MOST_QUOTED` solution lines.
     """
     secret = secret_lines(load_manifest(root))
     found = {name: leaks(secret, {name: _text(name, content)}) for name, content in files.items()}
@@ -34,7 +34,7 @@ def leaks_in_pages(root: Path, files: Mapping[str, bytes], quoting: Collection[s
 
 
 def _text(name: str, content: bytes) -> bytes:
-    """Returns what a reader can get from a file. Markup splits a highlighted line of code into words."""
+    """Returns a file's readable text: without HTML or SVG tags, which split code lines, and with data unpacked."""
     if not name.endswith((".html", ".svg")):
         return content
     page = content.decode("utf-8", "replace")

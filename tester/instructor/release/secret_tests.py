@@ -26,7 +26,7 @@ __all__ = ["secret_tests_left", "without_secret_tests"]
 
 
 def without_secret_tests(file: Path) -> bytes:
-    """What students get of a file of graded tests. A file without secret tests is unchanged.
+    """Returns the students' version of a file of graded tests. A file without secret tests is returned unchanged.
 
     Raises:
         UsageError: a secret test cannot be taken out, or its part has no other test.
@@ -51,7 +51,7 @@ def without_secret_tests(file: Path) -> bytes:
 
 
 def secret_tests_left(files: Mapping[str, bytes], names: Collection[str]) -> list[str]:
-    """The places in `files` of tests that have the mark, or one of the `names` of secret tests."""
+    """Returns a message for each test in `files` that is marked secret, or whose name is in `names`."""
     found = []
     for file, content in sorted(files.items()):
         try:
@@ -69,7 +69,7 @@ def secret_tests_left(files: Mapping[str, bytes], names: Collection[str]) -> lis
 
 @dataclass(frozen=True, eq=False)
 class _Piece:
-    """A statement at the top level of a file, or one name of an import there.
+    """A top-level statement of a file, or one name in a top-level import.
 
     Attributes:
         defines: the global names that it binds, or whose objects it changes.
@@ -83,7 +83,7 @@ class _Piece:
 
 
 def _without(file: Path, secret: Collection[str]) -> str:
-    """The file's text without the tests `secret`, and without the code that only they use."""
+    """Returns the file's text without the tests named in `secret`, and without the code that only they use."""
     source = decode_source(file.read_bytes())
     body = ast.parse(source).body
     pieces = _pieces(body)
@@ -144,7 +144,7 @@ def _globals_in(table: symtable.SymbolTable) -> set[str]:
 
 
 def _changed_by(statement: ast.stmt) -> set[str]:
-    """The names whose objects a statement changes, as in `CASES.append(1)` or `CASES[0] = 1`."""
+    """Returns the names whose objects a statement mutates, as in `CASES.append(1)` or `CASES[0] = 1`."""
     changed = set()
     for node in ast.walk(statement):
         match node:
@@ -158,7 +158,7 @@ def _changed_by(statement: ast.stmt) -> set[str]:
 
 
 def _needed_by(first: Iterable[_Piece], pieces: Sequence[_Piece]) -> set[_Piece]:
-    """The pieces `first`, and all that they use directly or indirectly."""
+    """Returns the pieces in `first`, and all pieces that they use directly or indirectly."""
     needed = set(first)
     while True:
         names = {name for piece in needed for name in piece.uses}
@@ -169,7 +169,7 @@ def _needed_by(first: Iterable[_Piece], pieces: Sequence[_Piece]) -> set[_Piece]
 
 
 def _lines_with_comments(body: Sequence[ast.stmt], place: int, lines: Sequence[str]) -> tuple[int, int]:
-    """The slice of `lines` with a statement, the comments above it, and the indented comments at its end."""
+    """Returns the slice bounds in `lines` of `body[place]`, with the comments above it and indented ones below it."""
     statement = body[place]
     first = min(_end(body[place - 1]), statement.lineno - 1) if place else 0
     if place == len(body) - 1:

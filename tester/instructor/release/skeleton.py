@@ -26,14 +26,14 @@ __all__ = [
 
 LINE_LENGTH = 120
 SUBSTANTIAL = 25
-"""A line with at least this many characters is unlikely to occur twice by chance."""
+"""The minimum length of a line in the leak check. Such a line is unlikely to occur twice by chance."""
 
 Definition = ast.FunctionDef | ast.ClassDef | ast.Assign | ast.AnnAssign
 _DEFINITION = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.AnnAssign)
 
 
 class Cut(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A function whose body is cut.
+    """The rules for a function whose body is removed from the skeleton.
 
     Attributes:
         part: the part of the lab in which students write it.
@@ -71,7 +71,7 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     docstrings: Mapping[str, str] = {}
 
     def check(self) -> None:
-        """Raises: UsageError: the rules contradict themselves, or a todo is wrong."""
+        """Raises `UsageError` if the rules contradict each other, or a todo is invalid."""
         groups = (self.given, self.left_out, self.cut.keys())
         names = [name for group in groups for name in group]
         for name in names:
@@ -90,17 +90,17 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
                 )
 
     def named(self) -> set[str]:
-        """All names in the rules."""
+        """Returns all names that the rules mention."""
         return {*self.given, *self.left_out, *self.cut, *self.docstrings}
 
 
 def skeleton(source: str, rules: ModuleRules, exported: Mapping[str, frozenset[str]]) -> str:
-    """The skeleton of a module.
+    """Returns the source of a module's skeleton.
 
     Args:
         source: the reference's source.
-        exported: module -> its public names in the release, for all modules of the solution. Imports of other names are
-            removed.
+        exported: the public names that each module of the solution has in the release. Imports of other names from
+            these modules are removed.
 
     Raises:
         UsageError: the rules do not fit the reference.
@@ -110,15 +110,15 @@ def skeleton(source: str, rules: ModuleRules, exported: Mapping[str, frozenset[s
 
 
 def exported_names(source: str, rules: ModuleRules, exported: Mapping[str, frozenset[str]]) -> frozenset[str]:
-    """The names that the skeleton defines or can import; for `exported`, see `skeleton`."""
+    """Returns the names that the module's skeleton defines or can import. For the arguments, see `skeleton`."""
     return frozenset(_Module(source, rules).offered(exported))
 
 
 def split_lines(source: str, rules: ModuleRules | None) -> tuple[set[str], set[str]]:
-    """The reference's substantial lines and parts of lines: (those that students may see, those of the solution).
+    """Splits a module's lines into two sets: those that students may see, and those of the solution.
 
     Students may see imports, signatures, given code, and docstrings that stay. If `rules` is None, the whole module is
-    left out.
+    left out. The sets include fragments of lines (see `_pieces`), but no text shorter than `SUBSTANTIAL`.
     """
     lines = source.splitlines()
     if rules is None:
@@ -140,7 +140,7 @@ def split_lines(source: str, rules: ModuleRules | None) -> tuple[set[str], set[s
 
 
 def _statements(node: ast.AST) -> Iterator[ast.AST]:
-    """As `ast.walk`, but only through statements, which are a small part of a tree."""
+    """Yields all statements below `node`. Faster than `ast.walk`, since it skips expressions."""
     for block in ("body", "orelse", "finalbody", "handlers", "cases"):
         for child in getattr(node, block, ()):
             yield child
@@ -148,7 +148,7 @@ def _statements(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _pieces(line: str) -> set[str]:
-    """A line of source and its parts: the statement, the returned expression, and the comment."""
+    """Returns a stripped source line and its fragments: the statement, the returned expression, and the comment."""
     text = line.strip().strip('"').strip()
     code, _, comment = text.partition("  # ")
     return {text, code, code.removeprefix("return "), comment, text.removeprefix("# ")}
@@ -162,10 +162,10 @@ class _Module:
         rules.check()
         self._check()
 
-    # -------------------------------------------------------------- what there is
+    # -------------------------------------------------------------- the reference's definitions
 
     def definitions(self) -> Iterator[Definition]:
-        """The module's definitions, without imports and `__all__`."""
+        """Yields the module's top-level definitions, without imports and `__all__`."""
         for node in self.tree.body[1:] if ast.get_docstring(self.tree) is not None else self.tree.body:
             if _is_import(node) or _is_all(node) or is_docstring(node):
                 continue
@@ -239,7 +239,7 @@ class _Module:
         return "\n".join(part for part in parts if part).rstrip("\n") + "\n" + body
 
     def offered(self, exported: Mapping[str, frozenset[str]]) -> set[str]:
-        """The names that the skeleton defines or can import from released modules."""
+        """Returns the names that the skeleton defines or can import from released modules."""
         names = {name for node in self.definitions() for name in _names(node) if self.stays(name, node)}
         for node in self.tree.body:
             if isinstance(node, ast.ImportFrom):
@@ -259,7 +259,7 @@ class _Module:
         return node.end_lineno != node.lineno and len(exports) > 1
 
     def _imports(self, used: set[str], exported: Mapping[str, frozenset[str]]) -> str:
-        """The import statements without unused names, in the same groups as in the reference."""
+        """Returns the import statements without unused names, in the same groups as in the reference."""
         text = ""
         last = 0
         for node in self.tree.body:
@@ -288,7 +288,7 @@ class _Module:
         return (alias.asname or alias.name) in used
 
     def _segment(self, node: ast.stmt) -> str:
-        """The lines of a statement, with its decorators."""
+        """Returns the source lines of a statement, with its decorators."""
         first, last = _span(node)
         return "".join(f"{line}\n" for line in self.lines[first - 1 : last])
 
@@ -332,7 +332,7 @@ class _Module:
         return text
 
     def _header(self, node: ast.FunctionDef | ast.ClassDef) -> str:
-        """Decorators and signature."""
+        """Returns the source of a definition's decorators and signature, without comment lines."""
         lines = self.lines[_span(node)[0] - 1 : self._body_start(node) - 1]
         return "".join(f"{line}\n" for line in lines if not line.strip().startswith("#"))
 
@@ -371,16 +371,16 @@ class _Module:
         return found[0]
 
     def _text(self, node: ast.stmt) -> str:
-        """Like `ast.get_source_segment`, but faster: that splits the whole source for each node."""
+        """Returns a statement's exact source. `ast.get_source_segment` is slower: it splits the source on each call."""
         lines = self.lines[node.lineno - 1 : node.end_lineno]
         lines[-1] = lines[-1].encode()[: node.end_col_offset].decode()
         lines[0] = lines[0].encode()[node.col_offset :].decode()
         return "\n".join(lines)
 
-    # -------------------------------------------------------------- what may be given
+    # -------------------------------------------------------------- the lines that students may see
 
     def given_line_numbers(self) -> set[int]:
-        """The lines of the reference that students may see; see `split_lines`."""
+        """Returns the numbers of the reference's lines that students may see; see `split_lines`."""
         free: set[int] = set()
         rules = self.rules
         for node in self.tree.body:
@@ -451,13 +451,13 @@ def _line_numbers(node: ast.stmt) -> set[int]:
 
 
 def _head_numbers(node: ast.FunctionDef | ast.ClassDef, lines: list[str]) -> set[int]:
-    """The lines of decorators and signature, without comments."""
+    """Returns the line numbers of a definition's decorators and signature, without comment lines."""
     numbers = range(_span(node)[0], _span(node.body[0])[0])
     return {number for number in numbers if not lines[number - 1].strip().startswith("#")}
 
 
 def _quoted(text: str, indent: str) -> str:
-    """A docstring as source text."""
+    """Formats `text` as the source of an indented docstring."""
     text = text.strip("\n")
     escaped = text.replace("\\", "\\\\").replace('"""', '\\"""')
     lines = [f"{indent}{line}" if line else "" for line in escaped.split("\n")]
@@ -468,7 +468,7 @@ def _quoted(text: str, indent: str) -> str:
 
 
 def not_implemented(text: str, indent: str) -> str:
-    """The statement that tells students what to write."""
+    """Returns the source of `raise NotImplementedError(text)`, wrapped to `LINE_LENGTH`."""
     one_line = f'{indent}raise NotImplementedError("{text}")'
     if len(one_line) <= LINE_LENGTH:
         return one_line + "\n"

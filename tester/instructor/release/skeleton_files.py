@@ -21,20 +21,20 @@ __all__ = ["lab_skeletons", "skeleton_files", "skeleton_json"]
 
 
 class _Release(msgspec.Struct):
-    """The part of release.toml that makes skeletons. The rest fails over any file in the checkout that it lacks."""
+    """The skeleton rules of release.toml alone. Loading all rules fails if the checkout has an unlisted file."""
 
     modules: dict[str, ModuleRules]
 
 
 def skeleton_files() -> dict[str, bytes]:
-    """Returns path -> source, for the lab's packages and those of the course that is in use."""
+    """Returns the skeletons of the lab's packages and of the current course's own packages, as source by path."""
     # Not `reference_root`: in a student's lab, `raft` is the student's own package.
     rules = {file: replace(its, file=file) for file, its in load(INSTALLED / FILE, _Release).modules.items()}
     return lab_skeletons(INSTALLED, rules) | own_skeletons()
 
 
 def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, bytes]:
-    """Returns path -> source, for the modules of the reference in `root` that have `rules`."""
+    """Returns the skeleton of each module named in `rules`, as source by path. The reference is read from `root`."""
     with on_os_error(f"the reference in {root} cannot be read"):
         sources = {file: (root / file).read_text(encoding="utf-8") for file in rules}
     exported: dict[str, frozenset[str]] = {}
@@ -44,5 +44,5 @@ def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, byt
 
 
 def skeleton_json(files: Mapping[str, bytes]) -> bytes:
-    """Returns the content of the file from which a lab without the reference reads its skeleton."""
+    """Encodes the skeleton `files` as JSON. A lab without the reference reads its skeleton from that file."""
     return (json.dumps({path: source.decode() for path, source in sorted(files.items())}, indent=1) + "\n").encode()

@@ -1,7 +1,7 @@
-"""Checks the tree before it is written for students. Each check names the errors and their places.
+"""Checks the students' tree before it is written. Each check returns its errors with their locations.
 
-The checks read the project and the tree themselves, and share little code with what made the tree, so a bug there does
-not hide from them.
+The checks read the project and the tree themselves, and share little code with the modules that build the tree. So a
+bug in those modules cannot hide from the checks.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _MODULE = re.compile(rf"(?<![\w.])(?:{'|'.join(_PACKAGES)})\b[\w.]*")
 
 
 def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
-    """Runs all checks.
+    """Checks the tree for wrong files, leaked solution lines, and references to files that students do not get.
 
     Raises:
         UsageError: there are errors; the text lists them.
@@ -38,7 +38,7 @@ def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
 
 
 def stop_if_wrong(wrong: Sequence[str], title: str) -> None:
-    """Raises: UsageError: there are errors in `wrong`; the text lists them below `title`."""
+    """Raises a `UsageError` that lists the errors in `wrong` below `title`, if there are any."""
     if wrong:
         shown = "".join(f"\n  {each}" for each in wrong[:20]) + (
             f"\n  and {len(wrong) - 20} more" if wrong[20:] else ""
@@ -47,7 +47,7 @@ def stop_if_wrong(wrong: Sequence[str], title: str) -> None:
 
 
 def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
-    """Files that must not be in the tree, and files that are missing."""
+    """Returns an error for each file that must not be in the tree, and for each file that is missing from it."""
     allowed = {*manifest.of_kind("given"), *manifest.of_kind("made"), MARKER, SKELETON}
     wrong = [
         f"{file} is in the tree, but release.toml does not release it"
@@ -57,7 +57,7 @@ def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
 
 
 def secret_lines(manifest: Manifest) -> dict[str, str]:
-    """The lines of the solutions that students must not see: line -> a file that has it.
+    """Maps each line of the solutions that students must not see to a file that contains it.
 
     Raises:
         UsageError: release.toml allows a line that no solution has.
@@ -78,7 +78,7 @@ def secret_lines(manifest: Manifest) -> dict[str, str]:
 
 
 def leaks(secret: Mapping[str, str], tree: Mapping[str, bytes]) -> list[str]:
-    """Lines of the solution that are in the tree; `secret` is the result of `secret_lines`."""
+    """Returns an error for each solution line that occurs in `tree`. `secret` is the result of `secret_lines`."""
     search = _Search(secret, whole_words=False)
     found = []
     for name, content in sorted(tree.items()):
@@ -90,7 +90,7 @@ def leaks(secret: Mapping[str, str], tree: Mapping[str, bytes]) -> list[str]:
 
 
 class _Search:
-    """Looks for thousands of strings at once. It tries only those whose words are all words of the text.
+    """Searches a text for thousands of strings at once. A string is tried only if all its words occur in the text.
 
     Args:
         whole_words: if False, a string's first and last word may be parts of longer words.
@@ -104,14 +104,14 @@ class _Search:
             self._by_longest_word.setdefault(max(words, key=len, default=""), []).append((set(words), each))
 
     def within(self, text: str) -> list[str]:
-        """Those that `text` contains, sorted."""
+        """Returns the wanted strings that `text` contains, sorted."""
         words = {"", *re.findall(r"\w+", " ".join(set(text.split())))}
         tried = (entry for word in self._by_longest_word.keys() & words for entry in self._by_longest_word[word])
         return sorted(each for its_words, each in tried if its_words <= words and each in text)
 
 
 def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
-    """Places in the tree that name files which students do not have, or the checkout itself."""
+    """Returns an error for each line in the tree that names a file that students do not get, or the checkout's path."""
     left_out = manifest.of_kind("left_out")
     shipped = {str(folder) for file in tree for folder in PurePosixPath(file).parents}
     folders = {str(folder) for file in left_out for folder in PurePosixPath(file).parents} - shipped
@@ -135,13 +135,13 @@ def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
 
 
 def _may_import_others(source: str, modules: set[str]) -> bool:
-    """False if the text shows that all imports from the project are of `modules`. That saves parsing it."""
+    """Whether `source` might import a project module outside `modules`. This quick text check saves parsing it."""
     lines = "\n".join(line for line in source.replace("\\\n", " ").splitlines() if "import" in line)
     return "tester import" in lines or not modules.issuperset(_MODULE.findall(lines))
 
 
 def missing_modules(tree: Mapping[str, bytes]) -> list[str]:
-    """Imports of the project's modules that are not in the tree."""
+    """Returns an error for each import of a project module that is not in the tree."""
     modules = {file.removesuffix(".py").removesuffix("/__init__").replace("/", ".") for file in tree}
     found = []
     for name, content in sorted(tree.items()):

@@ -1,6 +1,6 @@
 """Checks the students' wheel before it is written: it must contain no line of a solution, and no secret test.
 
-The tree that it is made from may be an earlier release, which somebody has edited since.
+The wheel may be made from an earlier release that somebody has edited since, so the tree's own checks do not suffice.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ __all__ = ["check_wheel"]
 
 
 def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
-    """Checks every member of the wheel against the project, and against the course that is in use.
+    """Checks the wheel's files for solution lines and secret tests, both of the project and of the current course.
 
     Raises:
-        UsageError: there are errors, or the check needs the course; the text says which.
+        UsageError: the wheel contains any, or edited files cannot be checked without --course.
     """
     files = wheel.files
     marker = read_marker(files[MARKER])
@@ -40,7 +40,7 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
             f"{some(sorted(edited))} changed after the release; give --course, so that the wheel can be checked "
             "against the solutions of your own parts"
         )
-    checked_before = own - edited.keys()  # as they were made
+    checked_before = own - edited.keys()  # these were checked when they were made
     tests = {file: content for file, content in files.items() if file.startswith(f"{LABS}/") and file.endswith(".py")}
     wrong = [
         *leaks(secret_lines(manifest), {file: files[file] for file in files.keys() - checked_before}),

@@ -45,7 +45,7 @@ def write_release(
 
     Args:
         force: whether to replace an earlier release in `out`.
-        git: whether to commit the release in `out`, which becomes a git repository if it is none.
+        git: whether to commit the release in `out`. A git repository is created there if needed.
         course: a file with the course's rules, to be given to students.
         wheel: a folder for the tree as a wheel. Without `force`, an earlier release in `out` is packed as it is.
 
@@ -80,7 +80,7 @@ def write_release(
 
 
 def tree_for(folder: Path) -> Tree:
-    """The tree from which `tester new` makes a lab in `folder`.
+    """Returns the tree from which `tester new` makes a lab in `folder`.
 
     Raises:
         UsageError: `folder` is in the project, or release.toml does not fit the project.
@@ -91,7 +91,7 @@ def tree_for(folder: Path) -> Tree:
 
 
 def _released_files(out: Path) -> Tree:
-    """The files of the earlier release in `out` as they are now, without those that were deleted or added since."""
+    """Reads the earlier release in `out` as it is now. Files that were deleted or added since are left out."""
     marker = marker_in(out)
     assert marker is not None
     with on_os_error(f"{out} cannot be read"):
@@ -115,7 +115,7 @@ def _tell_of_wheel(console: Console, path: Path) -> None:
 
 
 def checked_tree(root: Path, course: Path | None = None) -> Tree:
-    """The tree that the project at `root` releases.
+    """Builds the students' tree from the project at `root`, checks it, and returns it.
 
     Raises:
         UsageError: release.toml does not fit the project, or the course's rules are invalid.
@@ -127,16 +127,13 @@ def checked_tree(root: Path, course: Path | None = None) -> Tree:
 
 
 def _is_courses_own(file: str) -> bool:
-    """Whether a file belongs to a course's own part. Those are checked as they are made."""
+    """Whether a file belongs to a course's own part. `own_parts.py` checks such files when it makes them."""
     part = TABLE.get(part_of(file))
     return file.partition("/")[0] in {*PACKAGES} - {*LAB_PACKAGES} or (part is not None and part.folder is not None)
 
 
 def check_place(root: Path, out: Path) -> None:
-    """
-    Raises:
-        UsageError: `out` is in the checkout at `root`, or the other way round.
-    """
+    """Raises `UsageError` if `out` contains the checkout at `root`, or is inside it (except below .raftlab)."""
     if is_package(root):
         return
     place = out.resolve()
@@ -147,7 +144,7 @@ def check_place(root: Path, out: Path) -> None:
 
 
 def _earlier(out: Path, *, force: bool) -> list[str]:
-    """The files of the earlier release in `out` that will be replaced."""
+    """Returns the files of the earlier release in `out` that will be replaced, after checking that they may be."""
     if out.exists() and not out.is_dir():
         raise UsageError(f"{out} is not a folder; name one that is empty or does not exist")
     if not out.exists() or not any(out.iterdir()):
@@ -168,7 +165,7 @@ def _earlier(out: Path, *, force: bool) -> list[str]:
 
 
 def _is_changed(file: Path, digest: str) -> bool:
-    """Whether the file exists with other content."""
+    """Whether `file` exists, and its content does not match `digest`."""
     return file.exists() and (not file.is_file() or digest_of(file.read_bytes()) != digest)
 
 
@@ -213,7 +210,6 @@ def _tell(console: Console, tree: Tree, out: Path, commit: str) -> None:
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "release",
         epilog="Exit codes: 0 released; 2 a usage error, or release.toml does not fit the project; 3 a harness error.",

@@ -19,7 +19,6 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     epilog = "Exit codes: 0 compared, with or without flags; 2 a usage error; 3 a harness error."
     app.command("similar", epilog=epilog)(with_course_defaults(similar_command, "least", grades="results"))
 

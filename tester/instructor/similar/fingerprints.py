@@ -1,4 +1,4 @@
-"""Reduces Python code to fingerprints, which a copy keeps however it is renamed, laid out or padded with statements.
+"""Reduces Python code to fingerprints that stay the same if a copy is renamed, reformatted or padded with statements.
 
     source --ast--> the shape of each statement of each function --> fingerprints: a few shapes in a row
 
@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator, Sequence
 __all__ = ["Function", "Index", "functions_in"]
 
 Function = tuple[tuple[int, int], ...]
-"""The shape of each statement: a hash of the kinds of its nodes, and their number."""
+"""A function as the shapes of its statements. A shape is a hash of a statement's node types, and its node count."""
 
 _NODES = 16
 """A fingerprint is the shortest run of statements that has this many nodes: two or three statements."""
@@ -24,14 +24,14 @@ _IGNORED = (ast.Import, ast.ImportFrom, ast.Pass, ast.expr_context)
 
 
 class Index:
-    """Gives each fingerprint a number, and finds them in other code."""
+    """A trie that gives each added fingerprint an id, and finds the fingerprints in other code."""
 
     def __init__(self) -> None:
         self._trie: dict[tuple[int, int], int] = {}
-        """A run's number and the next shape -> the number of the longer run. The empty run is 0."""
+        """Maps (id of a statement sequence, next shape) to the id of the longer sequence. The empty sequence is 0."""
 
     def add(self, functions: Iterable[Function]) -> set[int]:
-        """Adds the fingerprints of some code, and returns them."""
+        """Adds the fingerprints of `functions` to the index, and returns their ids."""
         found = set()
         for function in functions:
             for start in range(len(function)):
@@ -44,7 +44,7 @@ class Index:
         return found
 
     def contained_in(self, functions: Iterable[Function]) -> set[int]:
-        """The added fingerprints, and their beginnings, that some code contains."""
+        """Returns the ids of the indexed fingerprints, and of their prefixes, that `functions` contain."""
         found: set[int] = set()
         for function in functions:
             runs = {0}
@@ -56,7 +56,7 @@ class Index:
 
 @functools.lru_cache(maxsize=256)
 def functions_in(source: bytes) -> tuple[Function, ...] | None:
-    """The functions of a file, valid within this process; None if it is not Python."""
+    """Returns the functions in `source`, or None if it is not Python. Their hashes are valid only in this process."""
     try:
         with warnings.catch_warnings(action="ignore"):
             tree = ast.parse(source)
@@ -67,7 +67,10 @@ def functions_in(source: bytes) -> tuple[Function, ...] | None:
 
 
 def _shapes(body: Sequence[ast.AST]) -> Iterator[tuple[int, int]]:
-    """The shapes in source order; that of an `if` leaves out its body. A long sum is too deep a tree for recursion."""
+    """Returns the shape of each statement in source order. The shape of a statement such as `if` excludes its body.
+
+    Uses an explicit stack, since the syntax tree of a long sum is too deep for recursion.
+    """
     statements: list[list[str]] = []
     waiting = [(node, list[str]()) for node in reversed(body)]
     while waiting:

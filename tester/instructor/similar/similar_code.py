@@ -1,8 +1,8 @@
-"""Finds submissions whose code is largely that of another one, or of the reference.
+"""Finds submissions that share most of their code with another submission, or with the reference.
 
     Store --comparisons--> for each part: everybody's files, the skeleton, the reference --pairs_in--> Pair
 
-A pair is a hint for the instructor. Nothing here is stored, so it reaches neither points nor reports.
+A flagged pair is only a hint for the instructor. Nothing here is stored, so it affects neither points nor reports.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
 __all__ = ["LEAST", "REFERENCE", "Comparison", "Pair", "Work", "comparisons", "pairs_in", "similar_line"]
 
 LEAST = 60
-"""A pair is flagged if this percentage of either one's fingerprints is in the other."""
+"""A pair is flagged if one submission contains at least this percentage of the other's fingerprints."""
 REFERENCE = "the reference"
 
 _FEWEST = 8
-"""Fewer shared fingerprints, about 15 lines, may be chance."""
+"""The minimum number of shared fingerprints, about 15 lines. Fewer may be a coincidence."""
 
 Files = Mapping[str, bytes]
 
@@ -48,8 +48,8 @@ class Work:
 
     Attributes:
         name: unique in a comparison, and a valid folder name.
-        students: the names of all who handed it in, as one text.
-        team: equal for the works of one team, and for no others.
+        students: the names of all who handed it in, joined into one string.
+        team: an id that is the same for all works of one team, and differs between teams.
     """
 
     name: str
@@ -60,7 +60,7 @@ class Work:
 
 @dataclass(frozen=True)
 class Comparison:
-    """The code of a package, as it was graded for some parts."""
+    """The code to compare for one package: the students' works for `parts`, the skeleton and the reference."""
 
     parts: tuple[str, ...]
     package: str
@@ -71,12 +71,12 @@ class Comparison:
 
 @dataclass(frozen=True)
 class Pair:
-    """Two works with much the same code.
+    """Two works that share much of their code.
 
     Attributes:
-        first, second: their students; `second` may be `REFERENCE`.
-        percent: how much of one is in the other: the larger of the two shares, rounded down.
-        is_equal: whether neither has a fingerprint that the other lacks.
+        first, second: the students of each work; `second` may be `REFERENCE`.
+        percent: how much of one work is in the other, in the direction where that is larger, rounded down.
+        is_equal: whether both have exactly the same fingerprints.
     """
 
     first: str
@@ -86,11 +86,11 @@ class Pair:
 
 
 def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -> tuple[list[Comparison], list[str]]:
-    """What there is to compare, and warnings. Parts with the same package and the same code are compared once.
+    """Returns a comparison for each part, and warnings. Parts with the same package and code share one comparison.
 
     Args:
-        parts: empty for all that were graded.
-        teams: a list of who is in which team, in place of the teams that the grading knows.
+        parts: the parts to compare; empty means all that were graded.
+        teams: a file that lists who is in which team. It replaces the teams stored with the grading.
 
     Raises:
         UsageError: a part was not graded, or the list of teams or the reference cannot be read.
@@ -128,7 +128,7 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
 
 
 def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:
-    """The pairs that share `least` percent or more, the most similar first; and warnings."""
+    """Returns the pairs that share at least `least` percent, most similar first, and warnings about invalid files."""
     given, _ = _functions_of(comparison.skeleton)
     index, read, notes = Index(), [], []
     for work in (*comparison.works, Work("", REFERENCE, ("reference", ""), comparison.reference)):
@@ -147,7 +147,7 @@ def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], li
 
 
 def similar_line(store: Store, parts: Sequence[str]) -> str:
-    """One line for the end of a grading of `parts`: how many pairs are flagged; "" if none is."""
+    """Returns a line for the end of a grading that counts the flagged pairs in `parts`, or "" if there are none."""
     try:
         found, _ = comparisons(store, parts)
     except UsageError as error:  # a hint must not make a grading fail
@@ -159,16 +159,16 @@ def similar_line(store: Store, parts: Sequence[str]) -> str:
 
 
 def _functions_of(files: Files) -> tuple[list[Function], list[str]]:
-    """The functions of all files, and the paths of those that are not Python."""
+    """Returns the functions of all `files`, and the paths of the files that are not valid Python."""
     each = {path: functions_in(source) for path, source in files.items()}
     return [it for functions in each.values() for it in functions or ()], [path for path in each if each[path] is None]
 
 
 def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int, str]) -> tuple[Work, ...]:
-    """One work for each submission, or for those of a team that are identical.
+    """Returns one work for each submission. Identical submissions of one team are merged into one work.
 
     Args:
-        listed: the place of a submission -> its team.
+        listed: the team of each submission that has one, by its index in `submissions`.
     """
     groups: dict[tuple[tuple[str, str], str], list[Submission]] = {}
     for at, each in enumerate(submissions):
@@ -182,20 +182,20 @@ def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int,
 
 
 def _files_of(package: str, files: Files) -> dict[str, bytes]:
-    """The files of a package, and the modules beside it that it imports."""
+    """Returns the files of `package`, and the modules outside the lab's packages that it imports."""
     inside = {path: source for path, source in files.items() if path.startswith(f"{package}/")}
     beside = {path: source for path, source in files.items() if path.partition("/")[0] not in PACKAGES}
     return inside | (_imported(inside, inside | beside) if beside else {})
 
 
 def _imported(paths: Collection[str], files: Files) -> dict[str, bytes]:
-    """Those of `files` that are in `paths`, or that these import."""
+    """Returns the entries of `files` that are in `paths`, or that the modules in `paths` import."""
     used = imported_modules(map(module_of, paths), files)
     return {path: source for path, source in files.items() if module_of(path) in used}
 
 
 def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
-    """What students are given of a package, and its solution without the modules that the lab does not use."""
+    """Returns the skeleton and the reference of a package. The reference omits modules that the lab does not use."""
     root = reference_root() if package in LAB_PACKAGES else course_folder()
     assert root is not None
     with on_os_error(f"the reference in {root / package} cannot be read"):

@@ -1,6 +1,6 @@
-"""Writes graded code and its skeleton as JPlag, Dolos and MOSS read them. The reference is never written.
+"""Exports graded code and its skeleton in the formats of JPlag, Dolos and MOSS. The reference is never exported.
 
-FOLDER/2A/submissions/NAME/raft.raft.py    flat, since MOSS takes each folder for one program
+FOLDER/2A/submissions/NAME/raft.raft.py    flat, since MOSS treats each folder as one program
           skeleton/raft.raft.py
           dolos.zip                        info.csv, and one file for each submission: Dolos compares files
 """
@@ -23,7 +23,7 @@ __all__ = ["export"]
 
 
 def export(comparisons: Sequence[Comparison], folder: Path) -> list[str]:
-    """Writes a folder for each comparison into `folder`; returns the commands that read them.
+    """Writes a subfolder of `folder` for each comparison. Returns the commands that run the three tools on them.
 
     Raises:
         UsageError: `folder` is not empty, or cannot be written.
@@ -57,7 +57,7 @@ def _write(folder: Path, files: Mapping[str, bytes]) -> list[Path]:
 
 
 def _for_dolos(comparison: Comparison) -> bytes:
-    """Dolos takes the one file whose line says `ignored` for the skeleton."""
+    """Returns the zip that Dolos reads. Its info.csv marks the skeleton as `ignored`, so Dolos discounts that code."""
     info = io.StringIO()
     lines = csv.writer(info, lineterminator="\n")
     lines.writerows([("filename", "full_name", "ignored"), ("skeleton.py", "skeleton", "true")])
