@@ -39,11 +39,11 @@ def choices_table(course: Course, submissions: int) -> Table:
         f"CPU time is an estimate for {submissions} correct submission{'s' * (submissions != 1)}. A mutant is caught "
         f"if a run fails. A rare failure occurs in {100 * _RARE:.0f} % of one test's runs."
     )
-    for name, its in {"this grading": course, **{str(it): _with_runs(course, it) for it in _CHOICES}}.items():
-        runs, minutes = [rule.runs for rule in its.tests], submissions * cpu_seconds(its) / 60
+    for name, rules in {"this grading": course, **{str(row): _with_runs(course, row) for row in _CHOICES}}.items():
+        runs, minutes = [rule.runs for rule in rules.tests], submissions * cpu_seconds(rules) / 60
         time = f"{minutes:.1f} min" if minutes < 90 else f"{minutes / 60:.1f} h"
         seen = [round(100 * (1 - (1 - _RARE) ** count)) for count in runs]
-        shown.add_row(name, _range(runs), time, _caught(its), f"{_range(seen)} %")
+        shown.add_row(name, _range(runs), time, _caught(rules), f"{_range(seen)} %")
     return shown
 
 
@@ -67,7 +67,7 @@ def _caught(course: Course) -> str:
         runs = {rule.test: rule.runs for rule in course.of_part(name)}
         if not runs.keys() >= part.tests.keys():
             continue
-        tuned = {test: its.runs for test, its in part.tests.items()}
+        tuned = {test: entry.runs for test, entry in part.tests.items()}
         least = min(runs[test] for test in tuned)
         mutants += part.mutants
         caught += max(part.caught_by(least), part.caught if all(runs[test] >= tuned[test] for test in tuned) else 0)

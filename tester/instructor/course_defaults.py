@@ -37,11 +37,11 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
     """
     keys = {**renamed, **{name: name for name in same}}
     parameters = inspect.signature(command, eval_str=True).parameters
-    needed = [name for name, each in parameters.items() if each.default is each.empty and name in (*keys, "course")]
+    needed = [name for name, arg in parameters.items() if arg.default is arg.empty and name in (*keys, "course")]
 
     def filled(context: typer.Context, **options: Any) -> None:
         err = Console(stderr=True, highlight=False)
-        spelled = {str(each.name): _as_in_help(each.opts[0]) for each in context.command.params}
+        spelled = {str(param.name): _as_in_help(param.opts[0]) for param in context.command.params}
         sources = {name: context.get_parameter_source(name) for name in options if options[name] not in (None, [])}
         given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
         options["course"] = options["course"] or _course_here(err, options, needed)
@@ -53,7 +53,7 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
                 shown = (keys[name] if value is True else f"{keys[name]} = {value}" for name, value in found.items())
                 say(err, f"from {options['course']}: {', '.join(shown)}")
             options |= {name: [str(value)] if name == "submissions" else value for name, value in found.items()}
-        for name in (each for each in needed if not options[each]):
+        for name in (needed_name for needed_name in needed if not options[needed_name]):
             file = options["course"] or f"the {FILE} of this folder or of --course"
             other = f', or write {keys[name]} = "…" under [{INSTRUCTOR}] in {file}' if name in keys else ""
             raise UsageError(f"{spelled[name]} is missing; give it{other}")
@@ -61,7 +61,7 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
 
     first = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)
     rest = (
-        it.replace(kind=first.kind, default=None if it.name in needed else it.default) for it in parameters.values()
+        arg.replace(kind=first.kind, default=None if arg.name in needed else arg.default) for arg in parameters.values()
     )
     filled.__doc__ = command.__doc__
     filled.__signature__ = inspect.Signature([first, *rest])  # type: ignore[attr-defined]
@@ -83,8 +83,8 @@ def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Pa
         return None
     if not has_table(path):
         return None
-    for each in options.get("submissions") or ():
-        if any(Path.cwd().is_relative_to(Path(it).resolve()) for it in (each, each.rpartition("@")[0]) if it):
+    for source in options.get("submissions") or ():
+        if any(Path.cwd().is_relative_to(Path(name).resolve()) for name in (source, source.rpartition("@")[0]) if name):
             raise UsageError(f"this folder is being graded, so its {FILE} may be a student's; name yours with --course")
     return path
 

@@ -35,10 +35,10 @@ __all__ = ["DaskPool", "do_task"]
 _PATIENCE_S = 30.0
 _LOGGERS = ("distributed", "distributed.client", "tornado.application", "asyncio")
 """Loggers that are muted while the pool is open: they print tracebacks for a lost scheduler before we can detect it."""
-_AHEAD = 2
+_JOBS_PER_THREAD = 2
 """How many jobs are sent to the cluster for each of its threads, so that a thread never waits for the next one."""
 
-_of_this_thread = threading.local()
+_thread_local = threading.local()
 
 
 def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> Result | Lost:
@@ -56,13 +56,13 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
     if why_not:
         raise UsageError(f"submissions would not be sandboxed on {platform.node()} ({why_not})")
-    worker: Worker | None = getattr(_of_this_thread, "worker", None)
-    if worker is None or _of_this_thread.made_for != limits:
+    worker: Worker | None = getattr(_thread_local, "worker", None)
+    if worker is None or _thread_local.made_for != limits:
         if worker is not None:
             worker.end()
         folder = Path(tempfile.mkdtemp(prefix="raftlab-grade-"))
-        worker = _of_this_thread.worker = Worker(folder, limits=limits)
-        _of_this_thread.made_for = limits
+        worker = _thread_local.worker = Worker(folder, limits=limits)
+        _thread_local.made_for = limits
     return worker.do(task)
 
 
@@ -131,11 +131,11 @@ class DaskPool:
         under_way: dict[Future[Any], Job] = {}
         try:
             while True:
-                while len(under_way) < _AHEAD * self.size and (task := next(todo, None)) is not None:
+                while len(under_way) < _JOBS_PER_THREAD * self.size and (task := next(todo, None)) is not None:
                     under_way[self._start(self._do(task))] = task.job
                 if not under_way:
                     return
-                done = self._first_of(*under_way)
+                done = self._wait_for_first(*under_way)
                 error = "cancelled" if done.cancelled() else done.exception()
                 if isinstance(error, UsageError):
                     raise error
@@ -158,7 +158,7 @@ class DaskPool:
             future.release()
 
     def _threads(self) -> int:
-        answer = self._first_of(self._start(self._ask_for_threads()))
+        answer = self._wait_for_first(self._start(self._ask_for_threads()))
         if answer.cancelled() or answer.exception():
             raise UsageError(self._lost)
         return int(answer.result())
@@ -175,7 +175,7 @@ class DaskPool:
     def _start(self, work: Coroutine[Any, Any, Any]) -> Future[Any]:
         return asyncio.run_coroutine_threadsafe(work, self._loop)
 
-    def _first_of(self, *futures: Future[Any]) -> Future[Any]:
+    def _wait_for_first(self, *futures: Future[Any]) -> Future[Any]:
         """Waits for the first of `futures` to finish, and returns it. Raises `UsageError` if the scheduler is lost.
 
         All waiting goes through this method, since Dask itself may wait forever for a lost scheduler.

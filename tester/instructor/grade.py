@@ -215,10 +215,10 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             course = _as_begun(err, course, earlier)
             facts, file, whole, download = _read(err, store, request, course)
             titles = facts.roster.titles()
-            results = [replace(it.result, original=titles.get(key, it.original)) for key, it in download.items()]
-            submissions = [each for each in results if isinstance(each, Submission)]
+            results = [replace(new.result, original=titles.get(key, new.original)) for key, new in download.items()]
+            submissions = [result for result in results if isinstance(result, Submission)]
             handles = facts.roster.handles()
-            seeded = (replace(each, original=handles[each.name]) for each in submissions)
+            seeded = (replace(submission, original=handles[submission.name]) for submission in submissions)
             plan = list(jobs_of(course, seeded, seeds, store.seeds_before))
             kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
             with store.transaction():
@@ -234,7 +234,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
                     is_recorded=True,
                 )
                 file.save(store)
-            _tell_of_earlier(err, facts, course, download, course.changed_since(earlier))
+            _print_kept(err, facts, course, download, course.changed_since(earlier))
             _do(err, store, course, request, submissions)
         except KeyboardInterrupt:
             say(err, "stopped; the results are kept, and the same command continues from there")
@@ -242,10 +242,10 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
         points = _show(out, err, store, whole, request)
         warn(err, *changes(facts, points, course.parts), *_missing(facts, course))
         warn(err, *["the students' lab differs from what was graded, as listed above"] * bool(differences))
-        for line in unrun_lines((each, unrun_causes(each, course.parts)) for each in points.scores.values()):
+        for line in unrun_lines((score, unrun_causes(score, course.parts)) for score in points.scores.values()):
             say(err, line, "red")
         facts.save(store)
-        return _conclude(err, store, whole, [each for each in results if isinstance(each, Refusal)])
+        return _conclude(err, store, whole, [result for result in results if isinstance(result, Refusal)])
 
 
 def _read(
@@ -256,8 +256,8 @@ def _read(
     Returns the facts, the location of the course file, the rules of all parts, and the new submissions by key.
     """
     facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
-    whole, said = with_todays_rules(store, course, request.course, file.parts)
-    warn(err, *recall_shown(facts, store), *said)
+    whole, warnings = with_todays_rules(store, course, request.course, file.parts)
+    warn(err, *recall_shown(facts, store), *warnings)
     sources = ClassInput(**{field.name: getattr(request, field.name) for field in fields(ClassInput)})
     download = read_class(err, facts, sources, course, whole, store.outcomes)
     _record_scales(facts, request.course, course)
@@ -269,7 +269,7 @@ def _record_scales(facts: Facts, path: Path | None, course: Course) -> None:
     """Records each new part's grade scale (`of` in course.toml), so that reports show grades before any upload."""
     known = {part for scale in facts.scales for part in scale.parts}
     table = InstructorTable(path) if path is not None and has_table(path) else None
-    for part in (each for each in course.parts if each not in known and course.points_of(each)):
+    for part in (name for name in course.parts if name not in known and course.points_of(name)):
         if table is not None and (out_of := table.value("of", [part], "--of")):
             facts.set_scale(Scale((part,), Decimal(str(out_of))))
 
@@ -282,21 +282,21 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
         facts, _, whole, download = _read(err, store, request, course)
         points = derive(facts, whole, store.outcomes)
     out.print(submissions_table(course, facts, points, download))
-    distinct = {each.result.digest for each in download.values() if isinstance(each.result, Submission)}
+    distinct = {taken.result.digest for taken in download.values() if isinstance(taken.result, Submission)}
     out.print(choices_table(course, len(distinct) or 1))
-    warn(err, *(f"after a grading, {each}" for each in changes(facts, points, course.parts)), *_missing(facts, course))
+    warn(err, *(f"after a grading, {line}" for line in changes(facts, points, course.parts)), *_missing(facts, course))
     warn(err, *_drift(request, course))
-    causes = ((each, foreseen_causes(each, course.parts)) for each in _scores_of(facts, points, download, course))
+    causes = ((score, foreseen_causes(score, course.parts)) for score in _scores_of(facts, points, download, course))
     warn(err, *unrun_lines(causes, "will not run"))
     say(err, "nothing was graded; to grade, leave out --dry-run")
-    return _UNFINISHED if any(isinstance(each.result, Refusal) for each in download.values()) else 0
+    return _UNFINISHED if any(isinstance(taken.result, Refusal) for taken in download.values()) else 0
 
 
 def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Course) -> list[SubmissionScore]:
     """Returns the scores of the students for whom one of the submissions named in `keys` counts."""
     counted = facts.counted()
     work = {key: counted.get(key, {}).get(course.parts[0]) for key in points.scores}
-    return [points.scores[key] for key, its in work.items() if its is not None and its.name in keys]
+    return [points.scores[key] for key, entry in work.items() if entry is not None and entry.name in keys]
 
 
 def _drift(request: GradeRequest, course: Course) -> list[str]:
@@ -312,7 +312,7 @@ def _missing(facts: Facts, course: Course) -> list[str]:
 
 
 def _seeds(err: Console, request: GradeRequest) -> Seeds:
-    given = [each for each in (request.seeds, request.hidden_seed, request.hidden_seed_file) if each is not None]
+    given = [arg for arg in (request.seeds, request.hidden_seed, request.hidden_seed_file) if arg is not None]
     if len(given) != 1:
         raise UsageError(
             "choose the seeds with either --hidden-seed-file FILE (a secret that only you have) or --seeds FILE "
@@ -358,7 +358,7 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     return course.as_begun(earlier)
 
 
-def _tell_of_earlier(err: Console, facts: Facts, course: Course, keys: Collection[str], changed: Sequence[str]) -> None:
+def _print_kept(err: Console, facts: Facts, course: Course, keys: Collection[str], changed: Sequence[str]) -> None:
     """Prints which results of earlier gradings are kept.
 
     Args:
@@ -366,11 +366,11 @@ def _tell_of_earlier(err: Console, facts: Facts, course: Course, keys: Collectio
         changed: the parts that were graded by other rules before.
     """
     titles = facts.roster.titles()
-    there = [(key, part, each) for key, its in facts.work.items() for part, each in its.items()]
+    stored = [(key, part, work) for key, by_part in facts.work.items() for part, work in by_part.items()]
     others = sorted(
-        {plain(titles.get(key, it.original)) for key, part, it in there if part in course.parts and key not in keys}
+        {plain(titles.get(key, old.original)) for key, part, old in stored if part in course.parts and key not in keys}
     )
-    parts = sorted({part for _, part, _ in there} - set(course.parts))
+    parts = sorted({part for _, part, _ in stored} - set(course.parts))
     if others:
         text = f"earlier results are kept for: {some(others, _MOST_NAMES)} (drop them with --only)"
         say(err, text)
@@ -412,8 +412,8 @@ def _show(out: Console, err: Console, store: Store, course: Course, request: Gra
     kept: dict[Path, Path] = {}
     points = write(store, course, request.out, kept.__setitem__)
     if request.as_json:
-        said = json.loads((request.out / "class.json").read_text(encoding="utf-8"))
-        out.print(json.dumps(said), soft_wrap=True, markup=False, emoji=False)
+        content = json.loads((request.out / "class.json").read_text(encoding="utf-8"))
+        out.print(json.dumps(content), soft_wrap=True, markup=False, emoji=False)
     else:
         out.print(points_table(course, list(points.scores.values())))
     for file, copy in kept.items():

@@ -40,7 +40,7 @@ _ALTERNATIVES = (("hidden_seed_file", "seeds", "hidden_seed"), ("submitted", "la
 
 def alternatives_of(key: str) -> tuple[str, ...]:
     """Returns the group of mutually exclusive keys that includes `key`. Setting one of them overrides the others."""
-    return next((each for each in _ALTERNATIVES if key in each), (key,))
+    return next((group for group in _ALTERNATIVES if key in group), (key,))
 
 
 def has_table(path: Path) -> bool:
@@ -67,7 +67,7 @@ class InstructorTable:
 
     def __init__(self, path: Path) -> None:
         self._path, top = path, CourseTable(use_course(path), f"{path}: ")
-        for name, other in {"": top, **{f".{part}": its for part, its in top.tables("part").items()}}.items():
+        for name, other in {"": top, **{f".{part}": section for part, section in top.tables("part").items()}}.items():
             for key in filter(other.data.__contains__, KEYS):
                 raise other.wrong(key, f"belongs under [{INSTRUCTOR}{name}]; move it there")
         table = top.table(INSTRUCTOR)
@@ -78,7 +78,7 @@ class InstructorTable:
                 how = f"write {_PART} for the part's name in it, or move it to a table such as [{INSTRUCTOR}.2A]"
                 raise table.wrong(key, f"would be the same for all parts; {how}")
         for key in _OF_TERM:
-            if _PART in str(self._common.get(key)) or any(key in its for its in self._of_part.values()):
+            if _PART in str(self._common.get(key)) or any(key in values for values in self._of_part.values()):
                 raise UsageError(f"{path}: {key} is for the whole term; write it under [{INSTRUCTOR}], without {_PART}")
         self._check_lab()
 
@@ -104,7 +104,7 @@ class InstructorTable:
 
     def _check_lab(self) -> None:
         lab = self._value("lab", "")
-        for key in (each for each in _PATHS if lab and each not in ("lab", "wheel", "seeds")):
+        for key in (name for name in _PATHS if lab and name not in ("lab", "wheel", "seeds")):
             for path in filter(None, (self._value(key, part) for part in PARTS)):
                 if path.resolve().is_relative_to(lab.resolve()):
                     raise UsageError(f"{self._path}: {key} is in {lab}, which students get; move {path} out of it")

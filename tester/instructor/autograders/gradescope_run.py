@@ -38,7 +38,7 @@ _RESERVE_S = 60.0
 """Time that is reserved for starting, stopping and writing results."""
 _STOPPING_S = 30.0
 _GRADED = (0, 1)
-_NOT_TAKEN = {".git"}
+_NOT_COPIED = {".git"}
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -75,10 +75,10 @@ def run(root: Path) -> dict[str, Any]:
             "--course", str(source / "course.toml"), "--hidden-seed-file", str(secret),
             "--submitted", str(work / "submitted.csv"), "--out", str(work / "out"), *settings["options"],
         ]  # fmt: skip
-        code = _within(command, settings["minutes"] * 60 - _RESERVE_S)
+        code = _run_with_timeout(command, settings["minutes"] * 60 - _RESERVE_S)
         print(f"tester grade: exit code {code}")
         if code == STOPPED:
-            _write_what_is_known(work / "out", source / "course.toml", settings)
+            _write_partial_results(work / "out", source / "course.toml", settings)
         elif code not in _GRADED:
             raise HarnessError(f"tester grade ended with exit code {code}")
         results: dict[str, Any] = json.loads((work / "out" / "submissions" / NAME / "results.json").read_bytes())
@@ -98,7 +98,7 @@ def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
     return work / "secret"
 
 
-def _within(command: Sequence[str], limit_s: float) -> int:
+def _run_with_timeout(command: Sequence[str], limit_s: float) -> int:
     """Runs `command` and returns its exit code. After `limit_s` seconds it gets SIGTERM, then SIGKILL if needed."""
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as process:
         try:
@@ -115,7 +115,7 @@ def _within(command: Sequence[str], limit_s: float) -> int:
         return code if code in _GRADED else STOPPED
 
 
-def _write_what_is_known(out: Path, course: Path, settings: dict[str, Any]) -> None:
+def _write_partial_results(out: Path, course: Path, settings: dict[str, Any]) -> None:
     with Store(out) as store:
         if not store.submissions() and not store.refusals():
             raise HarnessError("the time limit was reached before anything was graded")
@@ -127,7 +127,7 @@ def _copy(folder: Path, to: Path) -> None:
     to.mkdir(parents=True)
     for below, folders, files in os.walk(folder):
         here = Path(below)
-        folders[:] = sorted(name for name in folders if name not in _NOT_TAKEN)
+        folders[:] = sorted(name for name in folders if name not in _NOT_COPIED)
         for name in [*folders, *sorted(files)]:
             path = here / name
             target = to / path.relative_to(folder)

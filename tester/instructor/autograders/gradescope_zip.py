@@ -38,7 +38,7 @@ __all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip"]
 LEAST_MINUTES = 3
 """With less time, hardly anything would be graded."""
 
-_LONG_AGO = (1980, 1, 1, 0, 0, 0)
+_FIXED_TIME = (1980, 1, 1, 0, 0, 0)
 _CODE = (("labrpc", "*"), ("raftlab", "*.py"), ("tester", "*"), ("tests/labs", "*.py"))
 _FILES = ("LICENSE", "constraints.txt", "pyproject.toml")
 _NOT_CODE = {"__pycache__", ".raftlab", "material"}
@@ -118,7 +118,7 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
         "requirements.txt": (_requirements(root), 0o644),
     }
     files |= {path: (file.read_bytes(), 0o644) for path, file in course_files(LABS).items()}
-    for path, content in _code(root):
+    for path, content in _program_files(root):
         files[f"raftlab/{path}"] = (content, 0o644)
     for package in ("raft", "kvraft"):
         files[f"raftlab/{package}/__init__.py"] = (_PLACEHOLDER, 0o644)
@@ -126,7 +126,7 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
     return _zipped(files)
 
 
-def _code(root: Path) -> Sequence[tuple[str, bytes]]:
+def _program_files(root: Path) -> Sequence[tuple[str, bytes]]:
     places = {name: place_of(root, name) for name in _FILES}
     for folder, pattern in _CODE:
         start = place_of(root, folder)
@@ -152,11 +152,11 @@ def _requirements(root: Path) -> bytes:
     except OSError as error:
         raise UsageError(f"{error.filename} cannot be read: {_INCOMPLETE}") from None
     versions = {canonicalize_name(line.partition("==")[0]) for line in pinned.splitlines()}
-    for each in needed:
-        name = canonicalize_name(Requirement(each).name)
+    for dependency in needed:
+        name = canonicalize_name(Requirement(dependency).name)
         if name not in versions:
             raise UsageError(f"constraints.txt has no version of {name}; update it with: make constraints")
-    return "".join(f"{each}\n" for each in needed).encode()
+    return "".join(f"{dependency}\n" for dependency in needed).encode()
 
 
 def _zipped(files: dict[str, tuple[bytes, int]]) -> bytes:
@@ -164,7 +164,7 @@ def _zipped(files: dict[str, tuple[bytes, int]]) -> bytes:
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as archive:
         for path, (content, mode) in sorted(files.items()):
-            info = zipfile.ZipInfo(path, _LONG_AGO)
+            info = zipfile.ZipInfo(path, _FIXED_TIME)
             info.create_system = 3  # Unix, so that permissions are stored
             info.external_attr = (0o100000 | mode) << 16
             archive.writestr(info, content)

@@ -43,7 +43,7 @@ def load_entries(path: Path) -> list[GalleryEntry]:
         UsageError: the file cannot be read, a field is missing or unknown, or two entries have the same mutant.
     """
     entries = load(path, _File).mistake
-    twice = sorted({entry.mutant for entry in entries if [each.mutant for each in entries].count(entry.mutant) > 1})
+    twice = sorted({entry.mutant for entry in entries if [other.mutant for other in entries].count(entry.mutant) > 1})
     if twice:
         raise UsageError(f"{path}: there are two mistakes with the mutant {twice[0]}")
     return entries

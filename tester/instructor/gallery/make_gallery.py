@@ -56,9 +56,9 @@ def make_gallery(
             mutant = mutants.find(root / mutants.FOLDER, entry.mutant)
             solution = mutant.plant(root, Path(planted) / mutant.name)
             with _progress(err, mutant.name) as progress:
-                exhibit = None if search and entry in wanted else _kept(entry, mutant, solution, folder)
+                exhibit = None if search and entry in wanted else _from_saved_run(entry, mutant, solution, folder)
                 if exhibit is None and not check:
-                    exhibit = _found(entry, mutant, solution, folder, progress)
+                    exhibit = _from_new_run(entry, mutant, solution, folder, progress)
             if exhibit is None:
                 lost.append(mutant.name)
             else:
@@ -76,14 +76,14 @@ def make_gallery(
     return 0
 
 
-def _kept(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path) -> Exhibit | None:
+def _from_saved_run(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path) -> Exhibit | None:
     """Replays the saved run and returns its exhibit. Returns None if none is saved for this test, or it now passes."""
     file = folder / f"{mutant.name}.json"
     kept = ShrunkRun.load(file) if file.exists() else None
     return None if kept is None or kept.test != entry.test else replay(entry, mutant, solution, kept)
 
 
-def _found(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path, progress: Progress) -> Exhibit:
+def _from_new_run(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path, progress: Progress) -> Exhibit:
     """Searches for a new failing run, saves it, and returns its exhibit."""
     try:
         kept = catch(entry, solution, progress)

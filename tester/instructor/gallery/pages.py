@@ -96,12 +96,12 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
         test=kept.test,
         seed=kept.seed,
         verdict=escaped(exhibit.verdict),
-        more=_more(exhibit),
+        more=_details(exhibit),
         story=_story(exhibit),
         mutant=mutant.name,
-        legend=_filled(_LEGEND),
-        look=_filled(entry.look, "**What to look for.** "),
-        mend=_filled(entry.mend, "**How to fix it.** "),
+        legend=_wrapped(_LEGEND),
+        look=_wrapped(entry.look, "**What to look for.** "),
+        mend=_wrapped(entry.mend, "**How to fix it.** "),
         solution=f"{_PLANTED}/{mutant.name}",
         nodeid=f"{exhibit.test.file}::{kept.test}",
         kept=f"{_FOLDER}/{mutant.name}.json",
@@ -119,7 +119,7 @@ def index(exhibits: Sequence[Exhibit]) -> str:
     return _INDEX.format(count=count, table="\n".join(rows))
 
 
-def _more(exhibit: Exhibit) -> str:
+def _details(exhibit: Exhibit) -> str:
     """Returns the Markdown that follows the verdict: later symptoms, warnings and the server's threads, if any."""
     parts = []
     if exhibit.symptoms:
@@ -141,6 +141,6 @@ def _story(exhibit: Exhibit) -> str:
     return f"{exhibit.left}:\n\n```text\n{sentences}\n```"
 
 
-def _filled(text: str, heading: str = "") -> str:
+def _wrapped(text: str, heading: str = "") -> str:
     """Wraps `text` to 120 columns, leaving room for `heading` on the first line."""
     return textwrap.fill(" ".join(text.split()), 120, initial_indent=heading).removeprefix(heading)

@@ -46,7 +46,7 @@ class RateRuns(PlannedRuns[Mutant]):
         verdicts: dict[str, list[bool]] = {}
         for test, seed in self._chosen(lambda: known):
             verdicts.setdefault(test, []).append(bool(known[test, seed].verdict))
-        return {test: Rate(sum(its), len(its) - sum(its)) for test, its in verdicts.items() if any(its)}
+        return {test: Rate(sum(fails), len(fails) - sum(fails)) for test, fails in verdicts.items() if any(fails)}
 
     def _chosen(self, known: Callable[[], Known]) -> Iterator[tuple[str, int]]:
         last_seed = self.runs

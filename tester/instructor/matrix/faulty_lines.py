@@ -53,16 +53,16 @@ def faulty_lines(solution: ChangedSolution) -> FaultyLines:
             if is_equal:
                 indented += (now for was, now in zip(before, after, strict=True) if was.indent != now.indent)
                 continue
-            differing |= {each.function for each in (*before, *after)}
-            changed.update(site for each in after for site in each.sites)
-            replaced = {each.function for each in after if each.text != "pass"}
-            removed_from |= {(file, each.function) for each in before if each.function not in {"", *replaced}}
-        changed.update(site for each in indented if each.function not in differing for site in each.sites)
+            differing |= {stmt.function for stmt in (*before, *after)}
+            changed.update(site for stmt in after for site in stmt.sites)
+            replaced = {stmt.function for stmt in after if stmt.text != "pass"}
+            removed_from |= {(file, stmt.function) for stmt in before if stmt.function not in {"", *replaced}}
+        changed.update(site for stmt in indented if stmt.function not in differing for site in stmt.sites)
     return FaultyLines(frozenset(changed), frozenset(removed_from))
 
 
 def _blocks(old: list[_Statement], new: list[_Statement]) -> Iterator[tuple[bool, list[_Statement], list[_Statement]]]:
-    before, after = ([(each.function, each.text) for each in side] for side in (old, new))
+    before, after = ([(stmt.function, stmt.text) for stmt in side] for side in (old, new))
     for tag, start, stop, new_start, new_stop in difflib.SequenceMatcher(None, before, after, False).get_opcodes():
         yield tag == "equal", old[start:stop], new[new_start:new_stop]
 

@@ -63,13 +63,13 @@ class Results:
         self._lock = threading.Lock()
         self._known: dict[Subject, dict[tuple[str, int], StoredRun]] = {subject: {} for subject in keys}
         lines = file.read_text(encoding="utf-8").splitlines() if file.exists() else []
-        kept = [line for line in lines if self._take(line)]
-        self._again: dict[Subject, dict[tuple[str, int], StoredRun]] = {subject: {} for subject in fresh}
+        kept = [line for line in lines if self._load_line(line)]
+        self._repeated: dict[Subject, dict[tuple[str, int], StoredRun]] = {subject: {} for subject in fresh}
         file.parent.mkdir(parents=True, exist_ok=True)
         with replacing(file) as written:
             written.write_text("".join(f"{line}\n" for line in kept), encoding="utf-8")
 
-    def _take(self, line: str) -> bool:
+    def _load_line(self, line: str) -> bool:
         """Loads the result in `line` if it is current. Returns False if the line is outdated or damaged."""
         try:
             data = json.loads(line)
@@ -94,7 +94,7 @@ class Results:
     def done(self, subject: Subject) -> Known:
         """Returns the results of `subject` that need not be repeated."""
         with self._lock:
-            return dict(self._again.get(subject, self._known[subject]))
+            return dict(self._repeated.get(subject, self._known[subject]))
 
     def assume(self, subject: Subject, trials: Iterable[StoredRun]) -> None:
         """Adds results from another machine, without writing them to `file`. Results made here take precedence."""
@@ -109,7 +109,7 @@ class Results:
             {"solution": solution, "schedule": schedule, "key": self._key(subject, trial), **msgspec.to_builtins(trial)}
         )
         with self._lock:
-            for runs in (self._known[subject], self._again.get(subject, {})):
+            for runs in (self._known[subject], self._repeated.get(subject, {})):
                 runs[trial.test, trial.seed] = trial
             with self._file.open("a", encoding="utf-8") as file:
                 file.write(line + "\n")

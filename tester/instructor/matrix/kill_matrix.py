@@ -136,10 +136,10 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     plans = [_plan(mutant, name, request) for name in compared for mutant in chosen]
     subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
     results = Results(Path.cwd() / RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
-    if not run_missing(err, root, results, plans, request.workers, describe=_caught):
+    if not run_missing(err, root, results, plans, request.workers, describe=_describe_catch):
         return STOPPED
     all_findings = [MutantResult.of(plan, results.known(plan.subject)) for plan in plans]
-    by_schedule = {name: [each for each in all_findings if each.schedule == name] for name in compared}
+    by_schedule = {name: [result for result in all_findings if result.schedule == name] for name in compared}
     findings = by_schedule[schedule]
     if not request.no_reports:
         try:
@@ -217,7 +217,7 @@ def chosen_mutants(folder: Path, names: Sequence[str], parts: Sequence[str]) -> 
     return sorted(chosen, key=lambda mutant: (list(PARTS).index(mutant.part), mutant.name))
 
 
-def _caught(plan: PlannedRuns[Mutant], known: Known) -> str:
+def _describe_catch(plan: PlannedRuns[Mutant], known: Known) -> str:
     catch = MutantResult.of(plan, known).catch
     return f"{catch.trial.test} under seed {catch.trial.seed}: {catch.trial.verdict}" if catch else SURVIVES
 

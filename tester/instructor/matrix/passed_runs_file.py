@@ -65,7 +65,8 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_ove
             continue
         if entry.key == keys[subject]:
             runs = [
-                StoredRun(it.test, it.seed, verdict=it.details or read_old_verdict(it.verdict)) for it in entry.failed
+                StoredRun(failure.test, failure.seed, verdict=failure.details or read_old_verdict(failure.verdict))
+                for failure in entry.failed
             ]
             runs += _trials(entry.passed, carried_over=entry.carried_over)
         elif carry_over and is_same_solution(entry.key, keys[subject]):
@@ -84,7 +85,7 @@ def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
     for subject, key in keys.items():
         known = results.known(subject)
         passed = _passed(known)
-        failed = [_Failed(*run, it.verdict.text, it.verdict) for run, it in sorted(known.items()) if it.verdict]
+        failed = [_Failed(*pair, run.verdict.text, run.verdict) for pair, run in sorted(known.items()) if run.verdict]
         if passed or failed:
             entries[subject] = _Entry(
                 solution=subject[0],

@@ -58,9 +58,9 @@ class ReportSummary(NamedTuple):
 
     @classmethod
     def of(cls, reports: Sequence[ReportFigures | None]) -> ReportSummary:
-        known = [each for each in reports if each is not None]
-        lines, functions = [each.lines for each in known], [each.functions for each in known]
-        citing = sum(each.cites for each in known)
+        known = [report for report in reports if report is not None]
+        lines, functions = [report.lines for report in known], [report.functions for report in known]
+        citing = sum(report.cites for report in known)
         return cls(len(reports), citing, statistics.median(lines or [0]), statistics.median(functions or [0]))
 
     def __str__(self) -> str:

@@ -44,10 +44,10 @@ class CatchModel:
         caught = [rates for rates in mutants if rates]
         self._count = max(1, len(caught))
         self._caught_by = {test: [rates for rates in caught if test in rates] for test in tests}
-        self._best_rates = Counter(min(rates.values(), key=lambda it: chance_to_pass(it, 1)) for rates in caught)
+        self._best_rates = Counter(min(rates.values(), key=lambda rate: chance_to_pass(rate, 1)) for rates in caught)
         weights = {
-            test: _PRIOR_CATCHES + sum(1 / len(rates) for rates in its if rates[test].passed)
-            for test, its in self._caught_by.items()
+            test: _PRIOR_CATCHES + sum(1 / len(rates) for rates in catches if rates[test].passed)
+            for test, catches in self._caught_by.items()
         }
         self._shares = {test: weight / sum(weights.values()) for test, weight in weights.items()}
 
@@ -58,7 +58,8 @@ class CatchModel:
             return chance_to_pass(rate, runs[test]) - chance_to_pass(rate, runs[test] + 1)
 
         seen = sum(
-            first_failure(rates[test]) * math.prod(chance_to_pass(rates[it], runs[it]) for it in rates if it != test)
+            first_failure(rates[test])
+            * math.prod(chance_to_pass(rates[name], runs[name]) for name in rates if name != test)
             for rates in self._caught_by[test]
         )
         unseen = self._shares[test] * sum(count * first_failure(rate) for rate, count in self._best_rates.items())

@@ -62,7 +62,7 @@ def compare(findings: Mapping[str, Sequence[MutantResult]]) -> list[ScheduleRow]
         findings: the results under each schedule. All must be of the same mutants, in the same order.
     """
     seeds = {
-        schedule: {each.mutant.name: each.catch.trial.seed for each in found if each.catch}
+        schedule: {result.mutant.name: result.catch.trial.seed for result in found if result.catch}
         for schedule, found in findings.items()
     }
     return [_row(schedule, found, seeds) for schedule, found in findings.items()]
@@ -88,7 +88,7 @@ def _row(schedule: str, findings: Sequence[MutantResult], seeds: Mapping[str, Ma
         caught=len(own),
         mean_runs=round(statistics.mean(runs), 1),
         median_runs=statistics.median(runs),
-        cpu_s=round(sum(each.catch.cpu_s if each.catch else each.cpu_s for each in findings), 1),
+        cpu_s=round(sum(result.catch.cpu_s if result.catch else result.cpu_s for result in findings), 1),
         only=only,
         sooner=sooner,
     )

@@ -130,7 +130,7 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
             tests={test: TunedTest(runs[test], cpu_s[test]) for test in tests},
             mutants=len(names),
             caught=len(names & by_tuned),
-            caught_by_equal_runs=[(count, len(names & its)) for count, its in by_equal.items()],
+            caught_by_equal_runs=[(count, len(names & caught)) for count, caught in by_equal.items()],
         )
     out.print(_tests_table(table, model, runs))
     out.print()
@@ -156,7 +156,9 @@ class _Campaign:
     def rates(self) -> list[dict[str, Rate]]:
         """Returns the tests' failure rates on each mutant that is not held out."""
         groups = {part: order(tests, _TUNING_SEEDS) for part, tests in self.tests.items()}
-        plans = [RateRuns(it, {it.part: groups[it.part]}, DEFAULT_RUNS, full=True) for it in self._tuning]
+        plans = [
+            RateRuns(mutant, {mutant.part: groups[mutant.part]}, DEFAULT_RUNS, full=True) for mutant in self._tuning
+        ]
         results = self._run(plans)
         rates = [plan.rates(results.known(plan.subject)) for plan in plans]
         if not any(rates):
@@ -180,7 +182,7 @@ class _Campaign:
 
     def caught(self, runs: Mapping[str, int]) -> set[str]:
         """Returns the names of the held-out mutants that are caught if each test is run `runs[test]` times."""
-        earlier, plans = self._results([PlannedRuns(it, {}, 0, full=False) for it in self.held_out], WORKER), []
+        earlier, plans = self._results([PlannedRuns(mutant, {}, 0, full=False) for mutant in self.held_out], WORKER), []
         for mutant in self.held_out:
             tests = self.tests[mutant.part]
             group = [(test, seed) for run, seed in enumerate(_HELD_OUT_SEEDS) for test in tests if run < runs[test]]
@@ -244,5 +246,5 @@ def _as_toml(table: Mapping[str, TunedPart], share: float) -> str:
     for name, part in table.items():
         lines += ["", f"[{name}]", f"mutants = {part.mutants}", f"caught = {part.caught}"]
         lines += [f"caught_by_equal_runs = {[*map(list, part.caught_by_equal_runs)]}", "", f"[{name}.tests]"]
-        lines += (f'"{test}" = [{its.runs}, {its.cpu_s}]' for test, its in part.tests.items())
+        lines += (f'"{test}" = [{tuned.runs}, {tuned.cpu_s}]' for test, tuned in part.tests.items())
     return "\n".join(lines) + "\n"

@@ -21,6 +21,6 @@ def without_dead_links(file: str, text: str, files: Collection[str]) -> str:
         if not target or ":" in target or any(link.start() in block for block in code):
             return link[0]
         path = posixpath.normpath(posixpath.join(posixpath.dirname(file), target))
-        return link[0] if path in files or any(each.startswith(f"{path}/") for each in files) else link["text"]
+        return link[0] if path in files or any(name.startswith(f"{path}/") for name in files) else link["text"]
 
     return _LINK.sub(replacement, text)

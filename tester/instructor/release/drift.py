@@ -54,13 +54,13 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
     }
     differing |= dict.fromkeys(_differing_harness(given), "")
     edited = [path for path in differing if path in tree.files and digest_of(given[path]) != tree.base.get(path)]
-    said = [
+    warnings = [
         f"{lab / path} was edited{differing.pop(path)}, but the grading does not use that file; make the change "
         f"{'beside ' + str(course) if path in course_files(LABS) else 'in a clone of raftlab, and install that'}, or "
         f"undo it: delete the file, and run tester update {quoted(lab)} --restore"
         for path in edited
     ]
-    return said + _outdated(lab, course, [path + what for path, what in differing.items()])
+    return warnings + _outdated(lab, course, [path + what for path, what in differing.items()])
 
 
 def drift_from_course(lab: Path) -> list[str]:
@@ -87,7 +87,7 @@ def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:
 def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> dict[str, str]:
     """Maps the path of each test file whose code differs to a remark, such as " (changed test_idle)"."""
     found = {}
-    for path in sorted({*graded, *(each for each in given if each.startswith(f"{LABS}/"))}):
+    for path in sorted({*graded, *(name for name in given if name.startswith(f"{LABS}/"))}):
         ours = without_secret_tests(graded[path]) if path in graded and graded[path].is_file() else b""
         theirs = given.get(path, b"")
         if ours != theirs and not same_code(ours, theirs):

@@ -56,7 +56,7 @@ def own_skeletons() -> dict[str, bytes]:
     A course that only grades may have no solution, or no marks in it. Such a package has no skeleton.
     """
     folder, found = course_folder(), dict[str, bytes]()
-    for package in (each for each in PACKAGES if each not in LAB_PACKAGES):
+    for package in (name for name in PACKAGES if name not in LAB_PACKAGES):
         assert folder is not None
         with contextlib.suppress(UsageError):  # a release reports wrong marks
             modules = _modules_of(folder, package)
@@ -82,7 +82,7 @@ def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
             raise UsageError(f"part {part.name} has no handout; write it in {folder / handout}")
     skeletons: dict[str, str] = {}
     secret: dict[str, str] = {}
-    for package in (each for each in PACKAGES if each not in LAB_PACKAGES):
+    for package in (name for name in PACKAGES if name not in LAB_PACKAGES):
         if not (folder / package / "__init__.py").is_file():
             raise UsageError(f"there is no {folder / package}/__init__.py; put the reference solution there")
         for path, (text, hidden) in _modules_of(folder, package).items():

@@ -111,7 +111,7 @@ def _without(file: Path, secret: Collection[str]) -> str:
                 first, end = statement.lineno - 1, _end(statement)
                 lines[first:end] = [ast.unparse(statement), *[""] * (end - first - 1)]
     text = "\n".join(lines).rstrip()
-    if [*map(ast.dump, ast.parse(text).body)] != [ast.dump(each) for each in body if each not in gone]:
+    if [*map(ast.dump, ast.parse(text).body)] != [ast.dump(node) for node in body if node not in gone]:
         raise UsageError(f"{file}: secret code shares a line with other code; give each statement a line of its own")
     return text
 
@@ -125,13 +125,13 @@ def _pieces(body: Sequence[ast.stmt]) -> list[_Piece]:
     ]
     imported = {name for piece in imports for name in piece.defines}
     others = []
-    for statement in (each for each in body if not isinstance(each, ast.Import | ast.ImportFrom)):
+    for statement in (node for node in body if not isinstance(node, ast.Import | ast.ImportFrom)):
         table = symtable.symtable(ast.unparse(statement), "<test>", "exec")
-        defines = {each.get_name() for each in table.get_symbols() if each.is_assigned() or each.is_imported()}
+        defines = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_assigned() or symbol.is_imported()}
         uses = _globals_in(table)
         if isinstance(statement, ast.FunctionDef):
             if statement.name.startswith("test_") or statement.decorator_list:  # the arguments may name fixtures
-                uses |= {each.arg for each in statement.args.args}
+                uses |= {arg.arg for arg in statement.args.args}
         elif not isinstance(statement, ast.ClassDef):
             defines |= _changed_by(statement) - imported
         others.append(_Piece(statement, frozenset(defines), frozenset(uses)))
@@ -139,7 +139,7 @@ def _pieces(body: Sequence[ast.stmt]) -> list[_Piece]:
 
 
 def _globals_in(table: symtable.SymbolTable) -> set[str]:
-    own = {each.get_name() for each in table.get_symbols() if each.is_global() and each.is_referenced()}
+    own = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_global() and symbol.is_referenced()}
     return own.union(*map(_globals_in, table.get_children()))
 
 

@@ -187,7 +187,7 @@ class _Module:
         if name in rules.given or name in rules.cut:
             return True
         return isinstance(node, ast.ClassDef) and any(
-            each.startswith(f"{name}.") for each in (*rules.given, *rules.cut)
+            other.startswith(f"{name}.") for other in (*rules.given, *rules.cut)
         )
 
     def _check(self) -> None:
@@ -292,7 +292,7 @@ class _Module:
         first, last = _span(node)
         return "".join(f"{line}\n" for line in self.lines[first - 1 : last])
 
-    def _described(self, node: Definition, siblings: list[ast.stmt]) -> str:
+    def _with_docstring(self, node: Definition, siblings: list[ast.stmt]) -> str:
         text = self._segment(node)
         after = siblings[siblings.index(node) + 1 :]
         if isinstance(node, ast.Assign | ast.AnnAssign) and after and is_docstring(after[0]):
@@ -305,7 +305,7 @@ class _Module:
             return ""
         gap = "\n\n" if isinstance(node, ast.FunctionDef | ast.ClassDef) else "\n"
         if any(name in self.rules.given for name in names):
-            return gap + self._described(node, self.tree.body)
+            return gap + self._with_docstring(node, self.tree.body)
         if isinstance(node, ast.FunctionDef):
             return gap + self._cut(node, node.name, "")
         assert isinstance(node, ast.ClassDef), node
@@ -328,7 +328,7 @@ class _Module:
             if isinstance(member, ast.FunctionDef) and qualified[0] in self.rules.cut:
                 text += self._cut(member, qualified[0], "    ")
             else:
-                text += self._described(member, node.body)
+                text += self._with_docstring(member, node.body)
         return text
 
     def _header(self, node: ast.FunctionDef | ast.ClassDef) -> str:
@@ -351,8 +351,8 @@ class _Module:
         text = self._header(node)
         if docstring is not None:
             text += _quoted(docstring, inner)
-        for number in cut.keep:
-            text += self._segment(self._kept(node, name, number))
+        for statement in cut.keep:
+            text += self._segment(self._kept(node, name, statement))
         for line in cut.code:
             text += f"{inner}{line}\n"
         for paragraph in cut.hint.strip().splitlines():
@@ -365,7 +365,7 @@ class _Module:
         return text
 
     def _kept(self, node: ast.FunctionDef, name: str, wanted: str) -> ast.stmt:
-        found = [each for each in node.body if self._text(each) == wanted]
+        found = [statement for statement in node.body if self._text(statement) == wanted]
         if len(found) != 1:
             self._fail(f"{name} contains the statement {wanted!r} {len(found)} times, not once")
         return found[0]
@@ -391,7 +391,7 @@ class _Module:
         for node in self.definitions():
             siblings = self.tree.body
             if any(name in rules.given for name in _names(node)):
-                free |= self._described_numbers(node, siblings)
+                free |= self._numbers_with_docstring(node, siblings)
             elif isinstance(node, ast.FunctionDef) and node.name in rules.cut:
                 free |= self._cut_numbers(node, node.name)
             elif isinstance(node, ast.ClassDef) and self.stays(node.name, node):
@@ -401,12 +401,12 @@ class _Module:
                 for member in self.members(node):
                     name = f"{node.name}.{_names(member)[0]}"
                     if name in rules.given:
-                        free |= self._described_numbers(member, node.body)
+                        free |= self._numbers_with_docstring(member, node.body)
                     elif isinstance(member, ast.FunctionDef) and name in rules.cut:
                         free |= self._cut_numbers(member, name)
         return free
 
-    def _described_numbers(self, node: Definition, siblings: list[ast.stmt]) -> set[int]:
+    def _numbers_with_docstring(self, node: Definition, siblings: list[ast.stmt]) -> set[int]:
         free = _line_numbers(node)
         after = siblings[siblings.index(node) + 1 :]
         return free | _line_numbers(after[0]) if after and is_docstring(after[0]) else free
@@ -441,7 +441,7 @@ def _is_all(node: ast.stmt) -> bool:
 
 def _span(node: ast.stmt) -> tuple[int, int]:
     decorators = getattr(node, "decorator_list", [])
-    first = min([node.lineno, *(each.lineno for each in decorators)])
+    first = min([node.lineno, *(decorator.lineno for decorator in decorators)])
     return first, node.end_lineno or node.lineno
 
 

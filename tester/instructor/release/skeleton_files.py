@@ -29,7 +29,7 @@ class _Release(msgspec.Struct):
 def skeleton_files() -> dict[str, bytes]:
     """Returns the skeletons of the lab's packages and of the current course's own packages, as source by path."""
     # Not `reference_root`: in a student's lab, `raft` is the student's own package.
-    rules = {file: replace(its, file=file) for file, its in load(INSTALLED / FILE, _Release).modules.items()}
+    rules = {file: replace(module, file=file) for file, module in load(INSTALLED / FILE, _Release).modules.items()}
     return lab_skeletons(INSTALLED, rules) | own_skeletons()
 
 

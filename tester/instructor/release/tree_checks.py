@@ -40,7 +40,7 @@ def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
 def stop_if_wrong(wrong: Sequence[str], title: str) -> None:
     """Raises a `UsageError` that lists the errors in `wrong` below `title`, if there are any."""
     if wrong:
-        shown = "".join(f"\n  {each}" for each in wrong[:20]) + (
+        shown = "".join(f"\n  {error}" for error in wrong[:20]) + (
             f"\n  and {len(wrong) - 20} more" if wrong[20:] else ""
         )
         raise UsageError(f"{title}:{shown}")
@@ -98,16 +98,16 @@ class _Search:
 
     def __init__(self, wanted: Iterable[str], *, whole_words: bool) -> None:
         self._by_longest_word: dict[str, list[tuple[set[str], str]]] = {}
-        for each in wanted:
-            pieces = re.split(r"\W+", each)
+        for string in wanted:
+            pieces = re.split(r"\W+", string)
             words = pieces if whole_words else pieces[1:-1]
-            self._by_longest_word.setdefault(max(words, key=len, default=""), []).append((set(words), each))
+            self._by_longest_word.setdefault(max(words, key=len, default=""), []).append((set(words), string))
 
     def within(self, text: str) -> list[str]:
         """Returns the wanted strings that `text` contains, sorted."""
         words = {"", *re.findall(r"\w+", " ".join(set(text.split())))}
         tried = (entry for word in self._by_longest_word.keys() & words for entry in self._by_longest_word[word])
-        return sorted(each for its_words, each in tried if its_words <= words and each in text)
+        return sorted(string for needed, string in tried if needed <= words and string in text)
 
 
 def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:

@@ -62,9 +62,9 @@ def write_release(
         path = _checked_wheel(root, _released_files(out)).write(wheel)
         renew = f"tester update {quoted(out)}" + (f" --course {quoted(course)}" if course else "")
         say(console, f"{out} is an earlier release, and was packed as it is; corrections get there with: {renew}")
-        _tell_of_wheel(console, path)
+        _print_wheel_summary(console, path)
         return 0
-    earlier = _earlier(out, force=force)
+    earlier = _files_to_replace(out, force=force)
     if course is None and COURSE in earlier and (out / COURSE).exists():
         raise UsageError(f"the {COURSE} in {out} would be removed; give --course, or delete that file first")
     if git and shutil.which("git") is None:
@@ -73,9 +73,9 @@ def write_release(
     packed = None if wheel is None else _checked_wheel(root, tree)
     write_tree(tree, out, earlier)
     commit = _commit(out, {*earlier, *tree}) if git else ""
-    _tell(console, tree, out, commit)
+    _print_summary(console, tree, out, commit)
     if packed is not None and wheel is not None:
-        _tell_of_wheel(console, packed.write(wheel))
+        _print_wheel_summary(console, packed.write(wheel))
     return 0
 
 
@@ -109,7 +109,7 @@ def _checked_wheel(root: Path, tree: Tree) -> Wheel:
     return wheel
 
 
-def _tell_of_wheel(console: Console, path: Path) -> None:
+def _print_wheel_summary(console: Console, path: Path) -> None:
     say(console, f"{path}: the students' package; checked: it contains no line of the solution, and no secret test")
     say(console, f"  pip install {quoted(path)} && tester new lab   as a student would")
 
@@ -143,7 +143,7 @@ def check_place(root: Path, out: Path) -> None:
         raise UsageError(f"{out} is inside the project; name a folder outside it")
 
 
-def _earlier(out: Path, *, force: bool) -> list[str]:
+def _files_to_replace(out: Path, *, force: bool) -> list[str]:
     """Returns the files of the earlier release in `out` that will be replaced, after checking that they may be."""
     if out.exists() and not out.is_dir():
         raise UsageError(f"{out} is not a folder; name one that is empty or does not exist")
@@ -191,7 +191,7 @@ def _git(out: Path, *arguments: str) -> str:
     return done.stdout
 
 
-def _tell(console: Console, tree: Tree, out: Path, commit: str) -> None:
+def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None:
     functions = sum(
         content.count(b"raise NotImplementedError(") for file, content in tree.items() if file.split("/")[0] in PACKAGES
     )

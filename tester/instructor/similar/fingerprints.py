@@ -75,7 +75,7 @@ def _shapes(body: Sequence[ast.AST]) -> Iterator[tuple[int, int]]:
     waiting = [(node, list[str]()) for node in reversed(body)]
     while waiting:
         node, kinds = waiting.pop()
-        if isinstance(node, _IGNORED) or (isinstance(node, ast.Expr) and _is_remark(node.value)):
+        if isinstance(node, _IGNORED) or (isinstance(node, ast.Expr) and _is_doc_or_log(node.value)):
             continue
         if isinstance(node, ast.AnnAssign):
             waiting += [(ast.Assign([node.target], node.value), kinds)] if node.value else []
@@ -88,7 +88,7 @@ def _shapes(body: Sequence[ast.AST]) -> Iterator[tuple[int, int]]:
     return ((hash(tuple(kinds)), len(kinds)) for kinds in statements)
 
 
-def _is_remark(node: ast.expr) -> bool:
+def _is_doc_or_log(node: ast.expr) -> bool:
     """Whether this is a docstring, or looks like a log line: a call whose first argument is a string."""
     if isinstance(node, ast.Call) and node.args:
         return isinstance(node.args[0], ast.JoinedStr) or isinstance(getattr(node.args[0], "value", None), str)

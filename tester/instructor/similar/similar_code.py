@@ -36,7 +36,7 @@ LEAST = 60
 """A pair is flagged if one submission contains at least this percentage of the other's fingerprints."""
 REFERENCE = "the reference"
 
-_FEWEST = 8
+_MIN_SHARED = 8
 """The minimum number of shared fingerprints, about 15 lines. Fewer may be a coincidence."""
 
 Files = Mapping[str, bytes]
@@ -108,18 +108,18 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
         )
     found: list[Comparison] = []
     notes = []
-    for part in [each for each in graded if each in parts or not parts]:
+    for part in [name for name in graded if name in parts or not parts]:
         if not packages_of(part):
             notes.append(f"{part} is not compared, since it is a course's own part; add --course FILE")
             continue
         package = packages_of(part)[-1]
         keys = sorted((key for key in titles if part in counted.get(key, ())), key=lambda key: safe_name(titles[key]))
-        work = {key: each for key in keys if isinstance(each := counted[key][part], Submission)}
-        its = [replace(each, name=safe_name(titles[key]), original=titles[key]) for key, each in work.items()]
+        work = {key: entry for key in keys if isinstance(entry := counted[key][part], Submission)}
+        named = [replace(item, name=safe_name(titles[key]), original=titles[key]) for key, item in work.items()]
         in_teams = facts.roster.teams_in(part)
         listed = {at: in_teams[key].name for at, key in enumerate(work) if key in in_teams}
-        works = _works(its, package, listed)
-        same = next((at for at, each in enumerate(found) if (each.package, each.works) == (package, works)), None)
+        works = _works(named, package, listed)
+        same = next((at for at, other in enumerate(found) if (other.package, other.works) == (package, works)), None)
         if same is None:
             found.append(Comparison((part,), package, works, *_skeleton_and_reference(package)))
         else:
@@ -138,11 +138,11 @@ def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], li
     in_skeleton = index.contained_in(given)
     own = [(work, found - in_skeleton, index.contained_in(functions)) for work, functions, found in read]
     pairs = []
-    for (first, its, in_first), (second, others, in_second) in itertools.combinations(own, 2):
-        shares = (len(its & in_second), len(its)), (len(others & in_first), len(others))
-        percent = max(100 * shared // total if shared >= _FEWEST else 0 for shared, total in shares)
+    for (first, of_first, in_first), (second, of_second, in_second) in itertools.combinations(own, 2):
+        shares = (len(of_first & in_second), len(of_first)), (len(of_second & in_first), len(of_second))
+        percent = max(100 * shared // total if shared >= _MIN_SHARED else 0 for shared, total in shares)
         if percent >= least and first.team != second.team:
-            pairs.append(Pair(first.students, second.students, percent, its == others))
+            pairs.append(Pair(first.students, second.students, percent, of_first == of_second))
     return sorted(pairs, key=lambda pair: (-pair.percent, not pair.is_equal)), notes
 
 
@@ -152,7 +152,7 @@ def similar_line(store: Store, parts: Sequence[str]) -> str:
         found, _ = comparisons(store, parts)
     except UsageError as error:  # a hint must not make a grading fail
         return f"submissions were not compared for similar code: {error}"
-    count = len({(pair.first, pair.second) for each in found for pair in pairs_in(each)[0]})
+    count = len({(pair.first, pair.second) for group in found for pair in pairs_in(group)[0]})
     words = ["tester", "similar", "--grades", str(store.path.parent), *(["--parts", ",".join(parts)] if parts else [])]
     pairs = "1 pair has" if count == 1 else f"{count} pairs have"
     return f"{pairs} largely the same code, which changes no points; see: {command_line(words)}" if count else ""
@@ -160,8 +160,8 @@ def similar_line(store: Store, parts: Sequence[str]) -> str:
 
 def _functions_of(files: Files) -> tuple[list[Function], list[str]]:
     """Returns the functions of all `files`, and the paths of the files that are not valid Python."""
-    each = {path: functions_in(source) for path, source in files.items()}
-    return [it for functions in each.values() for it in functions or ()], [path for path in each if each[path] is None]
+    found = {path: functions_in(source) for path, source in files.items()}
+    return [func for funcs in found.values() for func in funcs or ()], [path for path in found if found[path] is None]
 
 
 def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int, str]) -> tuple[Work, ...]:
@@ -171,11 +171,12 @@ def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int,
         listed: the team of each submission that has one, by its index in `submissions`.
     """
     groups: dict[tuple[tuple[str, str], str], list[Submission]] = {}
-    for at, each in enumerate(submissions):
-        alone = ("file", each.handed_in) if each.handed_in else ("name", each.name)  # a team's file has several names
-        groups.setdefault((("team", listed[at]) if at in listed else alone, each.digest), []).append(each)
+    for at, submission in enumerate(submissions):
+        # A file that a team handed in appears under the name of each member.
+        alone = ("file", submission.handed_in) if submission.handed_in else ("name", submission.name)
+        groups.setdefault((("team", listed[at]) if at in listed else alone, submission.digest), []).append(submission)
     return tuple(
-        Work(members[0].name, " + ".join(plain(each.original or each.name) for each in members), team, files)
+        Work(members[0].name, " + ".join(plain(member.original or member.name) for member in members), team, files)
         for (team, _), members in groups.items()
         if (files := _files_of(package, members[0].files))
     )
