@@ -1,4 +1,4 @@
-"""What the grading commands and the instructor's commands share: options, printing, and errors of files."""
+"""Options, printing and file error handling that the grading commands and the instructor's commands share."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def as_command(request: type[_Request], run: Callable[[Console, Console, _Reques
 
 
 def names(text: str) -> list[str]:
-    """The names in a list separated by commas."""
+    """Splits a comma-separated list of names."""
     return [name.strip() for name in text.split(",") if name.strip()]
 
 
@@ -61,6 +61,5 @@ def say(console: Console, text: str, style: str = "") -> None:
 
 
 def warn(err: Console, *texts: str) -> None:
-    """Prints each text as a warning."""
     for text in texts:
         say(err, text, "yellow")

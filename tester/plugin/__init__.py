@@ -5,7 +5,7 @@
     pytest 'tests/…::test_re_election' --seed 7   that run again, event for event
     pytest -m 2A --servers processes              each server in a process of its own: the same runs
     pytest -m 2A --clock real                     on real threads and real time: no two runs are the same
-    pytest -m 2A --runs 100 --shrink              of a run that fails, the few faults and decisions that it needs
+    pytest -m 2A --runs 100 --shrink              reduces a failing run to the few faults and decisions that it needs
 
 Run k (from 0) of a test has seed S + k, where S is --seed. Test ids carry the run's number, never the seed, so that
 editors and xdist collect the same ids each time.
@@ -24,6 +24,6 @@ __all__ = ["MAKE_RUN", "LabWarning", "run_of"]
 
 
 def pytest_addhooks(pluginmanager: pytest.PytestPluginManager) -> None:
-    """Called by pytest as soon as it has loaded this package."""
+    """Registers the modules that have hooks. pytest calls this as soon as it has loaded the package."""
     for module in (session, fixtures, running):
         pluginmanager.register(module)

@@ -1,4 +1,4 @@
-"""A test that pytest has collected, as the engine runs it: each time with new fixtures."""
+"""Wraps a test that pytest has collected, so that the engine can run it repeatedly, each time with new fixtures."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ _TEST = pytest.StashKey["PytestTest"]()
 
 
 def is_lab_test(item: pytest.Item) -> bool:
-    """Whether the test has a `Run`."""
+    """Whether the test uses the fixture `lab_run`, directly or through another fixture."""
     return "lab_run" in getattr(item, "fixturenames", ())
 
 
 class PytestTest:
-    """See `tester.engine.attempt.LabTest`.
+    """A pytest item that can be run any number of times. It implements `tester.engine.attempt.LabTest`.
 
     Attributes:
-        run: the run that its fixtures have, or will get. If it is None, the fixture `lab_run` makes one.
-        phases: pytest's report and the exception of each phase of its latest run: setup, call and teardown.
-        is_driven: whether the lab runs it now, and so will report on it.
+        run: the run that the test's fixtures use. If it is None, the fixture `lab_run` creates one.
+        phases: pytest's report and the exception for each phase of the latest run: setup, call and teardown.
+        is_driven: whether `drive` is running the test now. The lab, rather than another plugin, then reports on it.
     """
 
     def __init__(self, item: pytest.Item) -> None:
@@ -42,17 +42,17 @@ class PytestTest:
         self.phases: list[tuple[pytest.TestReport, BaseException | None]] = []
         self.is_driven = False
         self.limit = WallLimit(item)
-        self._function = getattr(item, "obj", None)  # --trace puts another in its place
+        self._function = getattr(item, "obj", None)  # --trace replaces `item.obj` with a wrapper
         self._properties = list(item.user_properties)
 
     @classmethod
     def of(cls, item: pytest.Item) -> PytestTest:
-        """The one object for `item`."""
+        """Returns the `PytestTest` of `item`, and creates it on the first call."""
         return item.stash.get(_TEST, None) or item.stash.setdefault(_TEST, cls(item))
 
     @property
     def error(self) -> BaseException | None:
-        """The first exception of its latest run. An expected failure counts as a skip, even if it did not occur."""
+        """The first exception of the latest run. A test marked xfail counts as skipped, even if it passed."""
         for report, error in self.phases:
             if hasattr(report, "wasxfail"):
                 return pytest.xfail.Exception(report.wasxfail or "it is expected to fail")
@@ -67,7 +67,7 @@ class PytestTest:
 
     @property
     def _case(self) -> str:
-        """Its node ID within its file, without what --runs adds."""
+        """The test's node ID without its file, and without the run number that --runs adds."""
         name, _, case = self.item.nodeid.partition("::")[2].partition("[")
         parts = case.removesuffix("]").split("-")
         number = getattr(getattr(self.item, "callspec", None), "params", {}).get("run_number")
@@ -76,7 +76,7 @@ class PytestTest:
         return f"{name}[{'-'.join(parts)}]" if case and parts else name
 
     def drive(self, nextitem: pytest.Item | None = None) -> None:
-        """Runs its three phases, which fill `phases`."""
+        """Runs the test's setup, call and teardown. Their reports are collected in `phases`."""
         self.phases, self.is_driven, self.item.user_properties[:] = [], True, self._properties
         try:
             run_item(self.item, nextitem)
@@ -89,7 +89,7 @@ class PytestTest:
         before, self.run = self.run, run
         if item.config.option.trace:
             item.obj = self._function
-        tear_down(item, item.parent)  # of a test in another file
+        tear_down(item, item.parent)  # the fixtures left by a test in another file
         item.repr_failure = lambda excinfo, **_: str(excinfo.value)  # pytest's own text takes longer than a short run
         prompts = contextlib.nullcontext() if isinstance(run, DebuggedRun) else without_prompts(item.config)
         try:
@@ -103,7 +103,7 @@ class PytestTest:
         return self.error
 
     def spec(self, run: Run, shrunk: Path | None, *, by_name: bool = False) -> RunSpec:
-        """What repeats `run`. With `by_name` it leaves out the test's file, if `tester replay` can find that."""
+        """Returns the `RunSpec` that repeats `run`. `by_name` omits the test's file if `tester replay` can find it."""
         is_found = by_name and self.item.path in files_of_tests()
         test = self._case if is_found and "::" not in self._case else f"{self.item.path}::{self._case}"
         return RunSpec(test, run.seed, run.options, run.plan, shrunk)

@@ -18,13 +18,13 @@ from tester.engine.pytest_command import start_pytest
 __all__ = ["JOURNAL_FILE", "first_difference", "journal_of_replay"]
 
 JOURNAL_FILE = "{test}-seed-{seed}-cluster-{number}.journal"
-"""What --journal DIR writes for each cluster of a run, for `labrpc.wire.journal.Journal.read`."""
+"""The name of the file that --journal DIR writes for each cluster. `labrpc.wire.journal.Journal.read` reads it."""
 
 _LIMIT_S = 600
 
 
 def first_difference(ours: Iterable[Any], theirs: Iterable[Any]) -> str:
-    """The first hashed event that differs, in words; "" if none does."""
+    """Describes the first hashed event in which two journals differ. Returns "" if there is none."""
     for number, (mine, other) in enumerate(itertools.zip_longest(_hashed(ours), _hashed(theirs))):
         if mine != other:
             return f"event {number} differs:\n  first run:  {_describe(mine)}\n  second run: {_describe(other)}"
@@ -32,10 +32,10 @@ def first_difference(ours: Iterable[Any], theirs: Iterable[Any]) -> str:
 
 
 def journal_of_replay(command: Sequence[str], root: Path) -> list[Journal]:
-    """Runs pytest with `command` in a process with a different PYTHONHASHSEED; the journals of its clusters.
+    """Runs pytest with the arguments `command` under another PYTHONHASHSEED. Returns the journals of its clusters.
 
     Raises:
-        HarnessError: it left no journal.
+        HarnessError: that run wrote no journal.
     """
     with tempfile.TemporaryDirectory(prefix="raftlab-determinism-") as folder:
         hash_seed = "1" if os.environ.get("PYTHONHASHSEED") != "1" else "2"

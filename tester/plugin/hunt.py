@@ -1,7 +1,7 @@
 """The plugin of `tester hunt`: in place of one run of each test, pytest makes the runs that a hunt chooses.
 
-Each run has fixtures of its own. Runs of the search are not reported. The one that fails is then made again as any run
-of pytest is, so it is shrunk, explained and kept in the usual way. With -n, each worker is the same pytest command.
+Each run has its own fixtures. Runs of the search are not reported. A failing run is repeated as an ordinary pytest run,
+so it is shrunk, explained and saved in the usual way. With -n, each worker runs the same pytest command.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ from tester.tools.shrink.shrunk_run_file import ShrunkRun
 __all__ = ["HuntUnderPytest"]
 
 _LIMITS = Limits(wall_s=math.inf, silence_s=600, memory=sys.maxsize)
-"""A run ends by its own limit of CPU time."""
+"""The workers' limits are loose, because each run already has its own limit of CPU time."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -61,8 +61,6 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 class HuntUnderPytest:
-    """Runs a session as a hunt."""
-
     def __init__(self, config: pytest.Config, request: HuntRequest) -> None:
         self._config, self._request = config, request
         self._tests: dict[Target, PytestTest] = {}
@@ -70,7 +68,7 @@ class HuntUnderPytest:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
-        if session.testsfailed:  # a file cannot be imported, and pytest's own loop says so
+        if session.testsfailed:  # a file cannot be imported, which pytest's own loop reports
             return None
         self._tests = {
             Target(item.nodeid, part_and_points(item.iter_markers())[0]): PytestTest.of(item)
@@ -141,7 +139,7 @@ class HuntUnderPytest:
     # -------------------------------------------------------------- the search
 
     def _dialogues_fail(self, hunt: Hunt, parts: list[str], seed: int) -> bool:
-        """Spends a tenth of the budget on the dialogues of the last of Raft's parts, and reports on them."""
+        """Spends a tenth of the budget on the dialogues of the last Raft part in `parts`. Returns whether one fails."""
         part = max({*parts} & {*RAFT_PARTS}, default=None)
         if part is None:
             return False
@@ -176,7 +174,7 @@ class HuntUnderPytest:
         except UsageError as error:
             return error
 
-    # -------------------------------------------------------------- its end
+    # -------------------------------------------------------------- the results
 
     def _tell_what_is_left_out(self, hunt: Hunt) -> None:
         if hunt.unwritten:
@@ -246,7 +244,10 @@ class HuntUnderPytest:
             _say(f"\nIf you have not begun part {trial.target.part}, name the parts to hunt in: tester hunt PART…")
 
     def _command(self, hunt: Hunt, trial: Trial, *more: str, suffix: str = "") -> str:
-        """The command that repeats `trial`. If that needs a file, `suffix` follows the test in the file's name."""
+        """Returns the command that repeats `trial`, and saves its --shrunk file if it needs one.
+
+        `suffix` follows the test's name in the name of that file.
+        """
         plan, file = trial.plan, None
         if trial.needs_file:
             file = self._save(trial, plan.overrides if plan.calm else self._decisions(hunt, trial), suffix)
@@ -254,11 +255,11 @@ class HuntUnderPytest:
         return spec.command(self._config.invocation_params.dir, *more)
 
     def _decisions(self, hunt: Hunt, trial: Trial) -> Overrides:
-        """Repeats `trial` to record all that disturbs it."""
+        """Repeats `trial`, and returns the recorded decisions that disturbed the run, such as faults and stalls."""
         return self._make(replace(trial, plan=replace(trial.plan, recorded=True)), 2 * hunt.limit_s).decisions
 
     def _save(self, trial: Trial, decisions: Overrides, suffix: str = "") -> Path:
-        """Writes the file for --shrunk of a run that its seed alone does not repeat. Shrinking replaces it."""
+        """Writes the --shrunk file for a run that its seed alone does not repeat. Shrinking overwrites the file."""
         name = self._name(trial.target)
         file = shrunk_file(self._config, name + suffix, trial.seed)
         ShrunkRun(name, trial.seed, dict(decisions)).save(file)

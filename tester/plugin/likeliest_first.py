@@ -1,8 +1,8 @@
-"""Orders a session's tests so that a failure comes soon, from what earlier sessions on this machine have shown.
+"""Orders a session's tests so that a failure comes early, using the results of earlier sessions on this machine.
 
     last time's failures, under their seeds --> part by part, the tests that have failed most often per second
 
-Whoever gives a seed, an order, or tests by name gets exactly that.
+The order is left alone if the user gives a seed, asks for an order (such as --lf), or names several tests or files.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from tester.plugin.run_times import Record
 __all__ = ["order", "records_of", "seed_of", "test_of"]
 
 RECORDS = pytest.StashKey[Mapping[str, Record]]()
-"""In a config's stash: test -> what is known of it, if the session is the lab's to order."""
+"""The stash key of each test's record from earlier sessions. There are no records if the order must stay."""
 
 _ORDERING = "lf", "failedfirst", "newfirst", "stepwise"
 
 
 def test_of(node_id: str) -> str:
-    """The name of a test's function, without the run's number."""
+    """Returns the name of the test function in a node ID, without parameters such as the run's number."""
     return node_id.partition("[")[0].rpartition("::")[2]
 
 
 def records_of(config: pytest.Config) -> Mapping[str, Record]:
-    """The results of earlier sessions. Empty if the tests must keep their order."""
+    """Returns each test's record from earlier sessions. Returns {} if the tests must keep their order."""
     if RECORDS not in config.stash:
         settings = config.stash[SETTINGS]
         is_free = settings.has_fresh_seed and not any(getattr(config.option, name, False) for name in _ORDERING)
@@ -57,7 +57,7 @@ def order(config: pytest.Config, items: list[pytest.Item]) -> None:
 
 
 def seed_of(item: pytest.Item) -> int | None:
-    """The seed under which the test of `item` failed last time, if `item` is its first run."""
+    """Returns the seed under which the test failed last time. Returns None if it passed, or `item` is a later run."""
     record = records_of(item.config).get(test_of(item.nodeid))
     parameters = getattr(getattr(item, "callspec", None), "params", {})
     return record.failed_seed if record and parameters in ({}, {"run_number": 0}) else None

@@ -8,15 +8,15 @@ from collections.abc import Callable
 __all__ = ["LongRuns"]
 
 LONG_S = 30.0
-"""Graded tests take a few seconds."""
+"""The real seconds after which a run counts as long. Graded tests take only a few seconds."""
 
 
 class LongRuns:
-    """Says once of each run that it is still on after `LONG_S` seconds.
+    """Prints one warning for each run that is still going after `LONG_S` seconds.
 
     Args:
-        say: shows a line. It is called on another thread.
-        hint: what to do about it.
+        say: prints a line. It is called on another thread.
+        hint: advice that is appended to the warning.
     """
 
     def __init__(self, say: Callable[[str], None], hint: str) -> None:
@@ -24,19 +24,17 @@ class LongRuns:
         self._timers: dict[str, threading.Timer] = {}
 
     def began(self, run: str, test: str) -> None:
-        """The run of this name has begun; it is one of `test`."""
+        """Starts the timer of the run called `run`. The warning names `test`."""
         line = f"{test} is still running after {LONG_S:g} s; {self._hint}"
         self._timers[run] = timer = threading.Timer(LONG_S, self._say, [line])
         timer.daemon = True
         timer.start()
 
     def ended(self, run: str) -> None:
-        """The run has ended."""
         timer = self._timers.pop(run, None)
         if timer is not None:
             timer.cancel()
 
     def close(self) -> None:
-        """Nothing is said from now on."""
         for run in list(self._timers):
             self.ended(run)

@@ -3,7 +3,7 @@
     -s, --capture=tee-sys       at once
     -rP, -rA, junit_logging     with each run that has passed
 
-The report of a failing run has a section of its own for it. Only the journal is read, so no run changes.
+A failing run's output has its own section in the report. Output is read from the journal, so showing it changes no run.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ __all__ = ["live_printer", "reported_output"]
 
 
 def live_printer(config: pytest.Config) -> Callable[[Printed], None] | None:
-    """What prints the lines of one run at once; None if that is not asked for."""
+    """Returns a callback that prints the hosts' lines immediately, or None if the options do not ask for that."""
     return _Printer() if _is_live(config) else None
 
 
 def reported_output(config: pytest.Config, run: Run) -> str:
-    """The lines of a run that has passed, if pytest will show them."""
+    """Returns the hosts' output for the report of a passed run, or "" if pytest would not show it or has already."""
     if not _is_reported(config) or _is_live(config):
         return ""
     return "".join(f"{_line(each)}\n" for cluster in run.clusters for each in cluster.journal if type(each) is Printed)
 
 
 def _is_live(config: pytest.Config) -> bool:
-    """A worker of pytest-xdist has no terminal."""
+    """Whether output is printed immediately. A worker of pytest-xdist never does that, because it has no terminal."""
     return config.option.capture in ("no", "tee-sys") and not hasattr(config, "workerinput")
 
 
@@ -43,7 +43,7 @@ def _is_reported(config: pytest.Config) -> bool:
 
 class _Printer:
     _before = "\n"
-    """pytest has begun a line with the name of the test's file."""
+    """The first line starts with a newline, because pytest has already printed the name of the test's file."""
 
     def __call__(self, event: Printed) -> None:
         print(f"{self._before}{_line(event)}", flush=True)

@@ -1,4 +1,4 @@
-"""The lab's options that take a path, written as one likes: `--solution DIR`, `--solution=DIR`, `--solution=~/DIR`.
+"""Makes the lab's path options work in every form: `--solution DIR`, `--solution=DIR` and `--solution=~/DIR`.
 
 pytest looks for its settings before it loads plugins. So it does not know yet that `--solution` takes a value, treats
 DIR as a folder of tests, and looks for the settings there. If that may have made a difference, the command is started
@@ -21,10 +21,10 @@ _CONFIG = ("-c", "--config-file")
 
 
 def find_settings_again(config: pytest.Config) -> None:
-    """Starts the command again if a path may have misled pytest. Then this does not return.
+    """Restarts the command if pytest may have taken a path option for a test folder. In that case it never returns.
 
     Raises:
-        UsageError: another program has called pytest, and would not get the tests of the folder that it is in.
+        UsageError: another program has called pytest, so a restart is impossible, and no test path was given.
     """
     given = [str(argument) for argument in config.invocation_params.args]
     wanted = _joined(given)
@@ -32,7 +32,7 @@ def find_settings_again(config: pytest.Config) -> None:
     has_own_settings = config.inipath is not None and config.rootpath in (here, *here.parents)
     if wanted == given or has_own_settings or any(argument.startswith(_CONFIG) for argument in given):
         return
-    if config.pluginmanager.has_plugin("capturemanager"):  # it is too late: `raftlab.elsewhere` has seen to the paths
+    if config.pluginmanager.has_plugin("capturemanager"):  # too late to restart; `raftlab.elsewhere` handled the paths
         return
     if sys.argv[1:] == given == sys.orig_argv[-len(given) :]:
         sys.stdout.flush()
@@ -46,7 +46,7 @@ def find_settings_again(config: pytest.Config) -> None:
 
 
 def expand_home(config: pytest.Config) -> None:
-    """Replaces `~` in the paths: a shell leaves it alone after `=`."""
+    """Expands `~` in the path options, because a shell does not expand it after `=`."""
     for name in _NAMES:
         attribute = name.removeprefix("--")
         path = getattr(config.option, attribute)
@@ -55,7 +55,7 @@ def expand_home(config: pytest.Config) -> None:
 
 
 def _joined(arguments: Iterable[str]) -> list[str]:
-    """`arguments` with each path joined to its option."""
+    """Returns `arguments` with each path joined to its option by `=`."""
     joined: list[str] = []
     for argument in arguments:
         if joined and joined[-1] in _NAMES:

@@ -1,4 +1,4 @@
-"""The pytest plugin of `tester play FAILURE`: in place of running the test, it serves a session inside it."""
+"""The pytest plugin of `tester play FAILURE`. It serves an interactive session inside the test's run."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def pytest_runtestloop(session: pytest.Session) -> None:
 
 
 def _arguments(name: str, run: Run, cluster: int, config: pytest.Config) -> dict[str, Any] | None:
-    """Those of `saved_story`; None if the test is not a graded one."""
+    """Returns the arguments with which `saved_story` reopens this run, or None if the test is not a graded one."""
     try:
         graded_test(name)
     except UsageError:

@@ -1,4 +1,4 @@
-"""The points that a session of pytest has earned, part by part, and how much virtual time its runs took."""
+"""Sums up the points that a pytest session has earned, part by part, and the virtual time that its runs took."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["mark_points", "summary"]
 
 
 def mark_points(items: Iterable[pytest.Item]) -> None:
-    """Has the reports of graded tests say their part and what they are worth."""
+    """Adds each graded test's part and points to the properties of its reports."""
     for item in items:
         part, points = part_and_points(item.iter_markers())
         if part and item.get_closest_marker("points"):
@@ -23,11 +23,13 @@ def mark_points(items: Iterable[pytest.Item]) -> None:
 
 
 def summary(reports: Mapping[str, Sequence[Any]], clock: str) -> Iterator[str]:
-    """A line a part, and one on all runs. A test earns its points if all its runs have passed.
+    """Yields a line with the points of each part, then one with the time of all runs.
+
+    A test earns its points if all its runs have passed.
 
     Args:
-        reports: outcome -> pytest's reports.
-        clock: the kind of time that the runs had: virtual or real.
+        reports: pytest's reports, by outcome.
+        clock: the clock that the runs used, "virtual" or "real".
     """
     statuses: dict[tuple[str, str, int], set[Status]] = {}
     runs, seconds = 0, 0.0

@@ -1,9 +1,9 @@
-"""pdb as pytest opens it in a lab test: in the test's own lines, and with the simulator's frames hidden.
+"""Adapts pytest's pdb to lab tests: it stops in the test's own lines, and hides the simulator's frames.
 
-    breakpoint() in a test, --trace --> LabPdb, which steps over what runs in the lab
-    --pdb                           --> the test's own line, where the verdict has interrupted it
+    breakpoint() in a test, --trace --> LabPdb, which steps over the lab's code
+    --pdb                           --> the line of the test at which the verdict interrupted it
 
-`tester.engine.debugged_run` has the prompt in the code under test.
+The prompt in the code under test is in `tester.engine.debugged_run`.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ _prompt_mu = threading.RLock()
 
 
 class LabPdb(Prompt):
-    """The prompt in a test; on the real clock also in the code under test."""
+    """The pdb prompt in a test. On the real clock, it is also the prompt in the code under test."""
 
     has_left = False
     """Whether the user has quit in the code under test, where other servers may be about to open a prompt."""
@@ -44,9 +44,9 @@ class LabPdb(Prompt):
         super().__init__(*args, **options)
         self._host = context.here()
         self._is_in_lab = False
-        """Whether the lab itself is debugged."""
+        """Whether the breakpoint is in the lab's own code. The lab's frames are then not hidden."""
         self._file = ""
-        """Where the prompt was last."""
+        """The source file in which the prompt last stopped."""
 
     def set_trace(self, frame: FrameType | None = None, **options: Any) -> None:
         frame = frame or sys._getframe(1)
@@ -62,7 +62,7 @@ class LabPdb(Prompt):
         return (self._is_in_lab or not self._is_passed_over(frame)) and super().stop_here(frame)
 
     def _is_passed_over(self, frame: FrameType) -> bool:
-        """Whether the lab or the runner stands between the code that is debugged and `frame`."""
+        """Whether `frame` belongs to the lab or pytest, or was called through them from the file being debugged."""
         caller: FrameType | None = frame
         while caller is not None and caller.f_code.co_filename != self._file:
             if _package(caller) in (*_LAB, *_RUNNER):
@@ -80,7 +80,7 @@ class LabPdb(Prompt):
             super().interaction(frame, *rest)
 
     def get_stack(self, f: FrameType | None, t: TracebackType | None) -> tuple[list[tuple[FrameType, int]], int]:
-        """The frames above the runner's, without those of the lab."""
+        """Returns the stack without the lab's frames, starting after the last frame of pytest."""
         stack, index = super().get_stack(f, t)
         own: list[tuple[FrameType, int]] = []
         for entry in stack:
@@ -123,11 +123,11 @@ def in_lab_tests(config: pytest.Config) -> Iterator[None]:
 
 @contextlib.contextmanager
 def on_terminal(config: pytest.Config, debugger: pdb.Pdb) -> Iterator[None]:
-    """Within this block stdin and stdout are those that pytest was started with. `debugger` is about to use them."""
+    """Restores the real stdin and stdout within this block, so that `debugger` can use them."""
     capture: Any = config.pluginmanager.getplugin("capturemanager")
     if capture is not None:
         capture.suspend(in_=True)
-    config.hook.pytest_enter_pdb(config=config, pdb=debugger)  # time-outs end here
+    config.hook.pytest_enter_pdb(config=config, pdb=debugger)  # this cancels timeouts
     try:
         yield
     finally:
@@ -137,9 +137,9 @@ def on_terminal(config: pytest.Config, debugger: pdb.Pdb) -> Iterator[None]:
 
 @contextlib.contextmanager
 def at_the_tests_line(call: pytest.CallInfo[Any]) -> Iterator[None]:
-    """Within this block the traceback of what `call` raised has the test's own frames alone.
+    """Within this block, reduces the traceback of the exception in `call` to the test's own frames.
 
-    It stays whole if the lab may be at fault: then its frames are what one looks for.
+    The traceback stays whole if the lab may be at fault, because the lab's frames are then the interesting ones.
     """
     assert call.excinfo is not None
     error = call.excinfo.value
@@ -156,7 +156,7 @@ def at_the_tests_line(call: pytest.CallInfo[Any]) -> Iterator[None]:
 
 
 def _own(trace: TracebackType | None) -> TracebackType | None:
-    """A copy of `trace` without the frames of the runner and the lab."""
+    """Returns a copy of `trace` without the frames of pytest and the lab."""
     if trace is None:
         return None
     rest = _own(trace.tb_next)
@@ -167,7 +167,7 @@ def _own(trace: TracebackType | None) -> TracebackType | None:
 
 @contextlib.contextmanager
 def without_prompts(config: pytest.Config) -> Iterator[None]:
-    """Within this block neither a breakpoint, nor --trace, nor --pdb opens a prompt."""
+    """Keeps breakpoints, --trace and --pdb from opening a prompt within this block."""
     plugins = {name: config.pluginmanager.unregister(name=name) for name in ("pdbtrace", "pdbinvoke")}
     hook, set_trace = sys.breakpointhook, pdb.set_trace
     sys.breakpointhook = pdb.set_trace = lambda *_, **__: None

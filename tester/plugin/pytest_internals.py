@@ -1,4 +1,4 @@
-"""All that the lab uses of pytest's private interfaces.
+"""Wraps every private interface of pytest that the lab uses.
 
 If a version of pytest lacks one, the lab either does without it, or stops with an error that names that version.
 """
@@ -16,7 +16,7 @@ __all__ = ["mark_as_shown", "run_item", "suspend_capture", "tear_down", "timeout
 
 
 def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pytest.TestReport]:
-    """Sets `item` up, calls it and tears it down, as often as wanted. Logs no report.
+    """Sets `item` up, calls it and tears it down. Returns its reports without logging them. May be called repeatedly.
 
     The fixtures of wider scopes stay until `tear_down`, so repetitions share them.
     """
@@ -32,7 +32,7 @@ def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pyt
 
 
 def tear_down(item: pytest.Item, following: Any) -> None:
-    """Ends the fixtures that the node `following` does not share; all of them if it is None."""
+    """Tears down the fixtures that the node `following` does not share, or all of them if it is None."""
     _private(item.session, "_setupstate.teardown_exact")(following)
 
 
@@ -42,19 +42,22 @@ def mark_as_shown(report: Any) -> None:
 
 
 def suspend_capture(debugger: Any) -> None:
-    """Gives the terminal to a debugger that pytest has made, if pytest captures it."""
+    """Suspends pytest's output capture, if it is on, so that pytest's `debugger` can use the terminal."""
     if (capture := getattr(debugger, "_pytest_capman", None)) is not None:
         capture.suspend_global_capture(in_=True)
 
 
 def uncaptured_stderr(config: pytest.Config) -> int | None:
-    """The descriptor for `faulthandler`; None if pytest's plugin for it is off, or needs its only timer."""
+    """Returns the uncaptured stderr descriptor of pytest's faulthandler plugin.
+
+    Returns None if that plugin is off, or if it has a timeout of its own: `faulthandler` has only one timer.
+    """
     key = getattr(config.pluginmanager.get_plugin("faulthandler"), "fault_handler_stderr_fd_key", None)
     return None if key is None or float(config.getini("faulthandler_timeout") or 0) else config.stash.get(key, None)
 
 
 def timeout_of(item: pytest.Item) -> float:
-    """The seconds that pytest-timeout gives `item` with its fixtures; 0 if there is no such limit."""
+    """Returns the seconds that pytest-timeout allows `item` including its fixtures, or 0 if there is no such limit."""
     read = getattr(item.config.pluginmanager.get_plugin("timeout"), "_get_item_settings", None)
     settings = read and read(item)
     return float(settings.timeout or 0) if settings and not settings.func_only else 0.0

@@ -1,6 +1,6 @@
-"""Remembers what pytest's runs took on this machine, and how they ended, in `.raftlab/run-times.json`.
+"""Records how long pytest's runs took on this machine, and how they ended, in `.raftlab/run-times.json`.
 
-The next session uses it to order its tests (`likeliest_first`), and to decide whether workers pay (`spread_runs`).
+The next session uses this to order its tests (`likeliest_first`), and to decide whether to use workers (`spread_runs`).
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from tester.base.stored_files import load
 __all__ = ["RUN_TIMES", "Record", "RunTimes", "seconds_of"]
 
 RUN_TIMES = Path(".raftlab") / "run-times.json"
-"""Below the folder that the runs are started in."""
+"""The path of the file, relative to pytest's root folder."""
 
 _MOST_KINDS = 50
 
 
 class Record(msgspec.Struct):
-    """What is known of one test.
+    """The results of one test in earlier sessions.
 
     Attributes:
-        seconds: what a run took on average, in the latest session that ran the test.
-        runs, failures: how many there were in all sessions.
-        failed_seed: that of its first failure in the latest session that ran it; None: it passed there.
+        seconds: the average duration of a run in the latest session that ran the test.
+        runs, failures: the totals over all sessions.
+        failed_seed: the seed of the first failure in the latest session that ran the test, or None if it passed there.
     """
 
     seconds: float
@@ -40,16 +40,16 @@ class Record(msgspec.Struct):
 
     @property
     def failures_per_second(self) -> float:
-        """An estimate. A test that has never failed is taken to fail now and then."""
+        """The estimated failures per second of running. It is above zero even for a test that has never failed."""
         return (self.failures + 1) / (self.runs + 10) / max(self.seconds, 0.001)
 
 
 class _File(msgspec.Struct):
     machine: str = ""
     kinds: dict[str, dict[str, Record]] = {}
-    """The kind that was written last is the last one."""
+    """The records by kind of run, then by test. The most recently written kind comes last."""
     selections: dict[str, float] = {}
-    """Which tests a session has asked for -> the seconds that all their runs took together."""
+    """For each selection of tests, the seconds that all its runs took together."""
     version: int = 1
 
 
@@ -57,7 +57,7 @@ class RunTimes:
     """The records of the runs of one kind.
 
     Args:
-        file: where they are kept.
+        file: the file that stores the records.
         kind: the mode of the runs: clock, servers and the like.
         code: the folder with the code under test.
     """
@@ -68,17 +68,15 @@ class RunTimes:
         self._failed_seeds: dict[str, list[int]] = {}
 
     def records(self) -> dict[str, Record]:
-        """Returns what earlier sessions have saved of each test."""
         return _read(self._file).kinds.get(self._kind, {})
 
     def add(self, test: str, seconds: float, *, passed: bool, seed: int) -> None:
-        """Records a run of `test`."""
         self._seconds.setdefault(test, []).append(seconds)
         if not passed:
             self._failed_seeds.setdefault(test, []).append(seed)
 
     def save(self, selection: str = "") -> None:
-        """Keeps what was added, and its sum as that of `selection`. Without a place to write, it is forgotten."""
+        """Saves the added runs, and their total time under `selection`. Errors in writing the file are ignored."""
         if not self._seconds:
             return
         kept = _read(self._file)
@@ -100,12 +98,12 @@ class RunTimes:
 
 
 def seconds_of(file: Path, selection: str) -> float:
-    """What all runs of `selection` took together, last time; 0 if that is not known."""
+    """Returns the seconds that all runs of `selection` took last time, or 0 if that is not known."""
     return _read(file).selections.get(selection, 0.0)
 
 
 def _read(file: Path) -> _File:
-    """What is kept; nothing if it is another machine's, or damaged."""
+    """Reads the file. Returns empty records if it is missing, damaged or from another machine."""
     try:
         kept = load(file, _File)
     except UsageError:

@@ -1,10 +1,10 @@
-"""Spreads many runs over the machine's cores, without being asked.
+"""Spreads many runs over the machine's cores automatically.
 
     pytest -m 2A --runs 100 --> a worker process of pytest-xdist for each core
 
-So are a few seeds, if the chosen tests took long last time.
-Whoever says `-n` decides; `-n 0` keeps all runs in one process. So do options and code that need the terminal, and the
-real clock, on which runs must not disturb each other.
+A few runs are spread too, if the chosen tests took long last time. An explicit `-n` always wins, and `-n 0` keeps all
+runs in one process. Runs also stay in one process if the options or the code need the terminal, and on the real clock,
+where runs must not disturb each other.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ from tester.plugin.run_times import RUN_TIMES, seconds_of
 __all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
 
 FEWEST_RUNS = 10
-"""Fewer runs of a test are over before the workers have started."""
+"""The --runs from which workers are always started. Fewer runs usually end before the workers are ready."""
 _LEAST_S = 4.0
-"""So are runs that take less time together."""
+"""With fewer runs, workers are started only if the same selection took at least this many seconds last time."""
 
 
 def spread(config: pytest.Config) -> None:
-    """Has pytest-xdist start workers if many runs are wanted. Must come before its own `pytest_cmdline_main`."""
+    """Makes pytest-xdist start workers if there are many runs. Call it before xdist's `pytest_cmdline_main`."""
     option = config.option
     if hasattr(config, "workerinput") or getattr(option, "numprocesses", 0) is not None or option.tx:
         return
@@ -48,7 +48,7 @@ def _is_worth_it(config: pytest.Config, runs: int) -> bool:
 
 
 def selection_of(config: pytest.Config) -> str:
-    """Equal for sessions that make the same runs, apart from their seeds."""
+    """Returns a key that is equal for sessions which make the same runs, apart from their seeds."""
     option = config.option
     chosen = option.markexpr.upper(), option.keyword, option.file_or_dir, option.deselect, option.solution
     return repr((*chosen, str(option.runs), option.servers, str(config.invocation_params.dir)))
@@ -57,7 +57,7 @@ def selection_of(config: pytest.Config) -> str:
 def order_in_rounds(items: list[pytest.Item]) -> None:
     """Puts the first run of each test first, then the second of each, and so on.
 
-    So whoever stops the session early knows something about every test.
+    A session that is stopped early then has results for every test.
     """
 
     def number_of(item: pytest.Item) -> int:

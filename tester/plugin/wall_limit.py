@@ -18,14 +18,12 @@ __all__ = ["WallLimit"]
 
 
 class WallLimit:
-    """The timer of one test."""
-
     def __init__(self, item: pytest.Item) -> None:
         self._item = item
         self._lift: Callable[[], None] | None = None
 
     def start(self, seconds: float) -> bool:
-        """Replaces the timer. Returns False outside the main thread, which alone gets signals."""
+        """Starts or restarts the timer. Does nothing and returns False off the main thread, since it needs signals."""
         if threading.current_thread() is not threading.main_thread():
             return False
         self.cancel()
@@ -41,7 +39,7 @@ class WallLimit:
 
     @contextlib.contextmanager
     def renewed(self) -> Iterator[None]:
-        """Limits the run in this block."""
+        """Applies the test's full timeout anew to the run in this block."""
         if (seconds := timeout_of(self._item)) > 0:
             self.start(seconds)
         try:

@@ -3,7 +3,7 @@
     a file is saved --> the run that failed last --> the other tests --> all again, under new seeds --> …
                                   '--- the first failure is reported, and nothing runs until the next save
 
-The tests themselves are collected once, so a change to them needs a new start.
+The tests are collected only once, so restart pytest after changing them.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class _Saved(Exception):
 
 
 class Watch:
-    """The plugin. It ends with Ctrl-C only."""
+    """The plugin for --watch. It runs until Ctrl-C."""
 
     def __init__(self, config: pytest.Config) -> None:
         self._config = config
@@ -90,14 +90,14 @@ class Watch:
                 self._say(f"all {len(items)} tests pass under {rounds} seed{'s' * (rounds > 1)}", green=True)
 
     def _runs(self, items: Sequence[pytest.Item]) -> Iterator[tuple[int, pytest.Item, int]]:
-        """(the number of the round, a test, its seed)"""
+        """Yields (round, test, seed) without end. Round 0 is the run that failed last, if there is one."""
         if self._failed is not None:
             yield 0, *self._failed
         for rounds, seed in enumerate(self._seeds, 1):
             yield from ((rounds, item, seed) for item in items)
 
     def _learn_folders(self, options: Any) -> None:
-        """Only a run knows the code under test of servers of one's own."""
+        """Adds the folders of the code under test to the watched ones. With `own_cluster`, only a run knows them."""
         try:
             self._folders = self._folders | {Path(file).parent for file in options.bundle().files}
         except (UsageError, OSError):  # a file is being saved
@@ -122,9 +122,9 @@ class Watch:
 
 
 def _state_of(folder: Path) -> object:
-    """Changes when a Python file in `folder` is saved, made or removed. Editors' own files begin with a dot."""
+    """Returns a value that changes when a Python file in `folder` is saved, created or removed. Ignores dot files."""
     try:
-        stats = ((file.name, file.stat()) for file in folder.glob("[!.]*.py"))
+        stats = ((file.name, file.stat()) for file in folder.glob("[!.]*.py"))  # editors keep their own dot files
         return {name: (stat.st_mtime_ns, stat.st_size) for name, stat in stats}
     except OSError:
         return None

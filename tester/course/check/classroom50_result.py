@@ -1,4 +1,4 @@
-"""The file `result.json`, from which Classroom 50 takes the points of a submission: its schema classroom50/result/v1.
+"""Builds `result.json`, from which Classroom 50 reads a submission's points. Its schema is classroom50/result/v1.
 
 The schema has only whole points. They are rounded down, but full points stay full.
 """
@@ -26,11 +26,11 @@ _VARIABLES = {
     "release": "RELEASE_URL",
     "review": "REVIEW_URL",
 }
-"""Field -> the environment variable in which Classroom 50's runner gives its value."""
+"""For each field of the result, the environment variable in which Classroom 50's runner passes its value."""
 
 
 def submission_in(environment: Mapping[str, str]) -> dict[str, str] | None:
-    """The fields that say which submission is graded; None if Classroom 50's runner has not started this process.
+    """Returns the fields that identify the graded submission, or None when not run by Classroom 50's runner.
 
     Raises:
         UsageError: one of the runner's variables is missing.
@@ -43,7 +43,7 @@ def submission_in(environment: Mapping[str, str]) -> dict[str, str] | None:
 
 
 def result_of(score: SubmissionScore, submission: Mapping[str, str]) -> dict[str, Any]:
-    """The content of the file. Pending points count as none."""
+    """Returns the content of result.json. Pending points count as zero."""
     tests = [
         {
             "test-name": f"{test.rule.part} {test.rule.test}",

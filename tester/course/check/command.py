@@ -79,13 +79,12 @@ class CheckRequest:
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command("check", epilog="Exit codes: 0 all points, 1 some points lost, 2 a usage error, "
                 "3 a harness error, 130 stopped by Ctrl-C.")(as_command(CheckRequest, check))  # fmt: skip
 
 
 def check(out: Console, err: Console, request: CheckRequest) -> int:
-    """Grades a folder, part by part; returns the exit code: 0 if no points are lost, else 1.
+    """Grades a folder, part by part. Returns the exit code: 0 if no points are lost, else 1 (130 after Ctrl-C).
 
     Raises:
         UsageError: there is nothing to grade, or an argument is invalid.
@@ -171,12 +170,12 @@ def _show_secret(out: Console, course: Course, part: str) -> None:
 
 
 def _solution(folder: Path) -> Path | None:
-    """What a replay command needs as --solution."""
+    """Returns the --solution path for a replay command, or None if `folder` is the default."""
     return None if folder.resolve() == reference_root().resolve() else folder
 
 
 def _first(test: TestScore) -> Outcome | None:
-    """The first run that did not pass, if there is one."""
+    """Returns the first failed run, else the first run in which the harness failed, else None."""
     return next(iter((*test.failed, *test.broken)), None)
 
 

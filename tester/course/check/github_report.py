@@ -24,14 +24,14 @@ from tester.course.runs.scores import SubmissionScore, TestScore, shown
 __all__ = ["GitHubReport"]
 
 _MOST_VERDICT = 400
-"""Bytes of a verdict. The results of all tests travel in one environment variable, which holds 128 kB."""
+"""The size limit of a verdict, in bytes. All results travel in one environment variable, which holds 128 kB."""
 
 
 class GitHubReport:
-    """The files in which GitHub expects the results of the current step.
+    """Writes a score to the files in which GitHub expects the results of the current step.
 
     Raises:
-        UsageError: this is no step of a workflow.
+        UsageError: this process is not running in a step of a workflow.
     """
 
     def __init__(self) -> None:
@@ -44,7 +44,7 @@ class GitHubReport:
         self._in_classroom50 = submission_in(os.environ)
 
     def write(self, score: SubmissionScore) -> None:
-        """Reports `score`. Pending points count as none."""
+        """Writes the summary table and the step's outputs. Pending points count as zero."""
         points = f"{shown(score.total)} of {shown(score.of)} points{'' if score.is_final else ' so far'}"
         table = [f"## {points}", "", "| test | points | result |", "|---|--:|---|", *map(_row, score.tests)]
         is_full = all(test.points == test.of for test in score.tests)

@@ -43,9 +43,8 @@ class TestRule:
     """How a graded test earns points.
 
     Attributes:
-        runs: the number of runs.
-        policy: `all`: the test earns its points if every run passes; `fraction`: it earns the share of its points that
-            is the share of passing runs; `threshold`: it earns its points if that share is at least `threshold`.
+        policy: `all` awards the points if every run passes. `fraction` awards them in proportion to the pass rate.
+            `threshold` awards them if the pass rate is at least `threshold`.
         threshold: in (0, 1]; only used by the policy `threshold`.
         visibility: one of `VISIBILITIES`.
         all_runs: whether runs are made and shown even if they cannot change the points.
@@ -71,14 +70,14 @@ class TestRule:
 
     @property
     def condition(self) -> str:
-        """The condition for its points, as the end of a sentence that begins with “the test”."""
+        """The condition for earning the points, worded to complete a sentence that begins with “the test”."""
         if self.policy == "fraction":
             return "earns the share of its points that is the share of its runs that pass"
         runs = "every run passes" if self.policy == "all" else f"at least {self.threshold * 100:.4g} % of its runs pass"
         return f"earns its points if {runs}"
 
     def is_decided(self, passed: int, failed: int) -> bool:
-        """Whether the other runs cannot change which share of its points the test earns."""
+        """Whether the test's points are certain after `passed` and `failed` runs, however the remaining runs end."""
         if self.policy == "fraction":
             return passed + failed >= self.runs
         return passed >= self._needed or self.runs - failed < self._needed
@@ -89,10 +88,10 @@ class TestRule:
         return self.runs if self.policy == "all" else math.ceil(_exact(self.threshold) * self.runs)
 
     def earned(self, passed: int) -> Fraction:
-        """The exact points for `passed` passing runs.
+        """Returns the exact points that the test earns with `passed` passing runs.
 
         Raises:
-            UsageError: the test has fewer runs.
+            UsageError: `passed` is negative or exceeds the test's number of runs.
         """
         if not 0 <= passed <= self.runs:
             raise UsageError(f"{passed} runs of {self.test} passed, but there are only {self.runs}")
@@ -103,7 +102,7 @@ class TestRule:
 
 @dataclass(frozen=True)
 class LateRule:
-    """The late deduction: a percentage of the earned points for each day, of which a part counts as a whole.
+    """The late deduction: a percentage of the earned points for each day late. A started day counts in full.
 
     Attributes:
         percent_per_day, most_percent: 0..100.
@@ -115,8 +114,8 @@ class LateRule:
     grace_hours: float = 0.0
 
     def taken(self, points: Fraction, days_late: float, slip_days: int = 0) -> Fraction:
-        """The deduction from `points` for a submission that is `days_late` late, and spends `slip_days`."""
-        # Days are rounded to millionths, so lateness less an extension can be one of these too high.
+        """Returns the deduction from `points` for a submission that is `days_late` days late and spends `slip_days`."""
+        # Days are rounded to millionths, so lateness minus an extension can be one millionth too high.
         if days_late <= 0 or _exact(days_late) * 1_000_000 <= math.ceil(_exact(self.grace_hours) / 24 * 1_000_000):
             return Fraction(0)
         days = max(0, math.ceil(_exact(days_late)) - slip_days)
@@ -131,11 +130,11 @@ class Course:
     Attributes:
         name: the course's name, or "".
         tests: the graded tests, in the order of their parts.
-        due: part -> its due date, for parts that have one.
-        late_before: part -> its late deduction, for parts that were graded by earlier rules.
+        due: the due date of each part that has one.
+        late_before: the late rule of each part that was taken over from an earlier grading; see `with_parts_of`.
         timezone: the zone whose clocks count late days; None if the course names none.
         unused: a sentence for each setting in the file that has no effect.
-        slip_days: the late days that cost a student nothing, in all parts together; None if the file does not say.
+        slip_days: each student's free late days, for all parts together; None if the file does not set them.
         withheld: the secret tests of these parts that count in a grading, but are not in this tree.
         common_due: the due date of the parts that have none of their own.
     """
@@ -153,26 +152,23 @@ class Course:
 
     @property
     def parts(self) -> tuple[str, ...]:
-        """The parts that are graded."""
         return tuple(dict.fromkeys(rule.part for rule in self.tests))
 
     def of_part(self, part: str) -> tuple[TestRule, ...]:
         return tuple(rule for rule in self.tests if rule.part == part)
 
     def late_of(self, part: str) -> LateRule:
-        """The late deduction of a part."""
         return self.late_before.get(part, self.late)
 
     def due_at(self, part: str) -> float | None:
-        """The due date of a part, in seconds since 1970."""
+        """Returns the due date of a part in seconds since 1970, or None if it has none."""
         return self.due[part].timestamp() if part in self.due else None
 
     def points_of(self, part: str) -> Decimal:
-        """The points of a part."""
         return sum((rule.worth for rule in self.of_part(part)), Decimal(0))
 
     def as_json(self) -> dict[str, Any]:
-        """All rules, as plain data."""
+        """Returns all rules as plain data that can be stored as JSON."""
         return {
             "name": self.name,
             "tests": [vars(rule) for rule in self.tests],
@@ -184,7 +180,7 @@ class Course:
         }
 
     def with_parts_of(self, earlier: Mapping[str, Any]) -> Course:
-        """This course with those parts of an earlier one (in the form of `as_json`) that it lacks."""
+        """Returns a copy that also has the parts which only the `earlier` course (from `as_json`) has."""
         rules = [TestRule(**rule) for rule in earlier.get("tests", ()) if rule["part"] not in self.parts]
         late = {rule.part: LateRule(**earlier.get("late_of", {}).get(rule.part, earlier["late"])) for rule in rules}
         tests = tuple(sorted([*self.tests, *rules], key=lambda rule: rule.part))
@@ -194,15 +190,16 @@ class Course:
         return replace(self, tests=tests, late_before=late, due={**due, **self.due}, slip_days=slip_days, timezone=zone)
 
     def added_since(self, earlier: Mapping[str, Any]) -> list[str]:
-        """The tests that an earlier course, in the form of `as_json`, lacks in parts that it has."""
+        """Returns the tests that were added to existing parts since the `earlier` course (from `as_json`)."""
         known = {rule["test"] for rule in earlier.get("tests", ())}
         parts = {rule["part"] for rule in earlier.get("tests", ())}
         return [rule.test for rule in self.tests if rule.part in parts and rule.test not in known]
 
     def as_begun(self, earlier: Mapping[str, Any]) -> Course:
-        """This course without the tests `added_since` an earlier one.
+        """Returns a copy without the tests that were added since the `earlier` course; see `added_since`.
 
-        The other tests of their parts have given points to them, and get these back, unless the course sets its own.
+        An added test took its points from the other tests of its part. Those tests get their earlier points back,
+        unless the course sets their points itself.
         """
         added = self.added_since(earlier)
         parts = {rule.part for rule in self.tests if rule.test in added}
@@ -215,20 +212,19 @@ class Course:
         return replace(self, tests=tuple(tests))
 
     def without(self, tests: Collection[str]) -> Course:
-        """This course without some of its tests."""
         return replace(self, tests=tuple(rule for rule in self.tests if rule.test not in tests))
 
     def with_all_runs(self) -> Course:
-        """This course, in which runs go on when the points of their test are certain."""
+        """Returns a copy in which every test makes all its runs, even when its points are already certain."""
         return replace(self, tests=tuple(replace(rule, all_runs=True) for rule in self.tests))
 
     def changed_since(self, earlier: Mapping[str, Any]) -> list[str]:
-        """The parts whose rules differ from those of an earlier course, in the form of `as_json`."""
+        """Returns the parts whose rules have changed since the `earlier` course (from `as_json`)."""
         now = self.as_json()
         return [part for part in self.parts if _rules_of(earlier, part) not in ([], _rules_of(now, part))]
 
     def due_date(self) -> datetime.datetime | None:
-        """The due date of the graded parts, if they have one.
+        """Returns the due date that all graded parts share, or None if none of them has one.
 
         Raises:
             UsageError: the parts have different due dates.
@@ -243,18 +239,18 @@ class Course:
 
 
 def _rules_of(course: Mapping[str, Any], part: str) -> list[Any]:
-    """The rules that points depend on."""
+    """Returns the rules that affect the points of `part`, for comparison. Returns [] if `course` lacks the part."""
     rules = [{**rule, "all_runs": None, "is_secret": None} for rule in course.get("tests", ()) if rule["part"] == part]
     return [*rules, course.get("late_of", {}).get(part, course["late"])] if rules else []
 
 
 def load_course(path: Path | None, *, parts: Sequence[str] = (), runs: int | None = None) -> Course:
-    """The rules in a file; if `path` is None, the default rules.
+    """Reads the rules from a course file. Returns the default rules if `path` is None.
 
-    The parts that the file declares become those of this process; see `tester.base.course_parts`.
+    Also activates the parts that the file declares, for this whole process; see `tester.base.course_parts`.
 
     Args:
-        parts: the parts to grade; if empty, those that the file names, or all that are not `ELECTIVE`.
+        parts: the parts to grade. If empty, they are those that the file names, or else all that are not `ELECTIVE`.
         runs: the number of runs of each test; overrides the file.
 
     Raises:
@@ -264,7 +260,7 @@ def load_course(path: Path | None, *, parts: Sequence[str] = (), runs: int | Non
 
 
 def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), runs: int | None = None) -> Course:
-    """The rules in the TOML `data`. Error messages begin with `where`."""
+    """Builds a `Course` from the parsed TOML `data`. Error messages begin with `where`."""
     top = CourseTable(data, where)
     name = top.text("name", "")
     by_part, by_test = top.tables("part"), top.tables("test")
@@ -392,5 +388,5 @@ def _check_name(table: CourseTable, key: str, known: Mapping[str, object], what:
 
 
 def _exact(number: float) -> Fraction:
-    """The decimal number as it is written: 0.1 is exactly a tenth."""
+    """Converts `number` to a fraction by its decimal digits, so that 0.1 becomes exactly a tenth."""
     return Fraction(str(number))

@@ -18,13 +18,13 @@ INSTRUCTOR = "instructor"
 
 
 def suggestion(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
-    """The end of a message about an unknown `key`."""
+    """Returns the end of an error message about an unknown `key`: the closest known name, or else all of them."""
     near = difflib.get_close_matches(key, list(known), 1)
     return f"; did you mean {near[0]}?" if near else f"; there are {', '.join(known)}"
 
 
 class CourseTable:
-    """A table in the file, read key by key. Keys that nobody reads are errors; see `done`."""
+    """A table of course.toml, read key by key. `done` raises an error for any key that was not read."""
 
     def __init__(self, data: dict[str, Any], where: str, path: str = "") -> None:
         self.data, self.where, self.path = data, where, path
@@ -76,7 +76,7 @@ class CourseTable:
         return value
 
     def number(self, key: str, default: Any, least: float, most: float, *, above: bool = False) -> Any:
-        """A number in `least`..`most`, without `least` itself if `above` is set. The default may be None."""
+        """Reads a number in `least`..`most`. With `above`, `least` itself is not allowed. The default may be None."""
         value = self._get(key, default)
         if value is None:
             return None
@@ -98,7 +98,7 @@ class CourseTable:
             raise self.wrong(key, f"is {name!r}, not a time zone such as America/New_York{near}") from None
 
     def date(self, key: str, zone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
-        """A time with an offset from UTC, which `zone` supplies if the file has none."""
+        """Reads a date and time, or returns None if `key` is missing. A time without a UTC offset is in `zone`."""
         value = self._get(key, None)
         if value is None:
             return None
@@ -125,7 +125,7 @@ class CourseTable:
         return {name: table.table(name) for name in table.data}
 
     def done(self, *read_elsewhere: str) -> None:
-        """Checks that every key in the table was read."""
+        """Raises `UsageError` if the table has a key that was neither read nor is listed in `read_elsewhere`."""
         self._asked |= dict.fromkeys(read_elsewhere)
         for key in self.data:
             if key not in self._asked:

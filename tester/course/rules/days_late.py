@@ -1,6 +1,7 @@
-"""Counts the days for which work is late. A day ends at the deadline's time of day on the course's clocks.
+"""Counts the days by which work is late. A day ends at the deadline's time of day in the course's time zone.
 
-due Saturday 20:00, summer time ends in the night:   Sunday 19:30 is 24.5 hours later, and still the first day
+If work is due on Saturday at 20:00 and summer time ends that night, Sunday 19:30 is still the first late day, although
+it is 24.5 hours later.
 """
 
 from __future__ import annotations
@@ -17,16 +18,16 @@ __all__ = ["DAY_S", "days_between", "days_in", "depends_on_zone", "in_zone", "sh
 DAY_S = 86_400.0
 _HOUR_S = 3600.0
 _MOST_S = 10_000 * DAY_S
-"""A student can give a commit any date, even one beyond the calendar."""
+"""Beyond this lateness, time zones are ignored. A student can give a commit a date that overflows `datetime`."""
 
 
 def days_in(seconds: float) -> float:
-    """The seconds in days, rounded down to millionths: the last second of a grace period then belongs to it."""
+    """Converts seconds to days, rounded down to millionths so that the last second of a grace period is within it."""
     return max(0, math.floor(seconds * 1_000_000 / DAY_S)) / 1_000_000
 
 
 def shown_days(days: float) -> str:
-    """Returns `11 minutes`, `1.5 days` or `4 days 3 hours`. A day that has just begun always shows."""
+    """Formats days as `11 minutes`, `1.5 days` or `4 days 3 hours`. A started day shows as at least one minute."""
     if not days or (days >= 1 and not days * 2 % 1):
         return _counted(days, "day")
     whole = int(days)
@@ -40,9 +41,9 @@ def _counted(number: float, unit: str) -> str:
 
 
 def days_between(due: float, at: float, zone: datetime.tzinfo | None) -> float:
-    """The days from `due` to `at`, both in seconds since 1970. Without a zone, each day has 24 hours.
+    """Returns the days from `due` to `at`, both in seconds since 1970. Without a zone, each day has 24 hours.
 
-    Only whole days follow the clocks. The rest is elapsed time, so that an hour of grace is always an hour.
+    Only whole days follow the zone's clock changes. The rest is elapsed time, so an hour of grace is always an hour.
     """
     if zone is None or not 0 < at - due < _MOST_S:
         return days_in(at - due)
@@ -55,13 +56,16 @@ def days_between(due: float, at: float, zone: datetime.tzinfo | None) -> float:
 
 
 def time_after(due: float, days: float, zone: datetime.tzinfo | None) -> float:
-    """The inverse of `days_between`, to the second."""
+    """Returns the time `days` days after `due`, rounded to the second. This is the inverse of `days_between`."""
     whole = datetime.datetime.fromtimestamp(due, zone or datetime.UTC) + datetime.timedelta(days=int(days))
     return round(whole.timestamp() + days % 1 * DAY_S)
 
 
 def depends_on_zone(due: datetime.datetime, at: float) -> bool:
-    """Whether `at` is on another late day in some zone that `due` may be in, by its offset, than by 24-hour days."""
+    """Whether a clock change could put `at` on a different late day than counting days of 24 hours does.
+
+    Every time zone that matches the UTC offset of `due` is tried. If `due` is in UTC, all zones are tried.
+    """
     start = due.timestamp()
     if at - start < DAY_S - _HOUR_S or _HOUR_S < (at - start) % DAY_S < DAY_S - _HOUR_S:
         return False
@@ -75,10 +79,10 @@ def _zones() -> list[zoneinfo.ZoneInfo]:
 
 
 def in_zone(time: datetime.datetime, zone: datetime.tzinfo, where: str) -> datetime.datetime:
-    """A time without an offset from UTC, as the clocks of `zone` show it.
+    """Interprets a `time` without a UTC offset as local time in `zone`.
 
     Raises:
-        UsageError: they show it twice, or never.
+        UsageError: because of a clock change, that local time occurs twice or never.
     """
     first, second = (time.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
     if first.utcoffset() != second.utcoffset():

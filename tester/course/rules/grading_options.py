@@ -19,25 +19,25 @@ from tester.engine.graded import GradedTest, graded_tests
 __all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "why_not_sandboxed"]
 
 ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
-"""The modules that decide a graded run: the worker makes it, and the supervisor turns its answer into an outcome."""
+"""The modules that decide a graded run. The first makes the run, and the second turns its result into an outcome."""
 
 
 @functools.cache
 def why_not_sandboxed() -> str:
-    """The protections that this machine cannot provide, and why; "" if the sandbox is complete."""
+    """Returns the protections that this machine cannot provide, with the reasons, or "" if the sandbox is complete."""
     if not CAN_FORK:
         return "Windows has none, and its servers are threads; WSL has the sandbox"
     return "; ".join(f"{name}: {reason}" for name, reason in protections().items() if reason)
 
 
 def sandbox() -> str:
-    """Which of the two sandboxes this machine supports, and why not the stronger one; see docs/sandbox.md."""
+    """Describes this machine's sandbox: with namespaces, or without them and why. See docs/sandbox.md."""
     reason = shared_fork_server(sandboxed=True).no_namespaces
     return f"without namespaces ({reason})" if reason else "with namespaces"
 
 
 def options(solution: Path) -> Options:
-    """The options for grading the code in `solution`, sandboxed as far as this machine allows.
+    """Returns the options for grading the code in `solution`, sandboxed as far as this machine allows.
 
     Raises:
         UsageError: this machine does not support them.
@@ -48,7 +48,9 @@ def options(solution: Path) -> Options:
 
 
 def graded_here(part: str) -> list[GradedTest]:
-    """The graded tests of a part, except those that skip such runs: memory is not measured on the virtual clock.
+    """Returns the graded tests of a part that apply in the mode that a grading uses.
+
+    For example, a test that measures memory is left out, because it skips itself on the virtual clock.
 
     Raises:
         UsageError: see `graded_tests`.
@@ -58,5 +60,5 @@ def graded_here(part: str) -> list[GradedTest]:
 
 
 def suite_digest() -> str:
-    """A hash of the graded tests and of the code that can decide their runs; the same on every version of Python."""
+    """Hashes the graded tests and the code that can decide their runs. All versions of Python give the same hash."""
     return fingerprint.with_tests(*ENTRIES) + "+races" * (course_races() == "fail")

@@ -1,4 +1,4 @@
-"""How many runs a test gets: a number, or what a table of tuned runs has for it.
+"""Decides how many runs a test gets: a fixed number, or the test's entry in a table of tuned run counts.
 
     tests/mutants --tester tune-runs--> tuned-1.toml, beside this file <-- runs = "tuned-1" in course.toml
 
@@ -17,7 +17,6 @@ from tester.base import stored_files
 __all__ = ["DEFAULT_RUNS", "TunedPart", "TunedTest", "run_count", "table_names", "tuned_table"]
 
 DEFAULT_RUNS = 20
-"""The runs of a test for which nothing else is set."""
 
 
 class TunedTest(Struct, frozen=True, array_like=True):
@@ -28,12 +27,12 @@ class TunedTest(Struct, frozen=True, array_like=True):
 
 
 class TunedPart(Struct, frozen=True):
-    """The runs of a part's tests, and what they catch of the mutants that were held out from the tuning.
+    """The tuned run counts of a part's tests, and how well they catch mutants that were held out from the tuning.
 
     Attributes:
-        mutants: how many were held out.
-        caught: how many of them fail one of the tuned runs.
-        caught_by_equal_runs: pairs of a number of runs, and how many fail if every test has that number.
+        mutants: the number of held-out mutants.
+        caught: how many of them fail at least one of the tuned runs.
+        caught_by_equal_runs: pairs of (runs, mutants caught) for when every test gets the same number of runs.
     """
 
     tests: dict[str, TunedTest]
@@ -42,27 +41,27 @@ class TunedPart(Struct, frozen=True):
     caught_by_equal_runs: list[tuple[int, int]]
 
     def caught_by(self, runs: int) -> int:
-        """How many of the mutants are known to fail if every test has so many runs."""
+        """Returns how many mutants are known to be caught if every test is run `runs` times."""
         return max((caught for count, caught in self.caught_by_equal_runs if count <= runs), default=0)
 
 
 @functools.cache
 def table_names() -> list[str]:
-    """The names that `runs` may have in course.toml."""
+    """Returns the names of the tuned tables, which are valid values of `runs` in course.toml."""
     return sorted(path.stem for path in Path(__file__).parent.glob("tuned-*.toml"))
 
 
 @functools.cache
 def tuned_table(name: str) -> dict[str, TunedPart]:
-    """Part -> its entry in the table of that name."""
+    """Loads the tuned table `name`. Its keys are the names of parts."""
     return stored_files.load(Path(__file__).with_name(f"{name}.toml"), dict[str, TunedPart])
 
 
 def run_count(setting: int | str, part: str, test: str, policy: str) -> int:
-    """The runs of a test whose `runs` is `setting`.
+    """Returns a test's number of runs. `setting` is its `runs` in course.toml: a number or the name of a table.
 
-    A table is tuned to find one failing run, which is all that the policy `all` asks. The other policies measure a
-    share, and few runs would change their meaning: with 3 runs, a threshold of 0.9 forgives no failure.
+    A table is tuned to find one failing run, so it applies only under the policy `all`. The other policies measure a
+    pass rate and get `DEFAULT_RUNS`: with only 3 runs, a threshold of 0.9 would forgive no failure.
     """
     if isinstance(setting, int):
         return setting

@@ -3,10 +3,10 @@
     --seeds FILE             public: run k of every test uses the seed in line k
     --hidden-seed-file FILE  hidden: HMAC-SHA256(secret, student's name, test, run), 63 bits
 
-Hidden seeds differ between students, and stay the same when a student hands in again. So a new submission meets the
-seeds that failed before, and draws no new luck. A failing run's replay command reveals its seed, but no other. The
-secret itself is never written, printed or sent to a worker: only a fingerprint that is slow to compute is stored, and a
-worker receives the seed of one run.
+Hidden seeds differ between students, and stay the same when a student hands in again. So a new submission is run under
+the seeds that failed before, and cannot pass by drawing luckier ones. A failing run's replay command reveals its seed,
+but no other. The secret itself is never written, printed or sent to a worker: only a fingerprint that is slow to
+compute is stored, and a worker receives the seed of one run.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _MOST_SEEDS = 100_000
 
 
 class PublicSeeds:
-    """Run k of every test of every submission has `seeds[k]`.
+    """A fixed list of seeds. Run k of every test of every submission uses `seeds[k]`.
 
     Raises:
         UsageError: there are no seeds, or one is invalid or repeated.
@@ -48,7 +48,7 @@ class PublicSeeds:
         self.fingerprint = "public " + " ".join(map(str, seeds))
 
     def seed(self, student: str, test: str, run: int) -> int:
-        """The seed of run `run` (from 0) of `test` for `student`."""
+        """Returns the seed of run number `run`, counted from 0. It is the same for all students and tests."""
         return self.seeds[run]
 
 
@@ -81,8 +81,11 @@ class HiddenSeeds:
 
 
 Seeds = PublicSeeds | HiddenSeeds
-"""A source of seeds. A grading can only be continued with a source of the same `fingerprint`. `most` is the number of
-runs that there are seeds for; None if there is no limit."""
+"""A source of seeds.
+
+A grading can only be continued with a source of the same `fingerprint`. Its attribute `most` is the number of runs that
+it has seeds for, or None if there is no limit.
+"""
 
 
 def read_seeds(path: Path) -> PublicSeeds:
@@ -116,9 +119,9 @@ def read_seeds(path: Path) -> PublicSeeds:
 
 
 def read_secret(path: Path) -> HiddenSeeds:
-    """Reads the secret in a file, without surrounding white space; returns its seeds.
+    """Reads a secret from a file, strips surrounding white space, and returns the seeds derived from it.
 
-    The encoding in which a text editor saved it does not count. A secret may also be bytes that are no text.
+    The same text gives the same seeds in any encoding that an editor saves it in. A secret may also be binary data.
 
     Raises:
         UsageError: the file cannot be read, or the secret is too short.

@@ -1,4 +1,4 @@
-"""What a student is allowed in each part, beside the course's rules: an extension, slip days, points set by hand.
+"""A student's exceptions to the course's rules in each part: an extension, slip days, and points set by hand.
 
     days late - extension --beyond the grace period?--> rounded up - slip days = the days that cost points
 
@@ -27,9 +27,9 @@ class Allowance(msgspec.Struct, frozen=True):
 
     Attributes:
         extension: the days by which the part is due later.
-        slip_days: the slip days that are spent on it.
-        points: replaces the points of its tests and its late deduction; None if these count.
-        adjustment: is added to its points.
+        slip_days: the slip days that are spent on the part.
+        points: if not None, the part's points as set by hand. They replace the test results and the late deduction.
+        adjustment: points that are added to the part's total.
         reasons: the instructor's reasons for `points` and `adjustment`.
         until: a new deadline in seconds since 1970, from which `extension` is derived.
     """
@@ -46,20 +46,21 @@ class Allowance(msgspec.Struct, frozen=True):
         return self.points is not None or bool(self.adjustment)
 
     def days_beyond(self, days_late: float) -> float:
-        """The days after its extension."""
+        """Returns how many of the `days_late` are not covered by the extension."""
         return max(0.0, round(days_late - self.extension, 6))
 
 
 def with_slip_days(
     exceptions: Mapping[str, Allowance], submissions: Iterable[Submission], course: Course
 ) -> tuple[dict[str, Allowance], int | None]:
-    """Part -> the allowance of one student; and the slip days that are left, or None if the course has none.
+    """Spends one student's slip days on late parts.
 
-    Parts that were handed in together spend their days once. No day is spent where lateness costs nothing.
+    Returns the allowance for each part, and the number of slip days left (None if the course has no slip days). Parts
+    that were handed in together spend their days once. No day is spent where lateness costs nothing.
 
     Args:
-        exceptions: part -> what the instructor has allowed this student.
-        submissions: all of this student's.
+        exceptions: the allowances that the instructor has granted this student, by part.
+        submissions: all submissions of this student.
     """
     found, left = dict(exceptions), course.slip_days or 0
     handed_in = {part: each for each in submissions for part in each.parts}

@@ -1,4 +1,4 @@
-"""What a student gets of a graded run that failed: its report, its timeline, and the command that repeats it."""
+"""Builds the files that a student gets for a failed graded run: its report and its timeline."""
 
 from __future__ import annotations
 
@@ -15,23 +15,23 @@ from tester.report.failures.report_text import report_text
 __all__ = ["DRAWN_EVENTS", "NO_REPLAY", "artefacts_of"]
 
 NO_REPLAY = "this test is secret, so only your instructor can repeat the run"
-"""What students are told in place of a replay command."""
+"""The text that students see in place of the replay command of a secret test."""
 
 _MOST_REPORT = 200_000
 _MOST_PAGE = 3_000_000
-"""Bytes of an artefact."""
+"""The size limits of the report and of the timeline page, in bytes."""
 DRAWN_EVENTS = (40_000, 10_000, 2_000)
-"""Of a long run so many events at its end are drawn, or fewer, until the page is small enough."""
+"""How many of a run's last events the timeline draws. Each number is tried in turn until the page is small enough."""
 
 
 def artefacts_of(evidence: Evidence, symptoms: Sequence[str], races: Sequence[Race] = ()) -> dict[str, bytes]:
-    """The name of each file that is kept of the run -> its content."""
+    """Returns the files to keep for a failed run, as contents by file name."""
     report = Report.of(evidence, symptoms=symptoms, races=races)
     return {"report.txt": _report(evidence, report), "timeline.html": _page(evidence, report)}
 
 
 def _report(evidence: Evidence, report: Report) -> bytes:
-    """The report that pytest prints, its middle left out if it is very long."""
+    """Returns the report that pytest would print. If it is very long, its middle is cut out."""
     test = graded_test(evidence.test)
     text = report_text(report, place=place_in(test.path, test.file, evidence.error))
     data = text.replace(evidence.unnamed, "").encode()
@@ -45,7 +45,7 @@ def _report(evidence: Evidence, report: Report) -> bytes:
 
 
 def _page(evidence: Evidence, report: Report) -> bytes:
-    """The run's timeline, with fewer events if it is too large to be kept with all."""
+    """Returns the run's timeline page, with fewer events if it would otherwise be too large."""
     for most_events in DRAWN_EVENTS:
         if most_events != evidence.most_events:
             report = Report.of(dataclasses.replace(evidence, most_events=most_events))

@@ -1,7 +1,7 @@
 """Stores a grading in one SQLite file. Each run is written as it ends, so a grading that was killed can continue.
 
     OUT/grades.sqlite     submissions, by (author's key, part); plan; outcomes, by (digest, suite, test, run, seed)
-    OUT/grades-2.sqlite   the file as it was before it was brought from format 2 to format 3
+    OUT/grades-2.sqlite   a backup of the file from before its migration from format 2 to format 3
     OUT/grades.lock       locked while a process grades into OUT
 
 A new grading keeps the earlier results: a student's result for a part stays until that student is graded for that part
@@ -74,7 +74,7 @@ _ADDED_COLUMNS = (
     ("outcomes", "details"),
     ("outcomes", "warnings"),
 )
-"""The file of an earlier version may lack these. `details` is the verdict in JSON; `verdict` is only its text."""
+"""The (table, column) pairs that older files may lack. `details` is the verdict in JSON; `verdict` is its text."""
 
 _KEY = "digest = ? AND suite = ? AND test = ? AND run = ? AND seed = ?"
 
@@ -105,7 +105,7 @@ class Store:
             raise
 
     def _bring_up_to_date(self) -> None:
-        """Creates the tables, or migrates those of the earlier format in one transaction, after it has made a copy."""
+        """Creates the tables. A file in the earlier format is first backed up, then migrated in one transaction."""
         found = self.fact("format") if self._db.execute("PRAGMA table_info(facts)").fetchall() else ""
         if found == str(_FORMAT):
             return
@@ -128,7 +128,6 @@ class Store:
             self.set_fact("format", str(_FORMAT))
 
     def close(self) -> None:
-        """Closes the file and releases the lock."""
         self._db.close()
         self._lock.close()
 
@@ -141,7 +140,7 @@ class Store:
     # ------------------------------------------------------------------ what is graded
 
     def fact(self, name: str, default: str = "") -> str:
-        """The value stored under `name`: `suite`, `seeds` (a fingerprint), `course` or `settings` (both JSON)."""
+        """Returns the value stored under `name`: `suite`, `seeds` (a fingerprint), `course` or `settings` (JSON)."""
         row = self._db.execute("SELECT value FROM facts WHERE name = ?", (name,)).fetchone()
         return default if row is None else str(row[0])
 
@@ -154,9 +153,10 @@ class Store:
         return self.fact("suite")
 
     def seeds_before(self, submission: Submission, part: str) -> dict[tuple[str, int], int]:
-        """(test, run) -> its seed in the plan of the same code, or else in that of the student's last submission.
+        """Returns the seeds that earlier gradings of `part` have planned for this submission, by (test, run).
 
-        That one does not count if somebody else has handed in the same code: the seeds may be theirs.
+        They come from the plan of identical code, or else from the plan of the student's previous submission. The
+        previous submission is ignored if another student handed in the same code, because the seeds may be theirs.
         """
         rows = self._db.execute(
             "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions "
@@ -185,8 +185,8 @@ class Store:
             suite: see the property `suite`.
             seeds: the fingerprint of the seeds' source.
             course: the course's rules in JSON, for programs that read the file.
-            settings: likewise, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
-            is_recorded: whether `replace_all` has stored whose they are, with their times.
+            settings: more data for such programs, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
+            is_recorded: whether `replace_all` has already stored the submissions' names and times.
 
         Raises:
             UsageError: the stored outcomes used other seeds, or the file cannot be written.
@@ -220,7 +220,7 @@ class Store:
             )
 
     def replace_all(self, work: Iterable[Submission | Refusal]) -> None:
-        """Replaces the record of who has handed in what, each for its `parts`. Only `begin` stores new files."""
+        """Replaces the whole record of who handed in which work for which parts. Only `begin` stores the files."""
         with self.transaction():
             self._db.execute("DELETE FROM submissions")
             for each in work:
@@ -231,7 +231,7 @@ class Store:
         self._db.executemany("INSERT OR REPLACE INTO submissions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", rows)
 
     def submissions(self) -> list[Submission]:
-        """All submissions of this grading and earlier ones, by name and part. One may be graded for several parts."""
+        """Returns the submissions of all gradings so far, sorted by name and part. One may cover several parts."""
         rows = self._db.execute(
             "SELECT name, digest, files, left_out, notes, days_late, original, handed_in, arrival, group_concat(part) "
             "FROM submissions JOIN trees USING (digest) "
@@ -254,7 +254,7 @@ class Store:
         ]
 
     def refusals(self) -> list[Refusal]:
-        """The submissions that could not be graded, by name."""
+        """Returns the submissions that could not be graded, sorted by name."""
         rows = self._db.execute(
             "SELECT name, refusal, original, group_concat(part), handed_in, digest, days_late, arrival "
             "FROM submissions WHERE refusal IS NOT NULL "
@@ -267,13 +267,12 @@ class Store:
         ]  # fmt: skip
 
     def handed_in(self) -> list[Submission | Refusal]:
-        """All submissions, then all refusals."""
         return [*self.submissions(), *self.refusals()]
 
     # ------------------------------------------------------------------ what is known
 
     def missing(self) -> list[Job]:
-        """The jobs of the current grading without a result, in their order. A job that ended as HARNESS has none."""
+        """Returns the current grading's jobs that have no outcome yet, or only a harness error, in plan order."""
         rows = self._db.execute(
             "SELECT plan.digest, plan.part, plan.test, plan.run, plan.seed FROM plan "
             "LEFT JOIN outcomes USING (digest, suite, test, run, seed) "
@@ -283,7 +282,7 @@ class Store:
         return [Job(*row) for row in rows]
 
     def count(self) -> int:
-        """The number of jobs in the current grading."""
+        """Returns the number of jobs in the current grading."""
         after = int(self.fact("after", "0"))
         return int(self._db.execute("SELECT count(*) FROM plan WHERE place > ?", (after,)).fetchone()[0])
 
@@ -318,12 +317,12 @@ class Store:
                 )
 
     def is_explained(self, job: Job) -> bool:
-        """Whether artefacts of `job` are not needed even if it fails: enough runs with lower numbers have some."""
+        """Whether enough earlier runs of the same test have failed that `job` needs no artefacts, even if it fails."""
         lowest = self._lowest_failed(job)
         return len(lowest) >= EXPLAINED and lowest[EXPLAINED - 1] < job.run
 
     def _lowest_failed(self, job: Job) -> list[int]:
-        """The numbers of the lowest failing runs of the test of `job`: at most one more than `EXPLAINED`."""
+        """Returns the lowest run numbers at which the test of `job` has failed, at most `EXPLAINED` + 1 of them."""
         rows = self._db.execute(
             "SELECT run FROM outcomes WHERE digest = ? AND suite = ? AND test = ? AND status = ? ORDER BY run LIMIT ?",
             (job.digest, self.suite, job.test, Status.FAILED.value, EXPLAINED + 1),
@@ -331,7 +330,7 @@ class Store:
         return [run for (run,) in rows]
 
     def outcomes(self, digest: str) -> list[Outcome]:
-        """The outcomes of a submission's planned jobs, in the order of the plan, without artefacts."""
+        """Returns the outcomes of a submission's planned jobs, in the order of the plan, without artefacts."""
         rows = self._db.execute(
             "SELECT plan.digest, plan.part, plan.test, plan.run, plan.seed, status, attempts, verdict, details, "
             "journal_hash, virtual_s, cpu_s, warnings FROM plan JOIN outcomes USING (digest, suite, test, run, seed) "
@@ -346,7 +345,7 @@ class Store:
         ]  # fmt: skip
 
     def artefacts(self, job: Job) -> dict[str, bytes]:
-        """File name -> content; empty unless `job` is one of the `EXPLAINED` lowest failing runs of its test."""
+        """Returns the artefacts of `job` by file name. Only a test's first `EXPLAINED` failing runs have any."""
         rows = self._db.execute(
             "SELECT name, data FROM plan JOIN artefacts USING (digest, suite, test, run, seed) "
             "WHERE digest = ? AND test = ? AND run = ? AND seed = ? ORDER BY name",
@@ -361,7 +360,7 @@ class Store:
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[None]:
-        """Everything written in this block is stored, or nothing of it. Such blocks may be nested.
+        """Stores everything that is written in this block, or none of it. Such blocks may be nested.
 
         Raises:
             UsageError: the disk is full, or another program has locked the file.
@@ -402,7 +401,7 @@ def _lock(out: Path) -> Any:
     except OSError as error:
         raise UsageError(f"--out {out} cannot be written: {error.strerror or error}") from None
     try:
-        if sys.platform != "win32":  # there only `tester check` runs, in a folder of its own
+        if sys.platform != "win32":  # Windows runs only `tester check`, which uses a folder of its own
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         file.close()

@@ -16,11 +16,7 @@ __all__ = ["check_runs", "jobs_of"]
 
 
 def check_runs(course: Course, seeds: Seeds) -> None:
-    """Checks that there is a seed for each run.
-
-    Raises:
-        UsageError: there are fewer seeds than runs.
-    """
+    """Raises `UsageError` if there are fewer seeds than a test has runs."""
     most = max((rule.runs for rule in course.tests), default=0)
     if seeds.most is not None and most > seeds.most:
         raise UsageError(
@@ -35,12 +31,13 @@ def jobs_of(
     seeds: Seeds,
     seeds_before: Callable[[Submission, str], Mapping[tuple[str, int], int]] = lambda submission, part: {},
 ) -> Iterator[Job]:
-    """All jobs, ordered by submission, then by part, then by run.
+    """Yields all jobs, ordered by submission, then by part, then by run.
 
     Identical submissions are run once. A part is skipped if the submission has no files for it.
 
     Args:
-        seeds_before: see `Store.seeds_before`. These runs keep their seeds, also if the student has been renamed.
+        seeds_before: returns the seeds of earlier gradings; see `Store.seeds_before`. A run keeps its earlier seed,
+            even if the student has been renamed.
     """
     seen: set[str] = set()
     for submission in submissions:

@@ -34,7 +34,7 @@ class Job:
     seed: int
 
     def replay_command(self, solution: Path | None = None) -> str:
-        """What a student runs to repeat it. The solution's path stays as the student gave it."""
+        """Returns the command with which a student repeats this run. The path `solution` is shown as it was given."""
         spec = RunSpec(self.test, self.seed, Options(races=course_races()))
         return spec.command(None, *(("--solution", str(solution)) if solution else ()))
 
@@ -43,7 +43,7 @@ class Task(msgspec.Struct, frozen=True):
     """A job with all that a worker needs for it.
 
     Attributes:
-        files: the submission's files. In a message, None means the same as for the previous job.
+        files: the submission's files. When sent to a worker, None means the same files as for its previous job.
         explain: whether to return artefacts if the run fails.
         schedule: as in `Options`. Submissions are always graded under the default.
         wall_limit_s: the most seconds of real time for the run; the pool sets it.
@@ -57,7 +57,7 @@ class Task(msgspec.Struct, frozen=True):
 
 
 class Outcome(Result, frozen=True):
-    """The result of a job as it counts. Unless it has passed, its verdict says why.
+    """The final result of a job, which is stored and scored. If the run did not pass, `verdict` gives the reason.
 
     Attributes:
         attempts: 2 if the first attempt failed for a reason outside the run.

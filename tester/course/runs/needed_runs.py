@@ -1,9 +1,9 @@
-"""Decides which runs of a submission are needed: a test's runs end as soon as its points are certain.
+"""Decides which runs of a submission are needed. A test needs no more runs once its points are certain.
 
     policy "all"    passed  passed  FAILED | not needed  not needed  …
 
-A run is judged only by runs before it in the plan. So the same runs count in whichever order workers end them, and one
-that was made needlessly, beside the run that decided, changes nothing.
+Whether a run is needed depends only on the runs before it in the plan. So the same runs count in whatever order the
+workers finish them. A needless run that was made in parallel with the deciding run changes nothing.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 __all__ = ["TRIES", "NeededRuns"]
 
 TRIES = 3
-"""After so many runs in which its servers did not start, a submission is taken not to start in the others either."""
+"""If a submission's servers fail to start in this many runs, they are assumed to fail in the remaining runs too."""
 
 _FIRST_START_S = 0.25
-"""No test restarts a server that early. Whether a restart fails may depend on the seed."""
+"""No test restarts a server before this virtual time. After it, a failure to start may depend on the seed."""
 
 
 class NeededRuns:
-    """What is known of the runs of one submission.
+    """Collects the outcomes of one submission, and decides from them which runs are still needed.
 
     Args:
-        rules: of its tests, in the order of the plan.
+        rules: the rules of its tests, in the order of the plan.
     """
 
     def __init__(self, rules: Iterable[TestRule], outcomes: Iterable[Outcome] = ()) -> None:
@@ -37,25 +37,25 @@ class NeededRuns:
             self.add(outcome)
 
     def add(self, outcome: Outcome) -> None:
-        """Takes note of a run. One of another test is ignored."""
+        """Records an outcome. It is ignored if its test has no rule here."""
         if outcome.job.test in self._runs:
             self._runs[outcome.job.test][outcome.job.run] = outcome
 
     def __contains__(self, job: Job) -> bool:
-        """Whether `job` may still count, by what is known."""
+        """Whether `job` may still count towards the points, given the outcomes so far."""
         return job.test not in self._rules or job.run < self._end(self._rules[job.test])
 
     def counted(self, rule: TestRule) -> list[Outcome]:
-        """The known runs of a test that are needed."""
+        """Returns the recorded outcomes of a test, without those of needless runs."""
         end = self._end(rule)
         return [outcome for run, outcome in self._runs[rule.test].items() if run < end]
 
     def never_starts(self, rule: TestRule) -> bool:
-        """Whether the other runs of a test are given up, since the servers do not start."""
+        """Whether the remaining runs of a test are skipped because the servers do not start."""
         return not rule.all_runs and (self._is_not_imported(rule.part) or _is_not_built(self._runs[rule.test]))
 
     def _end(self, rule: TestRule) -> int:
-        """The number of the first run that is not needed."""
+        """Returns the number of the test's first run that is not needed."""
         if rule.all_runs:
             return rule.runs
         if self._is_not_imported(rule.part):
@@ -74,7 +74,10 @@ class NeededRuns:
         return [rule.test for rule in self._rules.values() if rule.part == part][:TRIES]
 
     def _is_not_imported(self, part: str) -> bool:
-        """Code that cannot be imported fails all tests of a part. A constructor may work for another cluster."""
+        """Whether the first run of each of the part's first `TRIES` tests failed with an import error.
+
+        An import error fails every test of a part. A constructor that fails in one test may work for another cluster.
+        """
         firsts = [self._runs[test].get(0) for test in self._first_tests(part)]
         return len(firsts) == TRIES and all(map(_cannot_be_imported, firsts))
 

@@ -1,4 +1,4 @@
-"""Counts the runs and submissions of a grading for its line of progress. A log also gets a line for each submission."""
+"""Shows the progress of a grading. If stderr is not a terminal, it also prints a line for each finished submission."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ __all__ = ["GradingProgress"]
 
 
 class GradingProgress:
-    """Does the jobs of a grading, at once or in batches, and shows how far all of them are.
+    """Runs the jobs of a grading, all at once or in batches, and shows the overall progress.
 
     Args:
-        names: digest -> the names of the submissions that have it.
-        jobs: all that are to be done.
+        names: for each digest, the names of the submissions that have it.
+        jobs: the jobs of all batches together.
     """
 
     def __init__(self, err: Console, names: Mapping[str, list[str]], jobs: Sequence[Job]) -> None:

@@ -64,7 +64,7 @@ def do_jobs(
         jobs: some or all of `store.missing()`.
         on_outcome: called with each outcome after it is stored.
         on_doubt: called with each job that will be repeated.
-        rules: say when a test has had enough runs. All jobs of a test without a rule are done.
+        rules: decide when a test has had enough runs. All jobs of a test without a rule are done.
         on_needless: called with each job that is left out for that reason.
     """
     needed = _needed_runs(store, jobs, rules)
@@ -72,7 +72,7 @@ def do_jobs(
     files = {submission.digest: as_run(submission.files) for submission in store.submissions()}
     doubtful: dict[Job, Result | Lost] = {}
     confirmed: set[tuple[str, str]] = set()
-    """Submissions and tests for which a repeated run has shown that the submission is at fault."""
+    """The (digest, test) pairs for which a repeated run has shown that the submission is at fault."""
 
     def keep(outcome: Outcome) -> None:
         store.add(outcome)
@@ -138,7 +138,7 @@ def is_doubtful(result: Result | Lost) -> bool:
 
 
 def outcome_of(job: Job, result: Result | Lost, *, attempts: int = 1) -> Outcome:
-    """The outcome of `job`, given the result of its last attempt."""
+    """Converts the result of a job's last attempt into its outcome."""
     if isinstance(result, Lost):
         why, _, more = result.reason.partition("\n")
         return _unresolved(job, f"the worker that ran it was lost: {why}", more, attempts)

@@ -4,7 +4,7 @@
 
 Each test's points are rounded to hundredths, so every total is the sum of the points that are shown. A run does not
 count if it was not made, or if the harness failed in it. If such runs could change the points, the test is unresolved
-and its points are pending: there are bounds for them that hold for every possible result of these runs.
+and its points are pending. Its bounds `lowest` and `highest` then hold for every possible result of those runs.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ _Z = NormalDist().inv_cdf(0.975)
 
 
 def wilson(passes: int, runs: int) -> tuple[float, float]:
-    """The 95 % Wilson score interval for the share of seeds that pass; bounds are in 0..1.
+    """Returns the 95 % Wilson score interval of the pass rate. Both bounds are in 0..1.
 
     Raises:
         UsageError: there are no runs, or not 0 <= passes <= runs.
@@ -68,16 +68,16 @@ class TestScore:
     """A test's score on one submission.
 
     Attributes:
-        passed: the runs that passed, by their numbers.
+        passed: the runs that passed, sorted by run number.
         failed: the runs that failed.
         broken: the runs in which the harness failed.
         missing: the number of runs that were not made.
-        absent: why the submission has no code for the test; "" if it has.
+        absent: the reason why the submission has no code for the test, or "" if it has the code.
         lowest, highest: bounds of the points; equal if `points` is known.
-        never_starts: whether the missing runs were given up, since the servers do not start.
+        never_starts: whether the missing runs were skipped because the servers do not start.
     """
 
-    __test__ = False  # tells pytest that this class is not a test
+    __test__ = False  # keeps pytest from collecting this class
 
     rule: TestRule
     passed: tuple[Outcome, ...]
@@ -96,12 +96,12 @@ class TestScore:
 
     @property
     def lost(self) -> int:
-        """The number of runs that do not count."""
+        """The number of runs that do not count, because they were not made or the harness failed in them."""
         return len(self.broken) + self.missing
 
     @property
     def unresolved(self) -> bool:
-        """Whether the points are pending, since some runs do not count."""
+        """Whether the points are pending, because missing runs or harness errors could still change them."""
         return not (self.absent or self.never_starts or self.rule.is_decided(len(self.passed), len(self.failed)))
 
     @property
@@ -126,12 +126,15 @@ class TestScore:
 
     @property
     def interval(self) -> tuple[float, float] | None:
-        """The interval for the share of seeds that pass; None if no run counts, or the results have ended the runs."""
+        """The confidence interval of the pass rate.
+
+        It is None if no run counts, or if the runs were stopped early, which would bias it.
+        """
         return wilson(len(self.passed), self.counted) if self.counted and not self.ended_early else None
 
     @property
     def sentence(self) -> str:
-        """How often the test passes, and which runs are unresolved."""
+        """A sentence for reports about how often the test passes, and which runs are unresolved."""
         if self.absent:
             return f"not run: {self.absent}"
         if self.ended_early:
@@ -176,7 +179,7 @@ def score_test(
 
     Args:
         absent: why the submission has no code for the test; then the test gets no points.
-        never_starts: whether the runs that are missing count as failed.
+        never_starts: whether the servers do not start. The missing runs then count as failed.
     """
     runs = {
         outcome.job.run: outcome
@@ -224,7 +227,7 @@ class PartScore:
 
     @property
     def unresolved(self) -> tuple[TestScore, ...]:
-        """The tests that its points wait for: none if the instructor has set them."""
+        """The tests whose points are pending. It is empty if the instructor has set the part's points by hand."""
         return tuple(test for test in self.tests if test.unresolved and self.allowed.points is None)
 
     @property
@@ -234,16 +237,19 @@ class PartScore:
 
     @property
     def total(self) -> Decimal:
-        """What it adds to the student's total. Pending points are not included."""
+        """The part's points after the late deduction and adjustments. Pending points are not included."""
         return self.total_if(self.points)
 
     def deduction_from(self, earned: Decimal) -> Decimal:
-        """Its late deduction, if its tests earn so much."""
+        """Returns the part's late deduction if its tests earn `earned` points."""
         days = self.allowed.days_beyond(self.submission.days_late)
         return _deduction(self.late, earned, days, self.allowed.slip_days)
 
     def total_if(self, earned: Decimal) -> Decimal:
-        """Each part is rounded and kept from falling below 0 by itself, so that parts can be uploaded one by one."""
+        """Returns the part's total if its tests earn `earned` points.
+
+        Each part is rounded and clamped at 0 separately, so that parts can be uploaded one by one.
+        """
         points = earned - self.deduction_from(earned) if self.allowed.points is None else self.allowed.points
         return max(Decimal(0), points + self.allowed.adjustment)
 
@@ -265,8 +271,8 @@ class Scale:
     """How the points of some parts become one grade in a course system.
 
     Attributes:
-        out_of: the grade for all points; None if the points are not scaled.
-        is_capped: whether the system takes no grade above the one for all points.
+        out_of: the grade that full points give, or None if the points are not scaled.
+        is_capped: whether the course system rejects grades above the one for full points.
     """
 
     parts: tuple[str, ...]
@@ -274,18 +280,18 @@ class Scale:
     is_capped: bool = False
 
     def most(self, of: Decimal) -> Decimal:
-        """Returns the grade for all `of` points."""
+        """Returns the grade for full points, where `of` is the number of points available."""
         return of if self.out_of is None else self.out_of
 
     def grade(self, total: Decimal, of: Decimal) -> Decimal:
-        """Returns the grade for `total` of `of` points, rounded to hundredths."""
+        """Returns the grade for `total` points out of `of`, rounded to hundredths."""
         grade = _rounded(Fraction(total) * Fraction(self.most(of)) / Fraction(of)) if of else total
         return min(grade, self.most(of)) if self.is_capped else grade
 
 
 @dataclass(frozen=True)
 class Grade:
-    """A student's `total` of `of` points in the parts of `scale`, and what is uploaded for it."""
+    """A student's `total` points out of `of` in the parts of `scale`. `value` is the grade that is uploaded."""
 
     scale: Scale
     total: Decimal
@@ -297,7 +303,7 @@ class Grade:
 
     @property
     def is_cut(self) -> bool:
-        """Whether the course system's maximum has lowered it."""
+        """Whether the grade was capped at the course system's maximum."""
         return self.scale.is_capped and self.total > self.of
 
 
@@ -307,10 +313,10 @@ class SubmissionScore:
 
     Attributes:
         parts: in the course's order; at least one.
-        refused: if a submission for some part could not be graded, the reason; then there is no total.
+        refused: why the submission for some part could not be graded, or "". If it is set, there is no total.
         slip_days_left: None if the course has no slip days.
-        scales: how the parts are uploaded, as far as that is known.
-        is_trial: whether it is of a course system's test student, who is not one of the class.
+        scales: how points are converted into uploaded grades, for the parts where that is known.
+        is_trial: whether this is the score of a course system's test student, who is not in the class.
     """
 
     parts: tuple[PartScore, ...]
@@ -325,7 +331,7 @@ class SubmissionScore:
 
     @property
     def original(self) -> str:
-        """The name under which it was handed in."""
+        """The name under which the work was handed in."""
         return self.parts[0].submission.original or self.name
 
     @property
@@ -343,7 +349,7 @@ class SubmissionScore:
         return tuple(test for part in self.parts for test in part.tests)
 
     def warnings(self, solution: Path | None = None) -> list[tuple[str, str]]:
-        """(sentence, replay command) of the first warning for each rule or line, in the runs that passed.
+        """Returns (sentence, replay command) for the first warning of each rule or source line in the passed runs.
 
         The command is "" if only secret tests have shown the warning.
         """
@@ -356,7 +362,7 @@ class SubmissionScore:
         return list(first.values())
 
     def without(self, visibilities: Collection[str]) -> SubmissionScore:
-        """This score without the tests of these visibilities, for a text that must not tell anything about them."""
+        """Returns a copy without the tests that have one of these visibilities, for a report that must hide them."""
         parts = [
             replace(part, tests=tuple(test for test in part.tests if test.rule.visibility not in visibilities))
             for part in self.parts
@@ -381,7 +387,6 @@ class SubmissionScore:
 
     @property
     def is_final(self) -> bool:
-        """Whether `total` is final."""
         return not self.unresolved and not self.refused
 
     @property
@@ -411,17 +416,16 @@ class SubmissionScore:
 
     @property
     def days_late(self) -> float:
-        """The sum over all submissions."""
+        """The days late, summed over all submissions."""
         return sum((late.days for late in self.lateness), 0.0)
 
     @property
     def deduction(self) -> Decimal:
-        """The sum of all late deductions."""
         return _sum(late.deduction for late in self.lateness)
 
     @property
     def by_hand(self) -> Decimal:
-        """What the instructor's adjustments add to the earned points."""
+        """The points that the instructor's adjustments add to the total."""
         return self.total + self.deduction - self.earned
 
     @property
@@ -449,8 +453,8 @@ def score_submission(
     Args:
         rules: the tests' rules, in the order in which they are shown.
         outcomes: the outcomes of this submission.
-        late: part -> its late deduction.
-        absent: part -> why the submission has no code for it.
+        late: returns the late rule of a part.
+        absent: for each part that the submission has no code for, the reason.
     """
     needed = NeededRuns(rules, outcomes)
     parts: dict[str, list[TestScore]] = {}
@@ -465,13 +469,13 @@ def score_submission(
 
 
 def shown(points: Decimal) -> str:
-    """Points as text: `10`, `3.33`."""
+    """Formats points without trailing zeros, such as `10` or `3.33`."""
     text = format(points.quantize(_HUNDREDTH), "f")
     return text.rstrip("0").rstrip(".")
 
 
 def percent(share: float) -> str:
-    """A share as a whole percentage, such as `64`. Only exactly 0 and 1 become `0` and `100`."""
+    """Formats a fraction as a whole percentage, such as `64`. Only exactly 0 and 1 become `0` and `100`."""
     if 0 < share < 0.005:
         return "<1"
     if 0.995 <= share < 1:
@@ -496,13 +500,13 @@ def _sum(points: Iterable[Decimal]) -> Decimal:
 def score(
     submission: Submission, known: Iterable[Outcome], course: Course, parts: Collection[str] = ()
 ) -> SubmissionScore:
-    """The submission's score so far in `parts`; if that is empty, in all parts of the course."""
+    """Scores a submission by the outcomes `known` so far. If `parts` is empty, all parts of the course are scored."""
     rules = [rule for rule in course.tests if not parts or rule.part in parts]
     return score_submission(submission, rules, known, late=course.late_of, absent=_absent(submission, rules))
 
 
 def _absent(submission: Submission, rules: Iterable[TestRule]) -> dict[str, str]:
-    """Part -> why it cannot be tested: a folder that it needs is missing."""
+    """Returns the parts that cannot be tested because a folder is missing, each with a message naming it."""
     there = {path.partition("/")[0] for path in submission.files if "/" in path}
     missing = {}
     for part in dict.fromkeys(rule.part for rule in rules):

@@ -40,15 +40,15 @@ from tester.report.failures.second_run import SecondRun, second_run
 __all__ = ["answer_of", "run_worker"]
 
 _SYMPTOMS_S = 5.0
-"""Seconds of the run's clock in which later symptoms are looked for."""
+"""How long a repeated run goes on after its failure to find later symptoms, in seconds of the run's clock."""
 _MOST_SENTENCE = 2_000
 
 
 def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -> Result:
-    """Does `job` on the code in `solution`; called on the main thread.
+    """Runs `job` on the code in `solution`, and returns its result. Call it on the main thread.
 
     Args:
-        explain: whether the artefacts of a run that fails are wanted.
+        explain: whether to return artefacts if the run fails.
     """
     began, wall_began, cpu_began = time.process_time(), time.monotonic(), shared_cpu_seconds()
     try:
@@ -57,14 +57,14 @@ def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -
         test = graded_test(job.test)
         with test.source_hidden_if_secret(), attempt(test, run, during=watch) as made:
             answer = _judge(job, made, watch, solution, explain=explain)
-    except Exception as error:  # whatever it is, it is not the submission's
+    except Exception as error:  # an exception that gets here is never the submission's fault
         answer = Result(fault="".join(traceback.format_exception(error)))
     cpu_s = time.process_time() - began + max(0.0, shared_cpu_seconds() - cpu_began)
     return replace(answer, cpu_s=round(cpu_s, 3), wall_s=round(time.monotonic() - wall_began, 3))
 
 
 def _cpu_below() -> float:
-    """The CPU time of this process's descendants, with that of their ended children. It reads all of /proc."""
+    """Returns the CPU seconds of all descendant processes, including their ended children. It reads all of /proc."""
     seconds = 0.0
     for process in psutil.Process().children(recursive=True):
         with contextlib.suppress(psutil.Error):
@@ -75,7 +75,7 @@ def _cpu_below() -> float:
 def _judge(job: Job, made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Result:
     run, error = made.run, made.error
     result = Result.of(made)
-    submission = f"{solution.resolve()}{os.sep}"  # students know their files without it
+    submission = f"{solution.resolve()}{os.sep}"  # removed from the paths that students see
     if result.status is Status.PASSED:
         return replace(result, warnings=warnings_of(run, unnamed=submission))
     if result.status is not Status.FAILED:
@@ -112,7 +112,7 @@ class _Watch:
         self._stacks: list[str] = []
 
     def site(self) -> str:
-        """The submission's line, "" if it is not known."""
+        """Returns the line of the submission at which a server was just before the limit, or "" if it is unknown."""
         files = self._run.options.bundle().files
         return next(filter(None, (innermost_site(stack, files) for stack in self._stacks)), "")
 
@@ -142,10 +142,10 @@ class _Watch:
 
 
 def _tree(task: Task, trees: Path) -> Path:
-    """The folder of the submission of `task`. There is one at a time in `trees`, under a name of ours.
+    """Returns the folder with the submission of `task`. If the task has files, they replace everything in `trees`.
 
     Raises:
-        HarnessError: its files did not come along, and are not here.
+        HarnessError: a file name is invalid, or the task has no files and no earlier task has left them here.
     """
     path = trees / task.job.digest
     if task.files is not None:
@@ -162,7 +162,7 @@ def _tree(task: Task, trees: Path) -> Path:
 
 
 def run_worker(answer_to: Callable[[Task, Path], Result]) -> None:
-    """Runs this process as a `Worker`. `answer_to` does a job on the solution in the given folder."""
+    """Serves tasks as the process of a `Worker`. Calls `answer_to` with each task and the folder of its submission."""
     folder = Path(sys.argv[1])
     use_inherited_course()
     serve(

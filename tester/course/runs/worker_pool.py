@@ -36,7 +36,7 @@ _PASSED_ON = (
     "HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ", "VIRTUAL_ENV", COURSE_VARIABLE,
     "LOCALAPPDATA", "SYSTEMROOT", "TEMP", "USERPROFILE", "XDG_CACHE_HOME",
 )  # fmt: skip
-"""The only environment variables that workers get, and so the processes in which submissions run."""
+"""The only environment variables that are passed to workers, and so to the processes in which submissions run."""
 
 
 class Pool(Protocol):
@@ -75,7 +75,7 @@ class Worker(WorkerProcess):
         self._jobs = self._submissions = 0
 
     def do(self, task: Task) -> Result | Lost:
-        """Runs one job."""
+        """Runs one job. First replaces the worker's process if that has reached its limit of jobs or submissions."""
         if self._jobs >= _MOST_JOBS or (task.job.digest != self._digest and self._submissions >= _MOST_SUBMISSIONS):
             self.end()
         is_new, self._digest = task.job.digest != self._digest, task.job.digest
@@ -109,11 +109,9 @@ class LocalPool:
 
     @property
     def pids(self) -> list[int]:
-        """The process IDs of the workers that are running."""
         return [worker.pid for worker in self._workers if worker.pid is not None]
 
     def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
-        """See `Pool.run`."""
         with contextlib.closing(self.each(tasks, Worker.do)) as results:
             for task, result in results:
                 yield task.job, result

@@ -2,7 +2,7 @@
 
     FolderSource, ZipSource, TarSource:  members() -> Member(path, kind) …    read(paths) -> {path: content}
 
-An archive is a file, or the content of one that was itself read from an archive.
+An archive is given as a path, or as bytes if it was itself read from an archive.
 
 Nothing is unpacked to disk: contents are read into memory up to a limit, regardless of the sizes in headers. Paths are
 returned unchanged; `tester.course.submission.graded_files` checks them and decides which files are graded.
@@ -50,9 +50,9 @@ MOST_MEMBERS = 50_000
 MOST_ARCHIVE = 256 << 20
 """The most bytes in an archive."""
 MOST_UNPACKED = 1 << 30
-"""The most bytes that a tar may unpack to: it can only be read from the beginning."""
+"""The most bytes that a tar may unpack to. Reading any file of a tar unpacks everything before it."""
 CLASS_SIZE = 10
-"""An archive of many students may be this many times as large."""
+"""The factor by which the limits are raised for an archive of a whole class."""
 MOST_RATIO = 200
 """The largest allowed ratio of unpacked to packed size, after the first `_FREE` bytes."""
 _FREE = 16 << 20
@@ -61,11 +61,11 @@ _LZMA_MEMORY = 128 << 20
 _MOST_PAST_ITS_END = 100
 
 ARCHIVES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".tar.bz2", ".tbz2", ".tbz")
-"""Names of supported archives end like this."""
+"""The file name suffixes of supported archives."""
 
 
 class Refused(Exception):
-    """The submission cannot be graded; the text tells the student why."""
+    """The submission cannot be graded. The message gives the reason, for the student."""
 
 
 class FileType(Enum):
@@ -78,7 +78,7 @@ class FileType(Enum):
 
 @dataclass(frozen=True)
 class Member:
-    """One entry, with its path as it is stored."""
+    """An entry of a folder, archive or repository, with its path exactly as it is stored there."""
 
     path: str
     kind: FileType
@@ -96,7 +96,7 @@ class SubmissionSource(Protocol):
         ...
 
     def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
-        """The contents of the files with these paths, each cut off after `most` + 1 bytes.
+        """Returns the contents of the files by path. Each is cut off after `most` + 1 bytes.
 
         Raises:
             Refused: a file cannot be read.
@@ -108,12 +108,13 @@ class SubmissionSource(Protocol):
 
 
 class FolderSource:
-    """A folder.
+    """A folder that contains a submission.
 
-    Lists its entries, all files of packages at its top or one folder down, and archives and deeper packages there.
+    It lists its top-level entries, and all files of the graded packages at its top or one folder down. So that a
+    refusal can name them, it also lists Python files and archives one folder down, and packages two folders down.
 
     Args:
-        ignored: the name of an entry that is not listed.
+        ignored: the name of a top-level entry that is not listed.
     """
 
     def __init__(self, folder: Path, ignored: str = "") -> None:
@@ -139,12 +140,12 @@ class FolderSource:
                         yield Member(path, kind)
 
     def helper_package(self, path: str) -> Iterator[Member]:
-        """The contents of another folder, if there is one. It is listed only if the code imports it."""
+        """Yields the contents of the folder `path`, if it exists. `members` skips such packages beside graded ones."""
         if (self._folder / path).is_dir() and not (self._folder / path).is_symlink():
             yield from self._below(path)
 
     def _too_far_down(self, path: str) -> Iterator[Member]:
-        """Packages that are too deep to be graded, so that a refusal can name them."""
+        """Yields the packages in `path`, which are too deep to be graded, so that a refusal can name them."""
         with contextlib.suppress(Refused):
             for entry in _entries(self._folder / path):
                 if _is_package(entry.name):
@@ -205,7 +206,7 @@ def is_archive(path: Path) -> bool:
 
 
 def plain_name(file: str) -> str:
-    """The name of an archive without its ending."""
+    """Returns the name of an archive without its suffix, such as .tar.gz."""
     for ending in sorted(ARCHIVES, key=len, reverse=True):
         if file.lower().endswith(ending):
             return file[: -len(ending)]
@@ -216,7 +217,7 @@ def archive_source(archive: Path | bytes, *, is_class: bool = False) -> ZipSourc
     """Opens an archive. Its first bytes decide on the format, not its name.
 
     Args:
-        is_class: it may be of many students, and so `CLASS_SIZE` times as large.
+        is_class: whether it may hold a whole class. Its limits are then multiplied by `CLASS_SIZE`.
 
     Raises:
         Refused: the format is not supported, or the archive is too large.
@@ -294,7 +295,10 @@ class ZipSource:
 
 
 def _names_in_zip(archive: zipfile.ZipFile) -> Callable[[zipfile.ZipInfo], str]:
-    """Gives each entry's name with / between folders. Some Windows programs write \\ there, and then write no /."""
+    """Returns a function that gives an entry's name with / between folders.
+
+    Some Windows programs write \\ instead. Backslashes are converted only if no name in the archive contains a /.
+    """
     names = [_name_in_zip(info) for info in archive.infolist()]
     if any("/" in name for name in names):
         return _name_in_zip
@@ -302,7 +306,7 @@ def _names_in_zip(archive: zipfile.ZipFile) -> Callable[[zipfile.ZipInfo], str]:
 
 
 def _name_in_zip(info: zipfile.ZipInfo) -> str:
-    """The entry's name. Debian's zip writes UTF-8 without the flag for it, which zipfile misreads as code page 437."""
+    """Decodes an entry's name. Debian's zip writes UTF-8 without the flag, so zipfile misreads it as code page 437."""
     if not info.flag_bits & 0x800:
         with contextlib.suppress(UnicodeError):
             return info.filename.encode("cp437").decode("utf-8")
@@ -324,7 +328,7 @@ class TarSource:
 
     Args:
         kind: its compression: tar (none), gz, xz or bz2.
-        times: multiplies the limits.
+        times: the factor by which the limits are raised.
     """
 
     def __init__(self, archive: Path | bytes, kind: str, times: int = 1) -> None:
@@ -378,7 +382,7 @@ def _refused_if_damaged(archive: str) -> Iterator[None]:
 
 
 class _Unpacked(io.RawIOBase):
-    """The decompressed content of a file, up to the limits.
+    """A stream that decompresses a file, and raises `Refused` if the data exceeds the size or ratio limit.
 
     Args:
         kind: the compression: tar (none), gz, xz or bz2.

@@ -37,7 +37,7 @@ _SETTINGS = ("safe.directory=*", "protocol.allow=never", "core.fsmonitor=false",
 
 
 def git_folder(path: Path) -> Path | None:
-    """The git folder of the repository at `path`, bare or not; None if `path` is not a repository.
+    """Returns the git folder of the repository at `path`, bare or not, or None if `path` is not a repository.
 
     Raises:
         Refused: its .git points to another place.
@@ -52,7 +52,7 @@ def git_folder(path: Path) -> Path | None:
 
 
 class GitSource:
-    """Revision `rev` of the repository whose git folder is `folder`; or its last commit that is not later than `until`.
+    """The files of revision `rev` in the git folder `folder`. With `until`, its last commit up to that time is used.
 
     Raises:
         Refused: there is no such revision, or its objects are stored in another repository.
@@ -80,18 +80,18 @@ class GitSource:
             if not self.commit:
                 raise Refused("the repository has no commit from before the deadline")
         self._objects: dict[str, str] = {}
-        """path -> the ID of its object, which a partial clone may lack."""
+        """The object ID of each path. A partial clone may lack the object."""
         self._read: list[str] = []
 
     def _last_commit(self, *conditions: str) -> str:
-        """The latest commit on the branch itself that meets the conditions; "" if there is none."""
+        """Returns the latest first-parent commit that meets the `git rev-list` conditions, or "" if there is none."""
         return self._run("rev-list", "-1", "--first-parent", self.commit, *conditions).decode("ascii").strip()
 
     def changed_at(self, files: Collection[str]) -> float:
-        """When one of the `files` was last changed, in seconds since 1970, by the clock of the student's machine.
+        """Returns when `files` were last changed in a commit, in seconds since 1970 by the student's clock.
 
         Args:
-            files: paths that were read, from the submission's root on.
+            files: paths that have been read, relative to the submission's root.
         """
         paths = [path for path in self._read if path in files or path.partition("/")[2] in files]
         head = self._run("cat-file", "commit", self._last_commit("--", *paths) or self.commit).partition(b"\n\n")[0]
@@ -150,5 +150,5 @@ class GitSource:
 
 
 def _kind(mode: int) -> FileType:
-    """The kind of an entry with this mode. Git does not list folders."""
+    """Returns the file type for a git mode. Folders do not occur, because `git ls-tree -r` does not list them."""
     return {stat.S_IFREG: FileType.FILE, stat.S_IFLNK: FileType.LINK}.get(stat.S_IFMT(mode), FileType.SUBMODULE)

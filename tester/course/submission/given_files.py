@@ -2,7 +2,7 @@
 
     kvraft/server.py  -->  kvraft/server.py, .given/kvraft/__init__.py, …, .given/raft/raft.py
 
-Added files are stored below `GIVEN`, so a part can tell a package that was handed in from one that was added.
+Added files are stored below `GIVEN`, which distinguishes them from the files that were handed in.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ GIVEN = ".given/"
 
 
 def completed(files: Mapping[str, bytes], given: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Returns `files` with those of the skeleton `given` that they need.
+    """Returns `files` plus the files of the skeleton `given` that they import but lack.
 
     A file that nothing imports is not added: a solution may define the same messages in another module.
     """

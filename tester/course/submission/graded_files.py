@@ -1,10 +1,10 @@
-"""Chooses the graded files of one submission, whatever it came in.
+"""Chooses the graded files of one submission, in any format.
 
     SubmissionSource --files_of--> raft/**/*.py, kvraft/**/*.py, …, the paths of all other files, notes for the student
 
-These folders are at its top or one folder down. The modules and packages beside them count if they are imported. A
-submission that is malicious or ambiguous is refused, with a reason. A fault in a file that the graded parts do not
-import only costs that file.
+The graded packages are at the submission's top or one folder down. Modules and packages beside them count if they are
+imported. A submission that is malicious or ambiguous is refused, with a reason. An invalid file that the graded parts
+do not import is only left out.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ MOST_TOTAL = 4 << 20
 """The most bytes in all graded files of a submission."""
 MOST_LEFT_OUT = 50
 OTHER_ARCHIVES = (".rar", ".7z", ".gz", ".xz", ".bz2", ".zst")
-"""Names of archives that cannot be read end like this."""
+"""The file name suffixes of archives that cannot be read."""
 
 _MOST_NOTES = 5
 _MOST_PATH = 4096
@@ -51,7 +51,7 @@ _UTF_8 = ("utf-8", "utf8", "utf_8", "utf-8-sig")
 
 
 class NothingToGrade(Refused):
-    """None of the graded packages has Python files where they are looked for."""
+    """The submission has no Python files in any graded package, at its top or one folder down."""
 
 
 def one_line(text: str) -> str:
@@ -59,7 +59,7 @@ def one_line(text: str) -> str:
 
 
 def files_of(source: SubmissionSource, parts: Collection[str] = ()) -> tuple[dict[str, bytes], list[str], list[str]]:
-    """The graded files, the paths of all others, and notes for the student.
+    """Returns the graded files by path, the paths of all other files, and notes for the student.
 
     Args:
         parts: the parts that are graded. A faulty file or package that they do not import is left out, with a note.
@@ -73,7 +73,7 @@ def files_of(source: SubmissionSource, parts: Collection[str] = ()) -> tuple[dic
     try:
         return _files_among(source, members, needed)
     except Refused as refusal:
-        # What is wrong with the folder of an elective part must not cost the points of the other parts.
+        # A problem in the folder of an elective part must not cost the points of the other parts.
         there, elective = {_package_of(member) for member in members}, {*ELECTIVE.values()}
         spare = [each for each in PACKAGES if each in there and (each in elective or (needed and each not in needed))]
         for packages in (some for count in range(len(spare)) for some in itertools.combinations(spare, count + 1)):
@@ -87,7 +87,7 @@ def files_of(source: SubmissionSource, parts: Collection[str] = ()) -> tuple[dic
 
 
 def _package_of(member: Member) -> str:
-    """The package that a file would be in, at the top or one folder down; "" if none."""
+    """Returns the graded package that `member` is in, at the top or one folder down, or "" if there is none."""
     names = {_alike(part) for part in plain_path(member.path).split("/")[:2]}
     return next((package for package in PACKAGES if package in names), "")
 
@@ -144,7 +144,10 @@ def _files_among(
 def _helpers(
     source: SubmissionSource, written: Mapping[str, Member], root: str, sources: Iterable[bytes]
 ) -> dict[str, str]:
-    """Path below `root` -> path in `source`, for the modules and packages beside the graded ones that these import."""
+    """Finds the files of the modules and packages that `sources` import from beside the graded packages.
+
+    Returns a dict from each file's path below `root` to its path in `source`.
+    """
     imports = (each for text in sources if len(text) <= MOST_FILE for each in outline_of(text).imports)
     names = {each.module.partition(".")[0] for each in imports if not each.level} - {*PACKAGES}
     names = {name for name in names if may_be_a_helper(name)}
@@ -180,7 +183,7 @@ def checked(members: Iterable[Member]) -> Iterator[Member]:
 
 
 def plain_path(path: str) -> str:
-    """The path without ./, // and a trailing /."""
+    """Returns `path` without ./, // and a trailing /."""
     return "/".join(part for part in path.split("/") if part not in ("", "."))
 
 
@@ -189,12 +192,12 @@ def is_passed_over(parts: Sequence[str]) -> bool:
 
 
 def _alike(text: str) -> str:
-    """A form of `text` that is equal for names which some file system, or Python, treats as the same."""
+    """Normalises a name, so that two names are equal if Python or some file system treats them as the same."""
     return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
 
 
 def _root_of(members: Sequence[Member]) -> str:
-    """The folder that contains the graded packages, with a trailing /; "" if they are at the top.
+    """Returns the folder that contains the graded packages, with a trailing /, or "" if they are at the top.
 
     Raises:
         Refused: there is no such folder, or there are several.
@@ -244,7 +247,10 @@ def _root_of(members: Sequence[Member]) -> str:
 
 
 def _projects(members: Sequence[Member]) -> set[str]:
-    """Folders that contain a graded package. They may be called raft themselves, like a clone of a repository Raft."""
+    """Returns the folders that contain a graded package but are not packages themselves.
+
+    Such a folder may have a package's name, like the clone of a repository called Raft.
+    """
     code = {member.path for member in members if member.kind is FileType.FILE and member.path.endswith(".py")}
     inside = re.compile(rf"((?:[^/]+/)?[^/]+)/(?:{'|'.join(PACKAGES)})/")
     found = {match[1] for match in map(inside.match, code) if match}
@@ -256,7 +262,7 @@ def _list(packages: Iterable[str]) -> str:
 
 
 def _is_wanted(member: Member) -> bool:
-    """Whether a file is graded. Its path begins at the submission's root.
+    """Whether `member` is a graded file. Its path must be relative to the submission's root.
 
     Raises:
         Refused: it is in a graded package, but is not allowed there.

@@ -15,7 +15,7 @@ __all__ = ["write_hand_in"]
 
 
 def write_hand_in(submission: Submission, path: Path) -> int:
-    """Writes a zip to `path`, and returns the number of its files. Given files are added again by the grading.
+    """Writes the student's own files to a zip, and returns their number. The grading adds skeleton files again.
 
     Raises:
         UsageError: `path` does not end in .zip, or cannot be written.

@@ -11,12 +11,12 @@ __all__ = ["imported_modules", "module_of"]
 
 
 def module_of(path: str) -> str:
-    """The name under which a file or folder is imported: `raft.rpc` for raft/rpc.py and raft/rpc/__init__.py."""
+    """Returns the module name for a path: `raft.rpc` for both raft/rpc.py and raft/rpc/__init__.py."""
     return unicodedata.normalize("NFKC", path).removesuffix(".py").removesuffix("/__init__").replace("/", ".")
 
 
 def imported_modules(packages: Iterable[str], files: Mapping[str, bytes]) -> set[str]:
-    """The names that importing `packages` may import, directly or indirectly, even if `files` lacks them."""
+    """Returns `packages` and all modules that they may import, directly or indirectly, even those not in `files`."""
     paths: dict[str, list[str]] = {}
     for path in files:
         paths.setdefault(module_of(path), []).append(path)

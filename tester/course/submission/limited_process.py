@@ -1,7 +1,7 @@
 """Runs a function in a child process with limits on time and memory, to read untrusted files.
 
-Archive libraries have bugs: a crafted archive may cause an endless loop or use up all memory. With limits, that costs
-only this archive.
+Archive libraries have bugs: a crafted archive may cause an endless loop or use up all memory. With limits, only that
+archive fails, and the grading goes on.
 """
 
 from __future__ import annotations
@@ -46,10 +46,10 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
 
     Raises:
         Overrun: the function exceeded a limit, or was killed.
-        Refused, UsageError: the function raised that.
+        Refused, UsageError: the function raised this exception.
         HarnessError: the function raised another exception, whose traceback is in the text.
     """
-    if not CAN_FORK:  # there, one reads only one's own files: `tester grade` does not run
+    if not CAN_FORK:  # without fork, `tester grade` does not run, so users read only their own files
         return function()
     memory += psutil.Process().memory_info().vms
     reader, writer = os.pipe()
@@ -75,7 +75,7 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
 
 @contextlib.contextmanager
 def forking() -> Iterator[None]:
-    """A child that is forked in this block never collects its parent's garbage.
+    """Keeps a child process that is forked in this block from ever collecting its parent's garbage.
 
     The child has none of the parent's other threads, and a finalizer may wait for one of them forever, as gRPC's does.
     """
@@ -83,7 +83,7 @@ def forking() -> Iterator[None]:
     gc.disable()
     try:
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore", DeprecationWarning)  # about other threads: the child does not need them
+            warnings.simplefilter("ignore", DeprecationWarning)  # fork warns of other threads; the child needs none
             yield
     finally:
         if os.getpid() != parent:
@@ -94,7 +94,7 @@ def forking() -> Iterator[None]:
 
 
 def _do(function: Callable[[], Any], reader: int, writer: int, cpu_s: int, memory: int) -> None:
-    """Runs in the child process; never returns."""
+    """Runs in the child process: sets the limits, calls `function`, writes its result to `writer`, and exits."""
     try:
         os.close(reader)
         signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -128,7 +128,7 @@ def _limit(which: int, value: int) -> None:
 
 
 def _all_of(reader: int, deadline: float) -> bytes:
-    """All data up to the end of the pipe; empty if the end does not come before `deadline`."""
+    """Reads the pipe to its end. Returns b"" if `deadline` passes first, or if there is too much data."""
     parts: list[bytes] = []
     size = 0
     waiting = select.poll()  # `select.select` fails in a process with more than 1,023 open files

@@ -34,14 +34,14 @@ def take_folder(folder: Path, *, parts: Collection[str] = (), without: Path | No
     """Reads the current files in `folder`, even if it is a git repository with other files in its last commit.
 
     Args:
-        without: a file at its top that is not part of it.
+        without: a file at the top of `folder` that is ignored.
     """
     ignored = without.name if without is not None and without.resolve().parent == folder.resolve() else ""
     return _read(folder.resolve().name, lambda: FolderSource(folder, ignored), parts)
 
 
 def uncommitted(folder: Path, submission: Submission, parts: Collection[str]) -> list[str]:
-    """Returns the graded files in `folder` that differ from its last commit; none if it has no commit with work."""
+    """Returns the graded files in `folder` that differ from its last commit, or [] if it has no gradable commit."""
     if not ((folder / ".git").is_dir() and shutil.which("git")):
         return []
     committed = _read(folder.name, lambda: GitSource(folder / ".git"), parts)
@@ -49,7 +49,7 @@ def uncommitted(folder: Path, submission: Submission, parts: Collection[str]) ->
 
 
 def digest_of(files: Mapping[str, bytes]) -> str:
-    """The digest of a submission with these files."""
+    """Hashes the paths and contents of a submission's files with SHA-256."""
     digest = hashlib.sha256()
     for path, content in sorted(files.items()):
         for part in (path.encode(), content):
@@ -65,7 +65,7 @@ def differing_files(first: Submission | Refusal, second: Submission | Refusal) -
 
 
 def in_child(look: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    """What `look` says in a process of its own; a refusal if it raises one, or exceeds the limits."""
+    """Returns `look()` from a child process, or {"refused": reason} if it raises `Refused` or exceeds the limits."""
     try:
         return dict(apart(look))
     except Refused as error:
@@ -90,7 +90,7 @@ def read_files(make_source: Callable[[], SubmissionSource], parts: Collection[st
 
 
 def _used(files: Mapping[str, bytes], parts: Collection[str]) -> list[str]:
-    """The files that the graded parts may use. Work on a later part does not make them late."""
+    """Returns the files that the graded parts may use. Only these count for lateness; work on later parts does not."""
     packages = {package for part in parts for package in packages_of(part)}
     modules = imported_modules(packages, files)
     return [path for path in files if not parts or path.partition("/")[0] in packages or module_of(path) in modules]

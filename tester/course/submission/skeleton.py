@@ -1,4 +1,4 @@
-"""Finds the skeleton of this lab: stored in a release, or cut from the reference in the full package."""
+"""Finds this lab's skeleton files. A release stores them, and the full package generates them from the reference."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ _MAKER = "tester.instructor.release.skeleton_files"
 
 
 def skeleton() -> Mapping[str, bytes]:
-    """Returns path -> source for the packages of all parts, as students are given them."""
+    """Returns the sources of all parts' packages by path, as students are given them."""
     return _skeleton(course_folder(), tuple(PACKAGES))
 
 
 @functools.cache
 def _skeleton(course: Path | None, packages: tuple[str, ...]) -> Mapping[str, bytes]:
-    """The arguments are the key of the cache: a course's own parts have skeletons too."""
+    """Loads or generates the skeleton. The arguments are only the cache key, since a course may add its own parts."""
     stored = INSTALLED / SKELETON
     if stored.is_file():
         return {path: source.encode() for path, source in load(stored, dict[str, str]).items()}

@@ -1,4 +1,4 @@
-"""A submission that can be graded, and one that cannot."""
+"""The data types for a submission that can be graded (`Submission`) and for one that cannot (`Refusal`)."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ class Submission:
     Attributes:
         name: the name of its folder, archive or repository; a valid folder name. In a `Store`, its author's key.
         digest: SHA-256 of `files` in hex; identical submissions have the same digest.
-        files: relative path with / (`raft/raft.py`) -> content, for the files that students write. Those that
+        files: the contents of the files that students write, by relative path with / (`raft/raft.py`). Files that
             were added from the skeleton are below `given_files.GIVEN`.
         left_out: paths in the submission that are not graded.
         notes: remarks for the student (`hand-in.zip is an archive and was not opened`).
-        days_late: 0 if it was handed in on time. Where `arrival` has a time, it is derived and not stored.
-        original: the student's name, or that under which it was handed in; "" if that is `name`.
+        days_late: 0 if it was handed in on time. If `arrival` has a time, this is computed from it and not stored.
+        original: the student's name, or the name under which the work was handed in; "" if that equals `name`.
         parts: the parts that it is graded for; set once it is in a grading.
-        handed_in: the file or folder in the download of a course system; "" if it was in none.
+        handed_in: its file or folder name in the download from a course system; "" if it came from no download.
     """
 
     name: str
@@ -44,8 +44,9 @@ class Refusal:
     """A submission that cannot be graded, and the reason.
 
     Attributes:
-        name, original, parts, handed_in, days_late, arrival: as in `Submission`. A repair takes over the last three.
-        content: a hash of what was refused, by which the same upload is recognised later; "" if it is unknown.
+        name, original, parts, handed_in, days_late, arrival: as in `Submission`. If the instructor repairs the work,
+            the repaired submission inherits the last three.
+        content: a hash of the refused upload, by which it is recognised later; "" if it is unknown.
     """
 
     name: str

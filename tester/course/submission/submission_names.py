@@ -1,4 +1,4 @@
-"""Names of submissions and of the files in them."""
+"""Checks and normalises the names of submissions and of the files in them."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ _UNSAFE = re.compile(r"[^A-Za-z0-9._@+-]")
 
 
 def folder_list(packages: Collection[str]) -> str:
-    """Some of `PACKAGES` as alternatives in a message: "raft/, kvraft/ or shardkv/"."""
+    """Formats packages as alternatives for a message, in the order of `PACKAGES`: "raft/, kvraft/ or shardkv/"."""
     *others, last = (f"{package}/" for package in PACKAGES if package in packages)
     return f"{', '.join(others)} or {last}" if others else last
 
 
 def is_name(name: str) -> bool:
-    """Whether a file of this name can be graded: x.py, with an ASCII identifier for each part."""
+    """Whether a file with this path can be graded: it ends in .py, and each component is an ASCII identifier."""
     folders = name.split("/")
     return (
         may_be_a_helper(folders[0].removesuffix(".py"))
@@ -37,7 +37,7 @@ def is_name(name: str) -> bool:
 
 
 def readable(name: str) -> str:
-    """A file's name as text that can be stored and compared. A byte that is not valid UTF-8 is written as `\\xfc`.
+    """Converts a file name to text that can be stored and compared. A byte that is invalid UTF-8 becomes `\\xfc`.
 
     The text is in normal form C: macOS writes an accented letter as two characters, other systems as one.
     """
@@ -47,13 +47,13 @@ def readable(name: str) -> str:
 
 @functools.cache
 def alike(name: str) -> str:
-    """A form of `name` that is the same however people write it: without its case, accents and needless blanks."""
+    """Normalises `name` for comparison, by removing case, accents and extra white space."""
     text = unicodedata.normalize("NFKD", readable(name).casefold())
     return " ".join("".join(c for c in text if not unicodedata.combining(c)).split())
 
 
 def safe_name(name: str) -> str:
-    """`name`, if it is a valid folder name on every system; otherwise a similar valid name that ends in a hash."""
+    """Returns `name` if it is a valid folder name on every system, or else a similar valid name that ends in a hash."""
     name = readable(name)
     plain = "".join(c for c in unicodedata.normalize("NFKD", name) if not unicodedata.combining(c))
     safe = _UNSAFE.sub("_", plain).lstrip(".-")[:_MOST_NAME].rstrip(".")

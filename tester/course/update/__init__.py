@@ -5,7 +5,7 @@
     the tree's files ---------------------------+                   |
                     changed_tests.py, missing_methods.py -----------+--report.py--> terminal
 
-A file that the student has not touched since the release is replaced. What the student wrote stays, or is kept aside.
+A file that the student has not touched since the release is replaced. The student's edits stay, or are backed up.
 
 `tester new` (new_command.py) writes the same release into an empty folder, as a small lab (small_lab.py).
 """

@@ -26,28 +26,25 @@ _STAGE = Path(".raftlab", "update")
 
 
 def kept_folder(release: Release) -> str:
-    """Where an update to `release` keeps what students edited. Each release has a folder of its own."""
+    """Returns the folder in which an update to `release` backs up edited files. Each release has its own folder."""
     return f"{KEPT}/{marker_of(release.student, release.files).digest[:8]}"
 
 
 def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
-    """Makes the changes.
-
-    Raises:
-        UsageError: the tree cannot be written.
-    """
+    """Applies `changes` to the tree. Raises `UsageError` if the tree cannot be written."""
     stage = tree.folder / _STAGE
     written = changes.written | {f"{file}{BESIDE}": content for file, content in changes.beside.items()}
     _check_links(tree.folder, [*written, *changes.removed])
     try:
-        shutil.rmtree(stage, ignore_errors=True)  # of an update that was killed
+        shutil.rmtree(stage, ignore_errors=True)  # left by an update that was killed
         for file, content in {**written, MARKER: new_marker(tree, release, changes).text()}.items():
             _write(stage / file, content)
         for file in changes.kept_aside:
             _keep(tree.folder / kept_folder(release) / file, tree.files[file])
         for file in changes.removed:
             remove(tree.folder, file)
-        for file in sorted(written, key=lambda file: file.startswith("tester/")):  # they say which parts are new
+        # tester/ comes last, because a repeated update reads from it which parts the tree already had.
+        for file in sorted(written, key=lambda file: file.startswith("tester/")):
             (tree.folder / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.move(stage / file, tree.folder / file)
         shutil.move(stage / MARKER, tree.folder / MARKER)
@@ -57,15 +54,12 @@ def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
         ) from None
     finally:
         shutil.rmtree(stage, ignore_errors=True)
-        with contextlib.suppress(OSError):  # it has kept runs, or is not there
+        with contextlib.suppress(OSError):  # .raftlab may hold saved runs, or not exist
             stage.parent.rmdir()
 
 
 def _check_links(folder: Path, files: list[str]) -> None:
-    """
-    Raises:
-        UsageError: a folder of the lab is a link to another place, which must not be changed.
-    """
+    """Raises `UsageError` if one of `files` is in a folder that links out of the tree. That place must not change."""
     root = folder.resolve()
     for parent in sorted({(folder / file).parent for file in files}):
         if not parent.resolve().is_relative_to(root):
@@ -73,7 +67,7 @@ def _check_links(folder: Path, files: list[str]) -> None:
 
 
 def new_marker(tree: StudentTree, release: Release, changes: TreeChanges) -> Marker:
-    """The tree's marker after the update: each file as the lab last put it there."""
+    """Returns the tree's marker after the update. It has the hash of each file as the lab last wrote it."""
     files = dict(marker_of(release.student, release.files).files)
     for file, digest in tree.base.items():
         is_skeleton = file.partition("/")[0] in release.student
@@ -95,7 +89,7 @@ def _write(path: Path, content: bytes) -> None:
 
 
 def remove(folder: Path, file: str) -> None:
-    """Removes a file, and the folders above it that have nothing else in them but compiled Python."""
+    """Removes a file, and each of its parent folders that is then empty except for __pycache__."""
     (folder / file).unlink(missing_ok=True)
     for parent in (folder / file).parents:
         if parent == folder or not parent.is_dir() or any(path.name != "__pycache__" for path in parent.iterdir()):

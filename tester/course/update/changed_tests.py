@@ -1,4 +1,4 @@
-"""Says what a release does to the graded tests in a file."""
+"""Describes how a release changes the graded tests in a file."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from tester.engine.canonical_code import canonical
 __all__ = ["changed_tests"]
 
 _MOST = 4
-"""Tests that are named of each kind."""
+"""The most tests that are named for each kind of change."""
 
 
 def changed_tests(before: bytes, after: bytes) -> str:
-    """What has become of the tests: "test_a is now test_b; changed test_c; new test_d, test_e".
+    """Describes the changes to a file's tests: "test_a is now test_b; changed test_c; new test_d, test_e".
 
-    Comments and docstrings do not count. The text is empty if nothing else has changed, or `before` cannot be read.
+    Comments and docstrings do not count. Returns "" if no test has changed, or if the file cannot be parsed.
     """
     try:
         old, new = _tests(before), _tests(after)
@@ -37,7 +37,7 @@ def _some(what: str, tests: list[str]) -> Iterator[str]:
 
 
 def _tests(source: bytes) -> dict[str, str]:
-    """Name -> code of each test, without its name and docstring."""
+    """Returns the canonical code of each test, by name. The code omits the test's name and docstring."""
     tests = {}
     for node in ast.parse(source).body:
         if isinstance(node, ast.FunctionDef) and node.name.startswith("test_"):

@@ -1,4 +1,4 @@
-"""Finds what students are given by the lab that runs this: the release that a tree can be brought up to."""
+"""Finds the release of the running lab: the files that students are given, and that an update installs."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ _RELEASES = "tester.instructor.release.write_release"
 
 
 def current_release(course: Path | None = None) -> Release:
-    """The release of this lab: a student's tree or package is one, and a checkout of the project makes one.
+    """Returns this lab's release. A student's tree or package is read as it is, and a project checkout builds one.
 
     Args:
-        course: the file of a course, whose rules and own parts are to be in it.
+        course: a course file, whose rules and own parts are included in the release.
 
     Raises:
-        UsageError: this lab has none, or cannot make one for a course.
+        UsageError: this lab has no release, or cannot build one for a course.
     """
     marker = marker_in(place_of(LAB, MARKER).parent)
     if marker is not None:
@@ -43,12 +43,12 @@ def current_release(course: Path | None = None) -> Release:
 
 
 def has_solutions() -> bool:
-    """Whether this is the full package or a checkout, not what students are given."""
+    """Whether this is the full package or a project checkout, rather than a release for students."""
     return (LAB / "tester" / "instructor").is_dir()
 
 
 def tree_to_start_from(folder: Path) -> dict[str, bytes]:
-    """The files of a new small lab in `folder`, with the marker.
+    """Returns the files for a new small lab in `folder`, including release.json.
 
     Raises:
         UsageError: this harness cannot make a lab, or not in that folder.

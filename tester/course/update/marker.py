@@ -1,4 +1,4 @@
-"""release.json, the file in a student's tree that lists the files which came from the lab, with their hashes."""
+"""Reads and writes the marker release.json, which lists the lab's files in a student's tree, with their hashes."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ _FORMAT = ("raftlab-release", 1)
 
 @dataclass(frozen=True)
 class Marker:
-    """What the lab put into a tree.
+    """The content of release.json: a record of the files that the lab has written into a tree.
 
     Attributes:
         student: the folders in which students write.
-        files: path -> SHA-256 of the file as it was released.
+        files: the SHA-256 of each file as it was released, by path.
     """
 
     student: tuple[str, ...]
@@ -29,11 +29,9 @@ class Marker:
 
     @property
     def digest(self) -> str:
-        """A hash of all files."""
         return digest_of(self.text())
 
     def text(self) -> bytes:
-        """The content of the file."""
         name, version = _FORMAT
         files = dict(sorted(self.files.items()))
         data = {"format": name, "version": version, "student": list(self.student), "files": files}
@@ -41,17 +39,15 @@ class Marker:
 
 
 def digest_of(content: bytes) -> str:
-    """The hash that a marker has of a file with this content."""
     return hashlib.sha256(content).hexdigest()
 
 
 def marker_of(student: Iterable[str], files: Mapping[str, bytes]) -> Marker:
-    """The marker of a release with these files."""
     return Marker(tuple(student), {file: digest_of(content) for file, content in files.items()})
 
 
 def marker_in(folder: Path) -> Marker | None:
-    """The marker of the tree in `folder`; None if it has no valid one."""
+    """Reads the marker of the tree in `folder`. Returns None if it is missing or invalid."""
     try:
         return read_marker((folder / MARKER).read_bytes())
     except OSError:
@@ -59,7 +55,7 @@ def marker_in(folder: Path) -> Marker | None:
 
 
 def read_marker(text: str | bytes) -> Marker | None:
-    """The marker with this text; None if it is no valid marker."""
+    """Parses a marker. Returns None if `text` is not a valid one."""
     try:
         data = json.loads(text)
     except ValueError:

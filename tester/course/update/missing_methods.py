@@ -1,4 +1,4 @@
-"""Finds what a student's code lacks and a release's tests may call: names that are new in the skeletons."""
+"""Finds the names that a release's skeletons define and a student's code lacks. The release's tests may call them."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ __all__ = ["missing_methods"]
 
 
 def missing_methods(skeletons: Mapping[str, bytes], own: Mapping[str, bytes]) -> dict[str, str]:
-    """What `skeletons` define, and `own` does not: such as Raft.transfer -> the sentence that says what it must do.
+    """Finds the public names, such as Raft.transfer, that `skeletons` define and `own` does not.
 
-    Both are the modules of one package, path -> source. Where a class of `own` inherits something, or a module is half
-    written, each word that occurs anywhere in `own` counts as defined.
+    Returns each name with the skeleton's sentence about what it must do. Both arguments hold the sources of one
+    package, by path. If a class in `own` has a base class, or a module cannot be parsed, every word that occurs
+    anywhere in `own` counts as defined.
     """
     anywhere = {word for source in own.values() for word in re.findall(r"\w+", source.decode(errors="replace"))}
     classes = _members_of_classes(own)
@@ -32,7 +33,7 @@ def missing_methods(skeletons: Mapping[str, bytes], own: Mapping[str, bytes]) ->
 
 
 def _members_of_classes(own: Mapping[str, bytes]) -> dict[str, set[str]]:
-    """The members of each class that inherits nothing; no classes if a module cannot be parsed."""
+    """Returns the public members of each class that has no base class. Returns {} if a module cannot be parsed."""
     try:
         nodes = [node for source in own.values() for node in ast.walk(ast.parse(source))]
     except (SyntaxError, ValueError):
@@ -42,7 +43,7 @@ def _members_of_classes(own: Mapping[str, bytes]) -> dict[str, set[str]]:
 
 
 def _defined_by(node: ast.AST) -> Iterator[str]:
-    """The public names that a statement defines."""
+    """Yields the public names that a statement defines."""
     match node:
         case ast.FunctionDef(name=name) | ast.ClassDef(name=name) | ast.AnnAssign(target=ast.Name(id=name)):
             names = [name]
@@ -54,7 +55,7 @@ def _defined_by(node: ast.AST) -> Iterator[str]:
 
 
 def _todo(node: ast.AST) -> str:
-    """The sentence in the NotImplementedError of a method that students write; "" for anything else."""
+    """Returns the message of the NotImplementedError in a stub that students complete, or "" if there is none."""
     for each in ast.walk(node):
         match each:
             case ast.Call(func=ast.Name(id="NotImplementedError"), args=[ast.Constant(value=str(text))]):

@@ -1,4 +1,4 @@
-"""`tester new`: makes a lab to work in, which is what students are given."""
+"""`tester new`: creates a lab to work in, with the files that students are given."""
 
 from __future__ import annotations
 
@@ -23,7 +23,6 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command("new", epilog="Exit codes: 0 made, 2 a usage error, 3 a harness error.")(new)
 
 
@@ -59,7 +58,10 @@ def new(
 
 
 def _first_commands(environment: Path) -> list[tuple[str, str]]:
-    """Returns (command, remark) up to the first test. Under pipx or uvx, this package's pytest is not on the PATH."""
+    """Returns (command, remark) for each step from a new lab to its first test.
+
+    The lab needs its own environment, because under pipx or uvx this package's pytest is not on the PATH.
+    """
     first = "pytest -m 2A", "fails, and says what to write first"
     scripts = rf"{environment.name}\Scripts\activate" if os.name == "nt" else f". {environment.name}/bin/activate"
     activate = scripts, "also in each new shell"

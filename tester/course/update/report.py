@@ -1,4 +1,4 @@
-"""Tells a student what an update changes, file by file, and what is left to them."""
+"""Describes to a student what an update changes, file by file, and what they must do themselves."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from tester.parts import part_of
 __all__ = ["report"]
 
 _MOST = 5
-"""Files of a folder with the lab's code that are listed one by one."""
+"""If more files than this change in one of the harness's folders, they are counted instead of listed."""
 
 
 def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:
-    """The lines to print. They are right before the update and after it."""
+    """Yields the lines to print. They are valid both before and after the update is applied."""
     yield from _listed("new", changes.added)
     yield from _listed("changed", changes.written.keys() - changes.added, _tests(tree, changes))
     yield from _listed("removed", changes.removed)
@@ -53,7 +53,7 @@ def _decides_points(file: str) -> bool:
 
 
 def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:
-    """What is said of the files that are kept aside, also by an update that was interrupted."""
+    """Yields the lines about edited files that are backed up, including those from an interrupted update."""
     place = kept_folder(release)
     if not tree.has_marker:
         count = len(changes.kept_aside)
@@ -71,7 +71,7 @@ def _paragraph(title: str, lines: Collection[str]) -> Iterator[str]:
 
 
 def _listed(what: str, files: Iterable[str], remarks: Mapping[str, str] | None = None) -> Iterator[str]:
-    """A line for each file; one for all files of a folder with much of the lab's code."""
+    """Yields a line for each file. A harness folder with more than `_MOST` files gets a single line."""
     files = sorted(files)
     of_code = Counter(folder for file in files if (folder := file.partition("/")[0]) in HARNESS)
     for file in files:
@@ -83,7 +83,7 @@ def _listed(what: str, files: Iterable[str], remarks: Mapping[str, str] | None =
 
 
 def _tests(tree: StudentTree, changes: TreeChanges) -> dict[str, str]:
-    """What becomes of the graded tests in each file that changes."""
+    """Returns a remark for each test file whose graded tests change, by path."""
     changed = {file: tree.files[file] for file in changes.written if file.startswith("tests/") and file in tree.files}
     said = {file: changed_tests(before, changes.written[file]) for file, before in changed.items()}
     return {file: f": {text}" for file, text in said.items() if text}

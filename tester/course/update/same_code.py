@@ -10,7 +10,7 @@ __all__ = ["same_code"]
 
 
 def same_code(one: bytes, other: bytes) -> bool:
-    """Whether two modules do the same, text for text. False if one of them cannot be parsed."""
+    """Whether two modules have the same code, ignoring comments and docstrings. False if either cannot be parsed."""
     try:
         return canonical(ast.parse(one)) == canonical(ast.parse(other))
     except (SyntaxError, ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""The tree that is updated: what is in it, and what the lab once put there."""
+"""Reads the student's tree that is to be updated: its current files, and the record of those that the lab wrote."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ __all__ = ["StudentTree", "is_small", "read_tree"]
 
 @dataclass(frozen=True)
 class StudentTree:
-    """A tree that somebody works in.
+    """A lab folder that a student works in.
 
     Attributes:
-        base: path -> hash of each file as the lab last put it there; "" if that is not known.
-        files: path -> content, of the lab's files, the graded tests and the students' folders.
-        student: the folders in which students write, by the tree's marker.
-        has_marker: whether it is known what the lab put there.
+        base: the hash of each file as the lab last wrote it, by path. An unknown hash is "".
+        files: the current contents of the lab's files, the graded tests and the student folders, by path.
+        student: the folders in which students write, according to the tree's marker.
+        has_marker: whether the tree's release.json was found, in the folder or in its git history.
     """
 
     folder: Path
@@ -40,7 +40,7 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
         student: the folders in which students write.
 
     Raises:
-        UsageError: this is no student's tree, or a file of it cannot be read.
+        UsageError: `folder` is not a student's tree, or one of its files cannot be read.
     """
     if not folder.is_dir():
         raise UsageError(f"there is no folder {folder}")
@@ -62,13 +62,13 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
 
 
 def is_small(folder: Path) -> bool:
-    """Whether `folder` was made as a small lab. A whole tree stays one, even if its harness was deleted."""
+    """Whether `folder` is a small lab, whose harness is a wheel. A full tree with a deleted harness is not one."""
     marker = marker_in(folder)
     return any(file.startswith(f"{WHEELS}/") for file in marker.files) if marker else (folder / WHEELS).is_dir()
 
 
 def _marker_in_git(folder: Path) -> Marker | None:
-    """The marker that was last committed: somebody may have deleted it since."""
+    """Returns the last committed marker, in case somebody has deleted the file since. Returns None if there is none."""
     try:
         last = _git(folder, "log", "-1", "--diff-filter=AM", "--format=%H", "--", MARKER).decode().strip()
         return read_marker(_git(folder, "show", f"{last}:./{MARKER}")) if last else None

@@ -47,11 +47,11 @@ class Wheel:
 
     @property
     def files(self) -> dict[str, bytes]:
-        """All members; those that come from the tree have their paths there."""
+        """The contents of all members, under the paths that they have in a student's tree."""
         return {path.removeprefix(f"{MATERIAL}/"): content for path, content in self.members.items()}
 
     def packed(self) -> bytes:
-        """The content of its file."""
+        """Returns the bytes of the .whl file."""
         packed = io.BytesIO()
         with zipfile.ZipFile(packed, "w") as archive:
             for path, content in self.members.items():
@@ -61,11 +61,7 @@ class Wheel:
         return packed.getvalue()
 
     def write(self, folder: Path) -> Path:
-        """Writes the wheel into `folder`; returns its path.
-
-        Raises:
-            UsageError: it cannot be written.
-        """
+        """Writes the wheel into `folder`, and returns its path. Raises `UsageError` if it cannot be written."""
         with on_os_error(f"the wheel cannot be written into {folder}"):
             folder.mkdir(parents=True, exist_ok=True)
             (folder / self.name).write_bytes(self.packed())
@@ -73,11 +69,7 @@ class Wheel:
 
 
 def read_wheel(name: str, content: bytes) -> Wheel:
-    """The wheel whose file has this content.
-
-    Raises:
-        UsageError: it is damaged.
-    """
+    """Unpacks the bytes of a .whl file. Raises `UsageError` if they are damaged."""
     try:
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
             return Wheel(name, {path: archive.read(path) for path in archive.namelist()})
@@ -86,7 +78,7 @@ def read_wheel(name: str, content: bytes) -> Wheel:
 
 
 def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
-    """The wheel of a tree. Its version ends in a hash of the tree, since pip skips a version that it has installed.
+    """Builds the wheel of a tree. Its version ends in a hash of the tree, since pip skips a version already installed.
 
     Raises:
         UsageError: the tree's pyproject.toml is missing or damaged.

@@ -1,4 +1,4 @@
-"""`tester update`: brings a student's tree up to this lab."""
+"""`tester update`: updates a student's tree to the version of the running lab."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ from tester.parts import part_of
 __all__ = ["register", "update_tree"]
 
 _DRIFT = "tester.instructor.release.drift"
-"""Students do not have this module."""
+"""The module that compares a lab with its course. Students do not have it."""
 
 
 def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
-    """Updates the tree in `folder`, and says what changes.
+    """Updates the tree in `folder`, and prints what changes.
 
     Args:
-        dry_run: whether only to say what would change.
-        restore: whether to add also files that the tree does without.
-        course: the file of a course, whose rules and own parts are renewed too.
+        dry_run: whether to only print the changes, and write nothing.
+        restore: whether to add files that the course left out or that somebody deleted.
+        course: a course file, whose rules and own parts are updated too.
 
     Raises:
         UsageError: the tree cannot be updated.
@@ -71,12 +71,12 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
 
 
 def _behind_course(folder: Path) -> list[str]:
-    """Returns how the instructor's tree in `folder` differs from her course, which this update does not renew."""
+    """Returns warnings if an instructor's tree in `folder` differs from the course, which this update leaves alone."""
     return [*importlib.import_module(_DRIFT).drift_from_course(folder)] if has_solutions() else []
 
 
 def _with_own_parts(release: Release, tree: StudentTree) -> Release:
-    """A release without a course knows nothing of the parts that the tree's course has added: they stay as they are."""
+    """Adjusts a `release` that has no course, so that the parts which the tree's course has added stay unchanged."""
     if COURSE in release.files or COURSE not in tree.base:
         return release
     packages = [each for each in tree.student if each not in release.student]
@@ -97,7 +97,7 @@ def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping
 
 
 def _course(folder: Path, changes: TreeChanges) -> Iterator[str]:
-    """What is wrong with the course's rules now: they may name a test that has another name."""
+    """Yields a warning if the tree's course.toml does not load with this lab, for example after a test was renamed."""
     if (folder / COURSE).is_file() and COURSE not in changes.written:
         try:
             load_course(folder / COURSE)
@@ -106,7 +106,6 @@ def _course(folder: Path, changes: TreeChanges) -> Iterator[str]:
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command("update", epilog="Exit codes: 0 up to date, 2 a usage error, 3 a harness error.")(update_command)
 
 

@@ -14,10 +14,12 @@ __all__ = ["write_tree"]
 
 
 def write_tree(tree: Mapping[str, bytes], out: Path, earlier: Collection[str] = ()) -> None:
-    """Writes the whole tree into a temporary folder, then replaces the `earlier` files: a full disk does them no harm.
+    """Writes `tree` into `out`, and removes the `earlier` files.
+
+    All files go to a temporary folder first, so a full disk does not damage the earlier files.
 
     Raises:
-        UsageError: it cannot be written.
+        UsageError: `out` cannot be written.
     """
     try:
         _write(tree, out, earlier)
