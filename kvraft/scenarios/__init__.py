@@ -5,15 +5,15 @@
             └──> history.jsonl ──> linearizable?    nothing lost?    answered again in time?
 
     plans.py                       the scenarios, and their plans, which are drawn from a seed
-    faults.py                      the faults, each with its end
-    member_changes.py              what an operator does in the faults that change the members
-    proxy.py, network.py           bad links between nodes, and from clients to nodes
-    faulty_node.py, clock.py, disk.py   a node whose disk, clock and processor can be made bad
+    faults.py                      the faults, and how each is undone
+    member_changes.py              the operator's steps in faults that change the members
+    proxy.py, network.py           faulty links between nodes, and from clients to nodes
+    faulty_node.py, clock.py, disk.py   a node with injectable faults of its disk, clock and processor
     nodes.py                       the processes of all nodes
     direct_reads.py                gets that are sent to every node, even one that does not lead
     recording.py, verdict.py       what clients saw, and whether it is linearizable
     outcome.py                     which properties held
-    driver.py                      a run
+    driver.py                      runs a scenario
     display.py, report.py, page/   the output on the terminal, and as a page
     commands.py                    the command line
 

@@ -1,8 +1,8 @@
 """A clock that can run fast or slow, and jump. It replaces `time.monotonic` and `time.time` in a process.
 
-Everything in a node gets the time from `time.monotonic`: the rules of raft/, the node, its event loop. So that is
-replaced once for the whole process, and the sleeps of the event loop are adjusted. The clocks that gRPC and the kernel
-use are not affected.
+Everything in a node reads the time from `time.monotonic`: the code in raft/, the node and its event loop. It is enough,
+then, to replace that function for the whole process and to scale the event loop's sleeps. The clocks of gRPC and the
+kernel are not affected.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ class SkewedClock:
     """A clock that runs like this machine's until it is changed. Any thread may read it, but only one may change it."""
 
     def __init__(self) -> None:
-        # The time is base + (now - since) * rate. They are in one tuple, so that a reader gets three that fit together.
+        # (since, base, rate): the time is base + (now - since) * rate. One tuple, so that updates are atomic.
         self._line = (_monotonic(), _monotonic(), 1.0)
         self._wall_offset = 0.0
 
     @property
     def rate(self) -> float:
-        """How many of its seconds pass in a real second."""
+        """The number of this clock's seconds that pass in one real second."""
         return self._line[2]
 
     def monotonic(self) -> float:
@@ -45,34 +45,30 @@ class SkewedClock:
         return _wall() + self._wall_offset
 
     def run_at(self, rate: float) -> None:
-        """Makes the clock run at `rate`.
-
-        Raises:
-            ValueError: `rate` is not more than 0.
-        """
+        """Makes the clock run at `rate` from now on. Raises ValueError unless `rate` is positive and finite."""
         if not 0 < rate < float("inf"):
             raise ValueError(f"a clock's rate must be more than 0, not {rate!r}")
         self._line = (_monotonic(), self.monotonic(), rate)
 
     def jump(self, seconds: float) -> None:
-        """Sets the clock ahead by `seconds`. Below 0, only `time.time` goes back: a monotonic clock never does."""
+        """Moves the clock ahead by `seconds`. A negative jump affects only `time.time`, not the monotonic clock."""
         self._wall_offset += seconds
         if seconds > 0:
             self._line = (_monotonic(), self.monotonic() + seconds, self.rate)
 
     def install(self) -> None:
-        """Replaces the functions of the module `time` in this process, until it ends."""
+        """Patches the module `time` to use this clock for the rest of the process's life."""
         time.monotonic = self.monotonic
         time.monotonic_ns = self.monotonic_ns
         time.time = self.wall
 
     def new_event_loop(self) -> asyncio.AbstractEventLoop:
-        """An event loop whose timers follow this clock."""
+        """Returns an event loop whose timers follow this clock."""
         return asyncio.SelectorEventLoop(_Selector(self))
 
 
 class _Selector(selectors.DefaultSelector):
-    """Waits until `timeout` has passed on the clock, not in real time."""
+    """A selector that measures `timeout` on the skewed clock instead of in real time."""
 
     def __init__(self, clock: SkewedClock) -> None:
         super().__init__()

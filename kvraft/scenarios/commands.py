@@ -29,7 +29,6 @@ HELD, BROKEN, UNDECIDED = 0, 1, 3
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command()(scenario)
 
 
@@ -73,8 +72,8 @@ def scenario(
         kvraft scenario leader-churn --seconds 30
 
     The plan of faults is drawn from the seed. All operations of the clients are
-    recorded, and checked for linearizability. Ctrl-C ends the run early, with a
-    verdict on the time until then.
+    recorded, and checked for linearizability. Ctrl-C ends the run early, and the
+    verdict then covers the part that ran.
 
     Exit codes: 0 every property held; 1 one was violated; 2 misuse; 3 the run
     itself failed, or a property could not be decided.
@@ -112,7 +111,7 @@ def run_scenario(
     Raises:
         UsageError: the options do not fit together, or `keep` is not empty.
         HarnessError: the run itself failed.
-        OSError: of the file system.
+        OSError: a file could not be written.
     """
     console = display.console(stderr=True)
     is_kept = keep is not None

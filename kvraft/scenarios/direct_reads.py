@@ -1,7 +1,7 @@
 """Sends gets to every node directly, including a deposed leader that still thinks it leads.
 
-Clients turn away from a node that is cut off, so they would hardly notice its wrong answers. Only answers are recorded:
-a get that was refused or not answered shows nothing, and changes nothing.
+Normal clients leave a node that is cut off, so they would rarely see its wrong answers. Only answered gets are
+recorded, since a get that was refused or timed out proves nothing and changes nothing.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ RECONNECT_SECONDS = 0.2
 
 
 class Probes:
-    """Asks each of `addresses` from `start` until `close`, on a thread of its own.
+    """Keeps sending gets to each of `addresses` from `start` until `close`, on its own thread.
 
     Args:
         reads: how gets are answered: index, lease or log.
@@ -46,7 +46,7 @@ class Probes:
         self._thread.start()
 
     def close(self) -> None:
-        """Stops asking, and waits for the gets under way."""
+        """Stops sending gets, and waits for those under way."""
         self._over.set()
         if self._thread.ident is not None:
             self._thread.join()

@@ -13,10 +13,10 @@ __all__ = ["BadDisk", "FaultyFiles"]
 
 
 class BadDisk:
-    """What is wrong with a disk. One thread may change it, and any may read it.
+    """The current faults of a disk. One thread may change them, and any thread may read them.
 
     Attributes:
-        delay: seconds that each fsync takes in addition.
+        delay: the extra seconds that each fsync takes.
         is_full: whether writes fail because the disk is full.
     """
 
@@ -26,7 +26,7 @@ class BadDisk:
 
 
 class FaultyFiles(RealFiles):
-    """The directory at `directory`, on `disk`."""
+    """A real directory whose writes and fsyncs suffer the faults of `disk`."""
 
     def __init__(self, directory: str | os.PathLike[str], disk: BadDisk) -> None:
         super().__init__(directory)
@@ -42,8 +42,6 @@ class FaultyFiles(RealFiles):
 
 
 class FaultyFile:
-    """A file of `FaultyFiles`."""
-
     def __init__(self, file: OpenFile, name: str, disk: BadDisk) -> None:
         self._file, self._name, self._disk = file, name, disk
 

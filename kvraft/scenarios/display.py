@@ -23,14 +23,13 @@ __all__ = ["View", "print_outcome", "print_plan"]
 REFRESH_SECONDS = 0.25
 PLAIN_SECONDS = 2.0
 TELL_SECONDS = 0.5
-"""Time after the end of a second until the clients have reported it."""
+"""How long the clients may take to report a second of load after it has ended."""
 
 MOST_STEPS = 20
-"""Most faults that are listed, both before the run and in the table at the end."""
+"""The maximum number of faults listed in the plan and in the final table."""
 
 
 def print_plan(console: Console, run: Run) -> None:
-    """Prints the settings of the run, and its plan."""
     options = run.options
     console.print(Text(f"{run.scenario.name}: {run.scenario.shows}", style="bold"), soft_wrap=True)
     rate = f"{options.rate:g} op/s" if options.rate else "as fast as they can"
@@ -50,7 +49,7 @@ def _when(step: Step) -> str:
 
 
 class View:
-    """The display while the run goes on: the `tick` for `run.run`. Use it in a `with` statement."""
+    """Displays the progress of a run. Use it in a `with` statement, and pass it to `run.run` as `tick`."""
 
     def __init__(self, console: Console, run: Run) -> None:
         self._console, self._run = console, run
@@ -163,7 +162,7 @@ class View:
         return progress.phase + (", stopping" if self._run.stop.is_set() and progress.phase == "running" else "")
 
     def _numbers(self) -> tuple[float, int]:
-        """Answers a second in the last two seconds, and the number of operations that have failed so far."""
+        """Returns the answers per second over the last two seconds, and the number of failed operations so far."""
         recording = self._run.recording
         told = self._told_seconds()
         recent = [recording.second(number).done for number in range(max(told - 2, 0), told)]
@@ -171,7 +170,7 @@ class View:
         return (sum(recent) / len(recent) if recent else 0.0), failed
 
     def _told_seconds(self) -> int:
-        """How many seconds of the load the clients have reported, which they do soon after the end of each."""
+        """Returns the number of whole seconds of load that the clients have had time to report."""
         return max(int(min(self._run.progress.elapsed, self._run.options.seconds) - TELL_SECONDS), 0)
 
 

@@ -1,4 +1,4 @@
-"""A run of a scenario: a cluster of processes, clients, faults by the plan, and the verdict.
+"""Runs a scenario: starts a cluster of processes and its clients, injects the planned faults, and judges the result.
 
 plan ──> faults ──> network (proxy), nodes ──roles──┐
                         │                           ├──> Outcome
@@ -63,10 +63,10 @@ class Options:
     Attributes:
         seconds: how long the load lasts.
         rate: operations a second; None: as many as the clients can do.
-        recover_within: how long the cluster may take to answer again, in longest election timeouts.
-        module: the program of the nodes.
+        recover_within: how long the cluster may take to answer again, as a multiple of the longest election timeout.
+        module: the Python module that the nodes run.
         read_share: the share of gets among the operations. With 0, each client writes keys of its own.
-        upgrade_from: a folder with the packages of the release that the nodes run until they are upgraded.
+        upgrade_from: a folder with an earlier release, which the nodes run until they are upgraded.
 
     Raises:
         UsageError: a value is out of its bounds.
@@ -95,7 +95,7 @@ class Options:
             raise UsageError(f"recover_within must be more than 0, not {self.recover_within:g}")
 
     def load(self) -> Load:
-        """The load of the clients. Raises: UsageError."""
+        """Returns the clients' load for these options. Raises UsageError if they are invalid."""
         return Load(
             clients=self.clients,
             connections=min(self.clients, 8),
@@ -120,7 +120,8 @@ class Progress:
     Attributes:
         phase: what the run is doing, in a few words.
         began_at: when the load began, as time.monotonic(); 0.0: it has not begun.
-        active: the faults under way. happened: all that have begun.
+        active: the faults under way.
+        happened: all faults that have begun.
         checked: (slices of the history that have been checked, all slices).
     """
 
@@ -136,7 +137,9 @@ class Progress:
 
 
 class Run:
-    """One run, in `folder`. Create it, then call `run()`. `stop.set()` ends it early, with a verdict on what ran.
+    """One run of a scenario, with its files in `folder`. Start it with `run()`.
+
+    `stop.set()` ends the run early. The verdict then covers the part that ran.
 
     Args:
         is_temporary: whether `folder` is to be removed if this process is killed.
@@ -156,7 +159,7 @@ class Run:
     def __init__(self, scenario: Scenario, options: Options, folder: Path, *, is_temporary: bool = False) -> None:
         self.scenario, self.options, self.folder = scenario, options, folder
         self._is_temporary = is_temporary
-        self.load = options.load()  # first, since it refuses infinite seconds, for which a plan would have no end
+        self.load = options.load()  # first, since it rejects infinite seconds, which would make the plan endless
         self.plan = make_plan(
             scenario,
             seed=options.seed,
@@ -287,8 +290,9 @@ class Run:
             thread.join()
 
     def _one(self, step: Step) -> None:
-        """Does one fault, from its beginning to its end."""
-        # While another node is still starting, this fault might leave no majority. Faults that wait keep apart.
+        """Runs one fault from beginning to end. A survivable fault first waits until it is safe to begin."""
+        # While another node is still starting, this fault might leave no majority. Delayed faults also wait for each
+        # other, unless the plan has them overlap.
         if step.survivable:
             with self._turn:
                 while self.nodes.are_starting() or self._is_behind(step):
@@ -302,7 +306,7 @@ class Run:
                 self._under_way.remove(step)
 
     def _is_behind(self, step: Step) -> bool:
-        """Whether a fault is under way that the plan does not let overlap with `step`."""
+        """Whether a running fault conflicts with `step`, because the plan does not have the two overlap."""
         return any(
             other.at + other.seconds <= step.at or step.at + step.seconds <= other.at for other in self._under_way[:]
         )
@@ -335,7 +339,7 @@ class Run:
                 self.progress.active.remove(happened)
 
     def _settle(self, tick: Callable[[], Any]) -> Promise:
-        """Ends all faults. The property: all nodes then get all committed entries."""
+        """Ends all faults, and checks the property that all nodes then apply all committed entries."""
         self.progress.phase = "waiting until all nodes have caught up"
         began = time.monotonic()
         self.network.heal()
@@ -354,7 +358,7 @@ class Run:
         )
 
     def _read_all(self, tick: Callable[[], Any]) -> Promise:
-        """Reads every key that was written, for the history. The property: no acknowledged write is lost."""
+        """Reads every written key into the history, and checks the property that no acknowledged write is lost."""
         lost: list[str] = []
         unread: list[str] = []
         keys = sorted(self.recording.acknowledged)

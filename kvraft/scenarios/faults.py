@@ -1,7 +1,7 @@
-"""The faults that a scenario can do to a cluster.
+"""The faults that a scenario can inject into a cluster.
 
-Each fault is a generator. It does its harm, yields once or several times how many seconds to wait, and undoes the harm
-when it is closed. So the harm is undone however the run ends.
+Each fault is a generator. It injects the fault, yields a number of seconds to wait (once or several times), and undoes
+the fault when it ends or is closed. The fault is therefore undone however the run ends.
 """
 
 from __future__ import annotations
@@ -42,12 +42,11 @@ class Step:
     survivable: bool = True
 
     def as_json(self) -> dict[str, Any]:
-        """The attributes by name."""
         return asdict(self)
 
 
 class World(Protocol):
-    """The cluster that the faults are done to."""
+    """The cluster into which faults are injected."""
 
     @property
     def nodes(self) -> Nodes: ...
@@ -65,7 +64,7 @@ class Fault:
 
     Attributes:
         text: its description, with {target}, {strength} and {percent} to fill in.
-        run: does it to the target nodes.
+        run: the generator function that injects the fault into the target nodes.
         mark: the word by which the display marks these nodes during the fault.
     """
 
@@ -75,7 +74,7 @@ class Fault:
 
 
 def describe(step: Step, targets: list[int] | None = None) -> str:
-    """Describes a step, with the nodes that it was done to, if they are known."""
+    """Describes a step in words, including the numbers of its `targets` if they are given."""
     target = {"leader": "the leader", "follower": "a follower", "node": "a node", "all": "all nodes"}.get(step.target)
     if target is None:
         target = "a minority with the leader" if step.target == "minority" else f"node {step.target}"
@@ -85,7 +84,7 @@ def describe(step: Step, targets: list[int] | None = None) -> str:
 
 
 def targets_of(world: World, step: Step, choice: random.Random) -> list[int]:
-    """The nodes that `step.target` means at this moment."""
+    """Resolves `step.target`, such as "leader", to node numbers for the cluster's current state."""
     every = list(range(len(world.nodes)))
     if step.target == "all":
         return every
@@ -107,7 +106,7 @@ def targets_of(world: World, step: Step, choice: random.Random) -> list[int]:
 
 
 def _of_nodes(do: Callable[[Nodes, int], object], undo: Callable[[Nodes, int], object]) -> Harm:
-    """A fault that does something to each target, and undoes it at its end."""
+    """Returns a fault that calls `do` for each target node at its beginning, and `undo` at its end."""
 
     def run(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
         try:
@@ -140,9 +139,9 @@ def _leave(world: World, targets: list[int], step: Step, choice: random.Random) 
 
 
 def _ways(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, incoming: bool = True) -> Harm:
-    """A fault that sets `field` of the ways between the targets and the other nodes.
+    """Returns a fault that sets the condition `field` to `value` on the links between the targets and other nodes.
 
-    `cut`: whether it also resets the connections, for a fault that only affects new ones.
+    With `cut` it also resets existing connections, for conditions that affect only new ones.
     """
 
     def run(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
@@ -165,7 +164,7 @@ def _ways(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, i
 
 
 def _flap(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    """Blocks random links again and again, a share `strength` of all each time. Some are reset when they come back."""
+    """Repeatedly blocks a random share (`strength`) of the links. Some connections are reset after being unblocked."""
     network = world.network
     left = step.seconds
     try:
@@ -234,7 +233,7 @@ def _empty_disk(nodes: Nodes, node: int) -> None:
 
 
 def _skew(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    """Gives each clock a rate of its own. Two of them get the highest and the lowest rate that `strength` allows."""
+    """Gives each clock a random rate within `strength` of 1. Two of the clocks get the extreme rates."""
     rates = [1 + step.strength, 1 - step.strength]
     rates += [1 + choice.uniform(-step.strength, step.strength) for _ in targets]
     order = choice.sample(targets, len(targets))

@@ -1,4 +1,4 @@
-"""`kvraft serve` with faults: a node as a process, whose disk, clock and processor can be made bad while it runs.
+"""`kvraft serve` with fault injection: a node process whose disk, clock and processor can be impaired at run time.
 
     driver --lines of JSON, stdin--> {"disk_delay": 0.05}, {"clock_rate": 1.2}, …
            <--lines of JSON, stdout-- {"role": "leader", "term": 3}, {"applied": 812, …}
@@ -42,10 +42,10 @@ class Surroundings:
         self.clock = SkewedClock()
         self.disk = BadDisk()
         self.busy = 0.0
-        """The share of the time in which the node gets no processor time."""
+        """The share of the time during which the node gets no CPU."""
 
     def change(self, **what: Any) -> None:
-        """Changes the surroundings by name. Raises: ValueError: the name is unknown, or the value is not possible."""
+        """Applies settings such as `disk_delay=0.05`. Raises ValueError for an unknown name or an invalid value."""
         for name, value in what.items():
             if name == "disk_delay":
                 self.disk.delay = float(value)
@@ -63,7 +63,7 @@ class Surroundings:
                 raise ValueError(f"a node's surroundings have no {name!r}")
 
     async def stutter(self) -> None:
-        """Keeps the event loop from running for the share `busy` of the time, as on a busy machine."""
+        """Blocks the event loop for the share `busy` of the time, as on an overloaded machine."""
         while True:
             await asyncio.sleep(STUTTER_SECONDS * (1 - self.busy))
             if self.busy:
@@ -71,7 +71,7 @@ class Surroundings:
 
 
 class _Told(Listener):
-    """Tells the driver of changes of role, of snapshots and of failures."""
+    """Reports role changes, snapshots and failures to the driver."""
 
     def role_changed(self, role: str, term: int, leader: int | None) -> None:
         _tell(role=role, term=term)

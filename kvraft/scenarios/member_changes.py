@@ -1,6 +1,6 @@
-"""What an operator does when members change: removes and adds nodes, and waits until the new ones vote.
+"""The operator's steps in a membership change: removing nodes, adding nodes, and waiting until the new ones vote.
 
-One fault at a time changes the members. If a second disk were lost before the first is replaced, a majority might be.
+Only one fault at a time changes the members. Losing a second disk before the first is replaced could lose the majority.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from labrpc.errors import HarnessError
 __all__ = ["lost", "removed"]
 
 CHANGE_SECONDS = 60.0
-"""A change is asked for again and again for so long: other faults may keep the cluster from making it."""
+"""How long a membership change is retried. Other faults may block it for a while."""
 
 
 @contextlib.contextmanager
 def lost(nodes: Nodes, place: int) -> Iterator[None]:
-    """Destroys a node. After the block a new member replaces it. Raises: HarnessError: that took too long."""
+    """Destroys a node, and replaces it with a new member after the block. Raises HarnessError on a timeout."""
     with nodes.changing:
         member = nodes.retire(place)
         nodes.destroy(place)
@@ -33,7 +33,11 @@ def lost(nodes: Nodes, place: int) -> Iterator[None]:
 
 @contextlib.contextmanager
 def removed(nodes: Nodes, places: list[int]) -> Iterator[None]:
-    """Removes nodes and lets them run. After the block new members take their places. Raises: HarnessError."""
+    """Removes nodes from the cluster but leaves them running. After the block, replaces them with new members.
+
+    Raises:
+        HarnessError: a change has timed out.
+    """
     with nodes.changing:
         for place in places:
             _change(nodes, nodes.retire(place), "")

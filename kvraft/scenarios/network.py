@@ -1,6 +1,7 @@
 """The network of a run: starts the process of the proxy, and sends it commands.
 
-The ends of a link have names: the nodes are "0", "1", and so on, and all clients together are "clients".
+A link is a pair (source, target) and carries one direction of traffic. Its ends have names: the nodes are "0", "1", and
+so on, and all clients together are "clients".
 """
 
 from __future__ import annotations
@@ -25,11 +26,11 @@ CLIENTS = "clients"
 
 
 class Counts(NamedTuple):
-    """What a proxy has counted.
+    """The proxy's statistics.
 
     Attributes:
-        ways: for each way, such as "0->1", the "bytes" that came through and the "connections" that were opened.
-        late: when the machine held the proxy up, in time.monotonic() seconds, and for how long.
+        ways: for each link, such as "0->1", the "bytes" that came through and the "connections" that were opened.
+        late: the proxy's stalls, as (start in time.monotonic() seconds, duration).
     """
 
     ways: dict[str, dict[str, int]]
@@ -37,17 +38,17 @@ class Counts(NamedTuple):
 
 
 class Network:
-    """A proxy in every link between nodes, and in every link from clients to a node. Any thread may call it.
+    """Controls the proxy that carries all links between nodes and from clients to nodes. Any thread may call it.
 
     Args:
         addresses: the addresses on which the nodes listen.
         seed: the seed of the random delays.
-        folder: a folder that the proxy removes if this process dies; None: none.
+        folder: an optional folder that the proxy removes if this process dies.
 
     Attributes:
         dial: for each node, the addresses at which it reaches the others.
         fronts: the address at which clients reach each node.
-        faults: the conditions of every way that has a fault, by (source, target).
+        faults: the conditions of every link that has a fault, by (source, target).
 
     Raises:
         HarnessError: the proxy has ended.
@@ -70,7 +71,7 @@ class Network:
         self.faults: dict[tuple[str, str], Conditions] = {}
 
     def change(self, ways: Iterable[tuple[str, str]], **conditions: Any) -> None:
-        """Changes some of the conditions of `ways`, which are pairs (source, target)."""
+        """Sets the given fields of `Conditions` on each link, which is a pair (source, target)."""
         changes = []
         with self._mu:
             for way in ways:
@@ -83,7 +84,7 @@ class Network:
         self._ask(set=as_json(changes))
 
     def cut(self, ways: Iterable[tuple[str, str]]) -> None:
-        """Resets the connections that the source of each of `ways` has opened to the target."""
+        """Resets the connections that each link's source has opened to its target."""
         self._ask(cut=list(ways))
 
     def heal(self) -> None:
@@ -93,17 +94,16 @@ class Network:
         self._ask(set=as_json((*way, PLAIN) for way in ways))
 
     def between(self, side: Iterable[str]) -> list[tuple[str, str]]:
-        """The ways, in both directions, between the nodes in `side` and the others."""
+        """Returns the links, in both directions, between the nodes in `side` and the other nodes."""
         inside = set(side)
         outside = [end for end in self.ends if end not in inside]
         return [way for a in sorted(inside) for b in outside for way in ((a, b), (b, a))]
 
     def all(self) -> list[tuple[str, str]]:
-        """All ways between nodes."""
+        """Returns all links between nodes, in both directions."""
         return [(a, b) for a in self.ends for b in self.ends if a != b]
 
     def counts(self) -> Counts:
-        """What the proxy has counted so far."""
         found = self._ask(counts=True)
         return Counts(found["ways"], [(float(at), float(seconds)) for at, seconds in found["late"]])
 

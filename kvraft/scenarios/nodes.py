@@ -1,6 +1,7 @@
-"""The processes of a run's nodes: starts, stops and changes them, and keeps what they report.
+"""Starts, stops and changes the node processes of a run, and keeps their latest reports.
 
-A node is named by its place, which has an address and a directory. A new member takes the place of a former one.
+A node is identified by its place: a numbered slot with an address and a directory. A new member takes over the place of
+a former one, so a node's place can differ from its id in the cluster.
 """
 
 from __future__ import annotations
@@ -54,9 +55,9 @@ class Seen:
     Attributes:
         state: "up", "down", "paused", or "starting" until its first report.
         log_bytes: the size of its log after the snapshot.
-        trouble: the faults that are done to it now, for the display.
+        trouble: the names of the faults that affect the node now, for the display.
         heard_at: when the report came, as time.monotonic().
-        surroundings: see kvraft.scenarios.faulty_node.
+        surroundings: the settings of its disk, clock and processor; see kvraft.scenarios.faulty_node.
     """
 
     state: str = "down"
@@ -106,13 +107,13 @@ class Nodes:
         self._readers: list[threading.Thread] = []
         self.seen = [Seen() for _ in listen]
         self.ids: list[int | None] = list(range(len(listen)))
-        """The number that the node in each place has in the cluster; None: the place is empty."""
+        """The cluster id of the node in each place, or None if the place is empty."""
         self.changing = threading.Lock()
-        """Held by the fault that changes the members."""
+        """Held while a fault changes the members."""
         self.outdated = set(range(len(listen)) if program.earlier else ())
         """The nodes that are started with the earlier release."""
         self._is_over = False
-        # Process ids that were killed or had a full disk, and those that were told to end.
+        # Ids of the processes that may end with any code (killed, or disk full), and of those asked to end cleanly.
         self._may_end: set[int] = set()
         self._must_end: set[int] = set()
         self.deaths: list[tuple[int, int, str]] = []
@@ -122,7 +123,7 @@ class Nodes:
         return len(self._listen)
 
     def start(self, number: int) -> None:
-        """Starts a node that does not run."""
+        """Starts the node in place `number`, unless it is running or retired, or the run is over."""
         with self._mu:
             if self.is_running(number) or self._is_over or self.ids[number] is None:
                 return
@@ -183,7 +184,7 @@ class Nodes:
         return self.changing.locked() or any(seen.state == "starting" for seen in self.seen)
 
     def retire(self, number: int) -> int | None:
-        """The node may end, and is not started again. Returns its number in the cluster."""
+        """Allows a node to exit, and keeps it from being restarted. Returns its id in the cluster."""
         with self._mu:
             if number in self._processes:
                 self._must_end.add(self._processes[number].pid)
@@ -205,7 +206,7 @@ class Nodes:
             self._gone(number)
 
     def stop(self, number: int) -> None:
-        """Sends SIGTERM, at which the node finishes and hands over, and waits until the process has ended."""
+        """Stops a node gracefully with SIGTERM, and waits until its process has ended."""
         process = self._processes.get(number)
         if process is not None and process.poll() is None:
             self._must_end.add(process.pid)
@@ -214,15 +215,13 @@ class Nodes:
         self._gone(number)
 
     def pause(self, number: int) -> None:
-        """Sends SIGSTOP."""
         self._signal(number, signal.SIGSTOP, "paused")
 
     def resume(self, number: int) -> None:
-        """Sends SIGCONT."""
         self._signal(number, signal.SIGCONT, "up")
 
     def change(self, number: int, **surroundings: Any) -> None:
-        """Changes a node's surroundings (see kvraft.scenarios.faulty_node). They stay the same when it starts again."""
+        """Changes a node's disk, clock or processor (see `faulty_node.Surroundings`). The settings survive restarts."""
         with self._mu:
             lasting = {name: value for name, value in surroundings.items() if name != "clock_jump"}
             self.seen[number].surroundings = {**self.seen[number].surroundings, **lasting}
@@ -230,23 +229,23 @@ class Nodes:
             if process is not None and process.poll() is None and process.stdin is not None:
                 if surroundings.get("disk_full"):
                     self._may_end.add(process.pid)
-                with contextlib.suppress(OSError):  # it has just ended; the next process is told at its start
+                with contextlib.suppress(OSError):  # it has just ended; the next process gets them at its start
                     process.stdin.write((json.dumps(surroundings) + "\n").encode())
                     process.stdin.flush()
 
     def trouble(self, number: int, what: str, *, over: bool = False) -> None:
-        """Notes for the display that the fault `what` is done to a node, or is over."""
+        """Marks a node with the name of a fault for the display, or with `over` removes that mark."""
         with self._mu:
             others = tuple(each for each in self.seen[number].trouble if each != what)
             self.seen[number].trouble = others if over else (*others, what)
 
     def leader(self) -> int | None:
-        """The node that leads. If several say so, the one with the highest term."""
+        """Returns the running node that claims to lead in the highest term, or None."""
         led = [(seen.term, n) for n, seen in enumerate(self.seen) if seen.role == "leader" and self.is_running(n)]
         return max(led)[1] if led else None
 
     def wait_for_leader(self, seconds: float) -> int | None:
-        """Waits until there is a leader, and returns it; None after `seconds`."""
+        """Waits up to `seconds` for a leader. Returns it, or None if there is none."""
         deadline = time.monotonic() + seconds
         while (leader := self.leader()) is None and time.monotonic() < deadline:
             time.sleep(0.02)

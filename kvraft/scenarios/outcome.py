@@ -24,7 +24,7 @@ __all__ = [
 FORMAT, VERSION = "kvraft scenario", 1
 
 CLIENT_SECONDS = 0.5
-"""A client waits so long for an answer before it turns to another node. So it sees no recovery that is quicker."""
+"""A client waits this long before it tries another node, so it cannot observe a faster recovery."""
 
 _MEANINGS = {
     "OK": "done",
@@ -41,13 +41,12 @@ class Happened:
     """A fault as it happened. Times are in seconds after the beginning of the load.
 
     Attributes:
-        targets: the nodes that it was done to.
-        began, harmed, ended: when it began, when its harm was complete, and when it ended. A kill, for instance, is
-            complete when the process has ended.
+        targets: the nodes that it hit.
+        began, harmed, ended: when it began, when it took full effect, and when it ended. A kill, for instance, takes
+            full effect when the process has ended.
         gap: the longest time without an answer that overlaps the fault.
-        recovery: seconds from when the cluster had to answer until it answered an operation that was asked after that.
-            If the cluster had to answer all the time, and the gap is longer, it is the gap. None: it never answered, or
-            the run ended before.
+        recovery: seconds from the moment when the cluster was due to serve again until it answered an operation called
+            after that moment. Unless `from_end`, it is at least `gap`. None if no answer came before the run ended.
         from_end: whether the cluster had to answer only after the end of this fault, and of those that overlapped it.
         is_late: whether the recovery took longer than allowed.
     """
@@ -64,12 +63,11 @@ class Happened:
 
     @property
     def text(self) -> str:
-        """The fault in words."""
         return describe(self.step, self.targets)
 
     @property
     def recovery_text(self) -> str:
-        """The recovery in words, with an asterisk if `from_end`."""
+        """The recovery time as text, with an asterisk if it is measured from the end of the fault."""
         if self.recovery is None:
             return "never" if self.is_late else "not seen"  # the run ended before
         return f"{self.recovery:.2f} s{' *' if self.from_end else ''}"
@@ -77,7 +75,7 @@ class Happened:
 
 @dataclass(frozen=True)
 class Promise:
-    """A property of the service, whether it held (None: undecided), and a sentence about that."""
+    """A checked property of the service. `kept` is whether it held (None if undecided), and `detail` explains why."""
 
     name: str
     kept: bool | None
@@ -94,12 +92,12 @@ class Outcome:
         promises: all properties, whether they held or not.
         happened: the faults.
         seconds: how long the load lasted.
-        operations: how many the history has.
+        operations: the number of operations in the history.
         outcomes: the number of the load's operations with each outcome.
-        throughput: answers a second outside of faults, and in all.
-        times: the durations of operations that were answered in seconds without a fault.
-        series: for each second: how many operations were answered; how many failed; the p50, p99 and largest duration
-            of those answered; the longest time without an answer that overlaps the second.
+        throughput: answers per second, as (outside of faults, over the whole run).
+        times: the durations of the operations that were answered outside of faults.
+        series: a tuple for each second: (operations answered, operations failed, p50 duration, p99 duration, longest
+            duration, longest time without an answer that overlaps the second).
         roles: the changes of role that the nodes reported, as (when, node, role, term).
         notes: further remarks.
         history: the file of the history; None: it was not kept.
@@ -143,7 +141,7 @@ class Outcome:
         return float(self.settings["election"][1])
 
     def figures(self) -> list[tuple[str, str]]:
-        """The closing figures, as (what, how much). An indented count is a part of the count above it."""
+        """Returns the summary figures as (label, value). An indented count is a part of the count above it."""
         outside, whole = self.throughput
         of_load = sum(self.outcomes.values())
         recorded = of_load - self.outcomes.get("REFUSED", 0)
@@ -162,7 +160,7 @@ class Outcome:
         ]
 
     def as_json(self) -> dict[str, Any]:
-        """The outcome as JSON can hold it, with times in seconds."""
+        """Returns the outcome as a JSON-compatible dictionary, with times in seconds."""
         return {
             "format": FORMAT,
             "version": VERSION,
@@ -217,8 +215,8 @@ def _times_as_json(times: Histogram) -> dict[str, float]:
 def judge_recoveries(happened: Sequence[Happened], recording: Recording, until: float, limit: float) -> None:
     """Fills in the gap and the recovery of each fault.
 
-    If the cluster must survive a fault, and no other one overlaps it, the recovery is measured from when its harm is
-    complete. Otherwise it is measured from the end of the fault, and of those that overlap it.
+    For a survivable fault that overlaps no other, the recovery is measured from when the fault took full effect.
+    Otherwise it is measured from when the fault and all those that overlap it have ended.
 
     Args:
         until: when the load ended.
@@ -252,10 +250,10 @@ def promise_of_recovery(
     answered: int,
     was_stopped: bool,
 ) -> Promise:
-    """Whether the cluster answered again in time after each fault. Call `judge_recoveries` before.
+    """Judges whether the cluster answered again in time after each fault. Call `judge_recoveries` first.
 
     Args:
-        held_up: when, and for how long, the machine held the proxy up.
+        held_up: the proxy's stalls, as (start, duration). A long stall makes a late recovery undecided.
         limit: seconds that a recovery may take; `timeouts` is the same in election timeouts.
         answered: how many operations were answered in the whole run.
         was_stopped: whether the run was ended early, so that recoveries from the last faults may be missing.
@@ -286,13 +284,16 @@ def promise_of_recovery(
 
 
 def held_up_for(happened: Happened, held_up: Sequence[tuple[float, float]], limit: float) -> float:
-    """For how many seconds the proxy was held up between the beginning of a fault and its latest allowed recovery."""
+    """Returns how many seconds the proxy was stalled between the beginning of a fault and its recovery deadline.
+
+    If the recovery was late, the period extends to the recovery.
+    """
     end = happened.ended + max(limit, happened.recovery or 0.0)
     return sum(max(min(at + seconds, end) - max(at, happened.began), 0.0) for at, seconds in held_up)
 
 
 def calm_seconds(happened: Sequence[Happened], until: float, after: float) -> list[tuple[float, float]]:
-    """The periods from 0 to `until` without a fault. The `after` seconds after a fault count as part of it."""
+    """Returns the fault-free periods between 0 and `until`. Each fault is extended by `after` seconds."""
     fault_free, at = [], 0.0
     for each in sorted(happened, key=lambda each: each.began):
         if each.began > at:

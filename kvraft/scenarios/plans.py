@@ -22,15 +22,15 @@ CALM_SECONDS = 3.0
 """Time after the last fault, while the load goes on."""
 
 LEASE_SKEW = 0.02
-"""How much faster or slower clocks run when gets rely on leases. Leases allow a difference of 5 %; this makes 4 %."""
+"""How much faster or slower clocks run with lease reads. Two clocks then differ by 4 %, and leases allow 5 %."""
 
 SKEW = 0.2
-"""How much faster or slower clocks run otherwise."""
+"""How much faster or slower clocks run without lease reads."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Draw:
-    """What a plan is drawn from. `pace`: the factor by which pauses are longer than usual."""
+    """The inputs for drawing a plan. `pace` is the factor by which the pauses between faults are stretched."""
 
     choice: random.Random
     end: float
@@ -39,7 +39,7 @@ class Draw:
     reads: str
 
     def rhythm(self, pause: tuple[float, float], lasts: tuple[float, float]) -> Iterator[tuple[float, float]]:
-        """Yields (when, how long) for faults that follow each other, with a pause after each, until the end."""
+        """Yields (start, duration) of consecutive faults until `end`. `pause` and `lasts` are ranges to draw from."""
         at = WARM_SECONDS
         while True:
             seconds = round(self.choice.uniform(*lasts), 2)
@@ -54,10 +54,10 @@ class Draw:
 
 @dataclass(frozen=True, kw_only=True)
 class Scenario:
-    """A scenario.
+    """A named recipe for a plan of faults.
 
     Attributes:
-        shows: what it shows, in one sentence.
+        shows: what the scenario demonstrates, in one sentence.
         plan: draws the steps.
         snapshot_bytes: the size of the log at which nodes take a snapshot.
         needs_fronts: whether it has faults of the clients' links, which must then go through the proxy.
@@ -78,10 +78,10 @@ def make_plan(
     """Draws the steps of a run, in order.
 
     Args:
-        timeout: the longest election timeout. If it is more than a second, the pauses are longer, as recoveries are.
+        timeout: the longest election timeout. Above one second it stretches the pauses, since recoveries take longer.
 
     Raises:
-        UsageError: `seconds` are too few for a single fault.
+        UsageError: `seconds` is too short for a single fault.
     """
     pace, choice = max(timeout, 1.0), random.Random(f"{scenario.name}/{seed}")
     draw = Draw(choice=choice, end=seconds - pace * CALM_SECONDS, pace=pace, nodes=nodes, reads=reads)
@@ -101,7 +101,7 @@ def _in_turn(
     strength: tuple[float, float] | None = None,
     survivable: bool = True,
 ) -> Callable[[Draw], Iterator[Step]]:
-    """A plan of faults that follow each other. Each is one of `faults`, and is done to one of `targets`."""
+    """Returns a plan of consecutive faults, each drawn from `faults`, with a target drawn from `targets`."""
 
     def plan(draw: Draw) -> Iterator[Step]:
         for at, seconds in draw.rhythm(pause, lasts):
@@ -119,13 +119,13 @@ def _rolling_restart(draw: Draw) -> Iterator[Step]:
 
 
 def _rolling_upgrade(draw: Draw) -> Iterator[Step]:
-    """Each node once. The first replacement after that migrates the data of the others."""
+    """Upgrades each node once, and then replaces nodes. The first replacement migrates the other nodes' data."""
     for number, step in enumerate(_rolling_restart(draw)):
         yield replace(step, fault="upgrade" if number < draw.nodes else "replace")
 
 
 def _frozen_node(draw: Draw) -> Iterator[Step]:
-    """Some pauses outlast the pings by which connections are given up."""
+    """Pauses one node at a time with SIGSTOP. Some pauses are long enough for keepalive pings to drop connections."""
     for at, seconds in draw.rhythm(pause=(2.5, 3.5), lasts=(2.0, max(2.0, min(draw.end / 3, 20.0)))):
         yield Step(at=at, seconds=seconds, fault="pause", target=draw.choice.choice(["leader", "leader", "follower"]))
 
@@ -143,7 +143,7 @@ def _clock_skew(draw: Draw) -> Iterator[Step]:
     most = LEASE_SKEW if draw.reads == "lease" else SKEW
     for at, seconds in draw.rhythm(pause=(1.5, 2.5), lasts=(4.0, 6.0)):
         yield Step(at=at, seconds=seconds, fault="skew", target="all", strength=most)
-        if draw.reads == "lease":  # no jumps of clocks, since leases rely on clocks that do not jump
+        if draw.reads == "lease":  # leases assume that clocks do not jump, so isolate the leader instead
             yield Step(at=at + 1.0, seconds=1.0, fault="isolate", target="leader")
         else:
             jump = draw.choice.choice([-3600.0, 0.5, 5.0, 60.0])
@@ -151,7 +151,7 @@ def _clock_skew(draw: Draw) -> Iterator[Step]:
 
 
 def _mixed(draw: Draw) -> Iterator[Step]:
-    """Faults of nodes, and independently of them faults of links, so that they overlap in all combinations."""
+    """Draws node faults and link faults independently, so that they overlap in all combinations."""
     for at, seconds in draw.rhythm(pause=(2.0, 4.0), lasts=(1.0, 4.0)):
         fault, target, bounds = draw.choice.choice(_OF_NODES)
         jumps = fault in ("skew", "jump") and draw.reads == "lease"

@@ -1,15 +1,15 @@
 """A TCP proxy for all links of a cluster, which delays, holds back and resets connections as a bad network does.
 
     node 0 --connects--> proxy's port for 0->1 --> node 1
-                         bytes to node 1 follow the conditions of way 0->1, bytes back those of way 1->0
+                         bytes to node 1 follow the conditions of link 0->1, bytes back those of link 1->0
 
-A way is everything that one node sends to another, on any connection. So a fault can affect a single direction. Within
+A link is everything that one node sends to another, on any connection, so a fault can affect a single direction. Within
 a connection bytes keep their order, and none is lost, as TCP guarantees. When a black hole ends, the bytes that it held
 back come through, unless the connection was closed meanwhile.
 
 `Proxy` runs on an event loop. `python -m kvraft.scenarios.proxy` runs one as a process, which reads commands as lines
-of JSON from its stdin (`Network` writes them). It ends when its stdin ends. If no "bye" came before, its parent has
-died, and it removes the folder of the run.
+of JSON from its stdin (`Network` writes them), and exits when stdin closes. If it got no "bye" command before that, its
+parent has died, and it removes the folder of the run.
 """
 
 from __future__ import annotations
@@ -29,28 +29,28 @@ from typing import Any
 __all__ = ["PLAIN", "Conditions", "Proxy"]
 
 MOST_HELD = 1 << 20
-"""When so many bytes of one direction of a connection wait here, the sender has to wait."""
+"""The proxy stops reading from a socket while it buffers more than this many bytes from it."""
 
 BACKLOG = 64
-"""Most connections that wait to be accepted. After a delay the proxy should not find thousands that were given up."""
+"""The listen backlog. It is small, so that a stalled proxy does not wake up to thousands of abandoned connections."""
 
 LATE_SECONDS = 0.1
-"""A delay of its event loop is reported if it is longer than this."""
+"""A stall of the proxy's event loop is reported if it is longer than this."""
 
 _RESET = struct.pack("ii", 1, 0)
 
 
 @dataclass(frozen=True, slots=True)
 class Conditions:
-    """The conditions of a way.
+    """The faults of a link, in one direction.
 
     Attributes:
-        delay, jitter: seconds that bytes take: `delay`, and a random part of `jitter`.
+        delay, jitter: bytes are delayed by `delay` seconds, plus a random time of up to `jitter` seconds.
         rate: bytes a second; 0: no limit.
-        hold: nothing comes through, and neither side is told: a black hole.
+        hold: a black hole: bytes are held back, and neither side gets an error.
         refuse: new connections are reset.
         garbage: new connections begin with random bytes.
-        half_open: the far end of each connection is closed, and the near end is not told.
+        half_open: the far end of each connection is closed, while the near end stays open.
     """
 
     delay: float = 0.0
@@ -90,7 +90,7 @@ class Way:
         return self.conditions is PLAIN
 
     def due(self, now: float, free_at: float, size: int) -> float:
-        """When bytes that come now may pass, if those before them may pass at `free_at`."""
+        """Returns the time at which to forward `size` bytes that arrive now, given earlier bytes due at `free_at`."""
         conditions = self.conditions
         due = now + conditions.delay + conditions.jitter * self.choice.random()
         if conditions.rate:
@@ -99,7 +99,7 @@ class Way:
 
 
 class _End(asyncio.Protocol):
-    """One socket of a connection. What it receives is sent to `other`, as the conditions of the way allow."""
+    """One socket of a proxied connection. It forwards received bytes to `other`, under its link's conditions."""
 
     def __init__(self, way: Way) -> None:
         self.way = way
@@ -134,7 +134,7 @@ class _End(asyncio.Protocol):
         self.flush()
 
     def flush(self) -> None:
-        """Lets the bytes pass that are due."""
+        """Forwards the buffered bytes that are due, and sets a timer for the rest."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
@@ -181,7 +181,7 @@ class _End(asyncio.Protocol):
             self.flush()  # the other end is closed once it has got the rest
 
     def reset(self) -> None:
-        """Resets the connection. Bytes that wait are lost."""
+        """Aborts the connection with a TCP reset."""
         if self.transport is not None and not self.transport.is_closing():
             self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET)
             self.transport.abort()
@@ -191,7 +191,7 @@ class Proxy:
     """Proxies for any number of links, on the running event loop.
 
     Args:
-        seed: the seed of the random delays. Each way has its own sequence.
+        seed: the seed of the random delays. Each link has its own sequence.
     """
 
     def __init__(self, seed: int = 0) -> None:
@@ -200,7 +200,7 @@ class Proxy:
         self._servers: list[asyncio.Server] = []
         self._tasks: set[asyncio.Task[None]] = set()
         self.late: list[tuple[float, float]] = []
-        """When the machine held the proxy up, in time.monotonic() seconds, and for how long."""
+        """The proxy's stalls, as (start in time.monotonic() seconds, duration)."""
 
     async def watch_itself(self) -> None:
         """Records delays of the event loop in `late`, as long as the proxy runs."""
@@ -212,7 +212,6 @@ class Proxy:
                 self.late.append((due, late))
 
     def way(self, source: str, target: str) -> Way:
-        """The way from `source` to `target`."""
         name = source, target
         if name not in self._ways:
             self._ways[name] = Way(name, self._seed)
@@ -231,7 +230,7 @@ class Proxy:
         return f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
 
     def set(self, source: str, target: str, conditions: Conditions) -> None:
-        """Changes the conditions of the way from `source` to `target`, also for the bytes that wait."""
+        """Sets the conditions of the link from `source` to `target`. They also apply to bytes already buffered."""
         way = self.way(source, target)
         was_half_open = way.conditions.half_open
         way.conditions = PLAIN if conditions == PLAIN else conditions
@@ -259,7 +258,7 @@ class Proxy:
                     end.other.reset()
 
     def counts(self) -> dict[str, dict[str, int]]:
-        """For each way, the bytes that came through and the connections that were opened."""
+        """Returns the number of bytes forwarded and of connections opened, for each link."""
         return {
             f"{source}->{target}": {"bytes": way.passed, "connections": way.connections}
             for (source, target), way in self._ways.items()
@@ -272,7 +271,6 @@ class Proxy:
         task.add_done_callback(self._tasks.discard)
 
     async def close(self) -> None:
-        """Closes all ports and connections."""
         for server in self._servers:
             server.close()
         for task in tuple(self._tasks):
@@ -284,7 +282,7 @@ class Proxy:
 
 
 class _Accepted(_End):
-    """The socket to the side that has opened the connection."""
+    """The socket that the proxy has accepted from the side that opened the connection."""
 
     def __init__(self, proxy: Proxy, forth: Way, back: Way, host: str, port: int) -> None:
         super().__init__(forth)
@@ -299,7 +297,7 @@ class _Accepted(_End):
             self._proxy.start(self._connect())
 
     async def _connect(self) -> None:
-        """Connects to the other side, as soon as neither way is blocked."""
+        """Connects to the target, as soon as neither direction is blocked."""
         await asyncio.sleep(0.001)  # if the client has given up meanwhile, its close comes first
         opening = asyncio.Event()
         ways = (self.way, self._back)
@@ -334,7 +332,7 @@ class _Accepted(_End):
 
 
 async def _obey(folder: str | None) -> None:
-    """Does the commands that come as lines on stdin, and answers each with a line."""
+    """Executes the JSON commands on stdin, and prints one line in answer to each."""
     loop = asyncio.get_running_loop()
     reader = asyncio.StreamReader(limit=1 << 24)
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
@@ -364,7 +362,7 @@ async def _obey(folder: str | None) -> None:
 
 
 def as_json(changes: Iterable[tuple[str, str, Conditions]]) -> list[list[Any]]:
-    """Changes of conditions, in the form of the process's commands."""
+    """Converts (source, target, conditions) triples to the JSON form of the proxy's "set" command."""
     return [[source, target, asdict(conditions)] for source, target, conditions in changes]
 
 

@@ -1,10 +1,10 @@
 """Records the operations of clients while they come in: a history file for the checker, and counts for the display.
 
-The file has the JSON Lines that `tester check-history` reads (model kv). A put that ended with MAYBE is written so. An
-operation with an unknown outcome has no return. Operations that the cluster refused were not done: they are counted,
-but not written.
+The file has the JSON Lines format that `tester check-history` reads (model kv). A put that ended with MAYBE is written
+with that result. An operation without an answer has no return time. Operations that the cluster refused had no effect,
+so they are counted but not written.
 
-Of the times of answers, only three for each slot of 10 ms are kept, so that a long run needs little memory.
+To bound the memory of a long run, only three answer times are kept for each slot of 10 ms.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Second:
     Attributes:
         done: how many were answered.
         failed: how many ended without an answer.
-        times: the durations of those answered, from when they were due.
+        times: the durations of the answered operations, measured from when each was due to start.
     """
 
     done: int
@@ -55,15 +55,15 @@ class Second:
 
 
 class Recording:
-    """A history file that grows, and its counts. Any thread may record and read.
+    """Writes operations to a history file, and keeps statistics about them. Any thread may record and read.
 
     Attributes:
         began_at: time.monotonic() at the beginning of the run; 0.0 until `begin` is called.
-        operations: how many the file has.
+        operations: the number of operations in the file.
         outcomes: the number of the load's operations with each outcome: OK, VERSION, NO_KEY, MAYBE, UNAVAILABLE,
-            REFUSED. Those that made its keys before the run are left out, as they are in `seconds`.
+            REFUSED. The puts that create the keys before the run are left out, here and in `seconds`.
         acknowledged: the latest acknowledged write of each key.
-        seconds: the seconds since `began_at`, in order.
+        seconds: the statistics of each second since `began_at`, in order.
     """
 
     def __init__(self, path: Path) -> None:
@@ -82,7 +82,7 @@ class Recording:
         self._first, self._last, self._earliest = array("d"), array("d"), array("d")
 
     def begin(self, at: float) -> None:
-        """Begins the run at time.monotonic() `at`."""
+        """Sets the start of the run to `at`, a time.monotonic() value, and counts the operations recorded so far."""
         with self._mu:
             self.began_at = at
             early, self._early = self._early, []
@@ -93,8 +93,8 @@ class Recording:
         """Records an operation that has ended.
 
         Args:
-            client: the client for the history, if it is another than the operation's.
-            is_counted: whether it belongs to the load, and so to the counts and times.
+            client: the client's name in the history. The default is `operation.client`.
+            is_counted: whether the operation belongs to the load, and is included in the statistics.
         """
         with self._mu:
             self._add(operation, client, is_counted)
@@ -157,7 +157,7 @@ class Recording:
         return self.seconds[int(at)]
 
     def gap(self, begin: float, end: float) -> float:
-        """The longest time without an answer that overlaps [begin, end], in seconds."""
+        """Returns the length in seconds of the longest period without an answer that overlaps [begin, end]."""
         first, last = self._first, self._last
         index = min(int(begin / SLOT_SECONDS), len(first) - 1)
         before = 0.0
@@ -177,7 +177,7 @@ class Recording:
         return max(longest, end - before)
 
     def next_answer(self, at: float) -> float | None:
-        """Seconds from `at` until an operation that was called after `at` was answered; None: none was."""
+        """Returns the seconds from `at` to the first answer to an operation called after `at`, or None if none came."""
         earliest = self._earliest
         least = inf
         for slot in range(int(at / SLOT_SECONDS) + 1, len(earliest)):
@@ -187,11 +187,11 @@ class Recording:
         return None if least == inf else least - at
 
     def second(self, number: int) -> Second:
-        """The operations that ended in second `number`, which may be later than the last that ended."""
+        """Returns the statistics of second `number` of the run. They are empty for a second not yet recorded."""
         return self.seconds[number] if number < len(self.seconds) else Second(0, 0, Histogram())
 
     def between(self, begin: float, end: float) -> tuple[int, Histogram]:
-        """The number of whole seconds in [begin, end], and the durations of the operations answered in them."""
+        """Returns the number of whole seconds in [begin, end], and the durations of the operations answered in them."""
         numbers = range(math.ceil(begin), int(end))
         return len(numbers), merged(self.second(number).times for number in numbers)
 

@@ -19,16 +19,14 @@ WIDTH, LEFT, RIGHT = 1000, 52, 8
 CHART_HEIGHT = 130
 LANE = 18
 MOST_POINTS = 600
-"""Most points of a line in a chart. In a long run, a point stands for several seconds."""
+"""The maximum number of points on a chart's line. In a long run, each point covers several seconds."""
 
 
 def write_report(outcome: Outcome, path: Path) -> None:
-    """Writes the report to `path`. Raises: OSError."""
     path.write_text(report_html(outcome), encoding="utf-8")
 
 
 def report_html(outcome: Outcome) -> str:
-    """The whole page as text."""
     footnote = tag("p", "* measured from the end of the fault, and of those that overlapped it", class_="soft")
     body = filled(
         source("kvraft.scenarios", "report.html"),
@@ -124,7 +122,7 @@ def _text(text: str, x: float, y: float, anchor: str, kind: str = "tick") -> Mar
 
 
 def _bar(kind: str, left: float, right: float, y: float, height: float, title: str = "", least: float = 1) -> Markup:
-    """A rectangle that is at least `least` wide. `title` is its tooltip."""
+    """Returns an SVG rectangle that is at least `least` wide. `title` is its tooltip."""
     width = round(max(right - left, least), 1)
     return tag("rect", title and tag("title", title), class_=kind, x=left, y=y, width=width, height=height)
 
@@ -134,7 +132,7 @@ def _x(at: float, seconds: float) -> float:
 
 
 def _bands(happened: Sequence[Happened], seconds: float) -> Markup:
-    """Marks the times with faults. Faults that overlap make one band."""
+    """Draws a background band for each period with faults. Overlapping faults share one band."""
     bands: list[tuple[float, float, bool]] = []
     for each in sorted(happened, key=lambda each: each.began):
         if bands and each.began < bands[-1][1]:
@@ -183,7 +181,7 @@ def _lines(lines: Sequence[tuple[str, Sequence[float]]], seconds: float, group: 
 
 
 def _round_up(most: float) -> float:
-    """The upper end of an axis: 1, 2 or 5 times a power of ten."""
+    """Rounds `most` up to 1, 2 or 5 times a power of ten, for the upper end of an axis."""
     if most <= 0:
         return 1.0
     power = 10.0 ** math.floor(math.log10(most))
@@ -191,7 +189,7 @@ def _round_up(most: float) -> float:
 
 
 def _lanes(happened: Sequence[Happened]) -> list[int]:
-    """The lane of each fault. Faults that overlap are in different lanes."""
+    """Returns a lane number for each fault, such that overlapping faults are in different lanes."""
     free: list[float] = []
     lanes = []
     for each in happened:
@@ -212,7 +210,7 @@ def _roles_top(outcome: Outcome) -> float:
 
 
 def _roles(outcome: Outcome, seconds: float) -> Markup:
-    """Draws the faults, and below them for each node when it led, was a candidate or was down."""
+    """Draws the faults, and below them a lane for each node that shows its role over time."""
     drawn = []
     for number, (each, lane) in enumerate(zip(outcome.happened, _lanes(outcome.happened), strict=True), 1):
         left, right = _x(each.began, seconds), _x(each.ended, seconds)

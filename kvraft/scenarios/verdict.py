@@ -34,13 +34,13 @@ from tester.porcupine import (
 __all__ = ["Checked", "check"]
 
 SLICE_BYTES = 32 << 20
-"""Size of a slice of the history, which has about 150,000 operations."""
+"""The size of one slice of the history: about 150,000 operations."""
 
 MOST_SLICES = 200
-"""Most slices, whose files are open at the same time."""
+"""The maximum number of slices, since all their files are open at the same time."""
 
 MOST_DRAWN = 5_000
-"""Most operations on one key for which a page is drawn."""
+"""No HTML page is drawn for a key with more operations than this."""
 
 
 @dataclass(frozen=True)
@@ -126,7 +126,7 @@ def _lines(path: Path, *, has_head: bool) -> Iterator[bytes]:
 
 
 def _split(history: Path, folder: Path, slices: int) -> list[Path]:
-    """Splits the lines into several files. All lines about a key go to the same one."""
+    """Splits the history into `slices` files, and returns their paths. All operations on a key go to the same file."""
     paths = [folder / f"{number}.jsonl" for number in range(slices)]
     with ExitStack() as stack:
         files = [stack.enter_context(open(path, "wb", buffering=1 << 16)) for path in paths]
@@ -145,7 +145,7 @@ def _by_key(path: Path, *, has_head: bool) -> dict[str, list[Operation]]:
 
 
 def _keep(history: Path, key: str) -> Path:
-    """Writes the operations on one key to a file of their own."""
+    """Copies the operations on `key` to culprit.jsonl beside the history, and returns its path."""
     place = history.with_name("culprit.jsonl")
     with open(history, "rb") as file, open(place, "wb") as kept:
         kept.write(next(file))

@@ -25,9 +25,11 @@ from kvraft.service.metrics.tallies import Counters, Gauges, Histograms, Tallies
 __all__ = ["CLIENT_FAILURES", "ClientMetrics"]
 
 CLIENT_FAILURES = ("version", "no_key", "maybe", "unavailable", "refused", "closed", "cancelled")
-"""The values of label `reason` of operations that did not do what was asked. The first three are answers to puts:
-another version, no such key, done or not (MAYBE). The others had no answer: none came in time, the cluster refused the
-operation, the client was closed, the program cancelled it."""
+"""The values of the label `reason` for failed operations.
+
+The first three are answers to puts: wrong version, no such key, and unknown result (MAYBE). The others mean that there
+was no answer: the operation timed out, the cluster refused it, the client was closed, or the program cancelled it.
+"""
 
 _METHODS = ("get", "put")
 
@@ -66,17 +68,16 @@ class ClientMetrics:
     # -------------------------------------------------------------- called by clients, on their event loop
 
     def begun(self, is_put: bool, at: float, done: Any, version: int = 0) -> None:
-        """An operation has begun. `done` is the future of its answer; `version` is what a put expects."""
+        """Counts an operation that began at time `at`. `done` is its future, and `version` the one a put expects."""
         self._requests[is_put].value += 1
         self._in_flight.value += 1
         done.add_done_callback(functools.partial(self._ended, is_put, at, version))
 
     def retried(self, is_put: bool) -> None:
-        """An operation is sent again."""
         self._retries[is_put].value += 1
 
     def failed_over(self, seconds: float) -> None:
-        """A new leader has answered, so many seconds after the old one had ceased to."""
+        """Records a failover that took `seconds`, from the first unanswered operation to the next answer."""
         self._failovers.observe(seconds)
 
     def _ended(self, is_put: bool, began: float, version: int, done: Any) -> None:

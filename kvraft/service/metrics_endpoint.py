@@ -22,14 +22,14 @@ __all__ = ["MetricsEndpoint"]
 log = logging.getLogger("kvraft")
 
 IDLE_SECONDS = 10.0
-"""After so long a silence a connection is closed."""
+"""A connection is closed after it has been idle for this long."""
 
 
 class MetricsEndpoint:
     """Serves `registry` at http://host:port/metrics until `close`, on threads of its own.
 
     Args:
-        port: 0: any free port; the attribute `port` says which.
+        port: the port to listen on, or 0 for any free port. The attribute `port` holds the actual port.
 
     Raises:
         UsageError: the port is taken, or the host is not an address of this machine.
@@ -67,9 +67,8 @@ class _Server(ThreadingHTTPServer):
         self.address_family = family
         super().__init__(address, handler)  # type: ignore[arg-type]
 
-    def server_bind(
-        self,
-    ) -> None:  # like TCPServer's; HTTPServer's would also ask the name service for this machine's name
+    def server_bind(self) -> None:
+        # Like TCPServer.server_bind. HTTPServer's version would also look up this machine's name in the DNS.
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         self.socket.bind(self.server_address)
         self.server_address = self.socket.getsockname()

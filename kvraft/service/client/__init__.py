@@ -1,16 +1,16 @@
 """Clients of the service: `Client` for threads, `AsyncClient` for an event loop.
 
 client.py            Client
-background_loop.py   the event loop on which all Clients of a process work, and how threads wait for it
-async_client.py      AsyncClient: its queue, its answers, its retries
-neighbours.py        what the AsyncClients of one event loop share
-watching.py          a watch that goes on at another node
-administration.py    changes of members, backup, restore
+background_loop.py   the event loop that runs all Clients of a process, and how threads wait for it
+async_client.py      AsyncClient: queues operations, handles answers, retries
+neighbours.py        state shared by the AsyncClients of one event loop
+watching.py          watches, which fail over to another node
+administration.py    membership changes, backup, restore
 backup_file.py       the format of backups
-route.py             which node to ask, and how patiently
+route.py             which node to ask, with timeouts and backoff
 stream.py            the stream of operations to that node
 connections.py       gRPC connections and TLS credentials
-calls.py             an operation under way, and the errors with which it may end
+calls.py             a pending operation, and the errors with which it may end
 """
 
 from kvraft.service.client.administration import Member

@@ -1,4 +1,4 @@
-"""What operators ask of the leader: changes of members, backup and restore. Each request may be sent again."""
+"""An operator's requests to the leader: membership changes, backup and restore. Each is safe to retry."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ __all__ = ["Administration", "Member", "members_in"]
 
 
 class Member(NamedTuple):
-    """A node of the cluster. One that is no voter has been added, and has not caught up yet."""
+    """A node of the cluster. A newly added node is not a voter until it has caught up."""
 
     id: int
     address: str
@@ -34,18 +34,21 @@ class Member(NamedTuple):
 
 
 def members_in(message: Any) -> list[Member]:
-    """The members in a message `Members`."""
+    """Converts a protobuf `Members` message to a list of `Member`."""
     return [Member(each.id, each.address, each.is_voter) for each in message.members]
 
 
 class Administration:
-    """The operator's side of an `AsyncClient`, which describes the methods. `timeout` bounds each wait."""
+    """Implements `change_members`, `backup` and `restore` of `AsyncClient`, where they are documented.
+
+    Each `timeout` limits a single wait, so a whole backup or restore may take longer.
+    """
 
     def __init__(self, route: Route, connections: Connections, metadata: Any) -> None:
         self._route, self._connections, self._metadata = route, connections, metadata
 
     async def change_members(self, remove: int | None, add: str, timeout: float) -> Any:
-        """Returns the message `Members`."""
+        """Asks the leader to remove or add a node, and returns the resulting `Members` message."""
         call = functools.partial(self._unary, "ChangeMembers", pb.ChangeRequest(remove=remove, add=add))
         try:
             members = (await self._ask_leader(call, timeout)).members
@@ -57,11 +60,11 @@ class Administration:
         return members
 
     async def backup(self, file: Path, timeout: float) -> int:
-        """Returns the number of keys."""
+        """Writes a backup to `file`, and returns the number of keys."""
         return await self._fetch(functools.partial(writing_backup, file), timeout)
 
     async def _fetch(self, sink: Callable[[], contextlib.AbstractContextManager[Add]], timeout: float) -> int:
-        """Adds all keys of the store to what `sink` opens, anew at each attempt. Returns their number."""
+        """Streams all keys from the leader to a sink, and returns their number. Each attempt calls `sink` again."""
         count = 0
 
         async def fetch(stub: Any, seconds: float) -> Any:
@@ -77,7 +80,7 @@ class Administration:
                     add(zip(part.keys, part.values, part.versions, strict=True))
                     count += len(part.keys)
                     if part.is_last:
-                        await asyncio.to_thread(stack.pop_all().close)  # it reads whole files
+                        await asyncio.to_thread(stack.pop_all().close)  # closing a backup reads whole files
                         return answer
                     answer = await _next(call, timeout)
 
@@ -85,7 +88,7 @@ class Administration:
         return count
 
     async def restore(self, file: Path, timeout: float) -> int:
-        """Returns the number of keys."""
+        """Sends the backup in `file` to the leader, part by part, and returns the number of keys."""
         count, key_bytes, value_bytes = await asyncio.to_thread(_measure, file)  # before anything is changed
         attempt = secrets.token_hex(8)
         try:
@@ -95,7 +98,7 @@ class Administration:
                 )
                 await self._ask_leader(functools.partial(self._unary, "Restore", request), timeout)
         except Refused:
-            if not await self._holds(file, timeout):  # an attempt whose last answer was lost may have done it
+            if not await self._holds(file, timeout):  # the restore may have succeeded, with its last answer lost
                 raise
         except Unavailable as error:
             raise Unavailable(f"{error}; the cluster may hold none, part or all of {file}: restore it again") from None
@@ -120,14 +123,14 @@ class Administration:
         return await getattr(stub, method)(request, timeout=seconds, metadata=self._metadata)
 
     async def _ask_leader(self, call: Callable[[Any, float], Awaitable[Any]], timeout: float) -> Any:
-        """Makes `call`, with a stub and the seconds that are left, until a node answers OK."""
+        """Retries `call(stub, seconds_left)` on the presumed leader until it answers OK, and returns that answer."""
         route, deadline, detail = self._route, time.monotonic() + timeout, "no node has answered"
         while (seconds := deadline - time.monotonic()) > 0:
             node = route.target
             try:
                 async with self._connections.open(node) as channel:
                     stub = rpc.KVStub(channel)
-                    # The call itself may take long, so a node that hangs is found out first.
+                    # The call itself may take long, so detect a hung node first with a quick status request.
                     status = await self._unary("Status", pb.StatusRequest(), stub, min(route.patience, seconds))
                     route.learn(status.members)  # a leader that removes itself cannot name its successor
                     answer = await call(stub, max(deadline - time.monotonic(), 0.0))
@@ -150,12 +153,16 @@ class Administration:
 
 
 def _checksum(keys: Iterable[Key]) -> int:
-    """A checksum that does not depend on the order of the keys. Those of parts add up."""
+    """Returns a checksum that ignores the order of the keys. The checksums of parts add up to that of the whole."""
     return sum(int.from_bytes(hashlib.sha256(repr(key).encode()).digest()) for key in keys)
 
 
 def _measure(file: Path) -> tuple[int, int, int]:
-    """The number of keys in a backup, and the bytes of its longest key and value. Raises: UsageError: it is damaged."""
+    """Returns the number of keys in a backup, and the sizes in bytes of its longest key and longest value.
+
+    Raises:
+        UsageError: the backup is damaged.
+    """
     count = key_bytes = value_bytes = 0
     for key, value, _ in read_backup(file):
         count += 1
@@ -164,7 +171,7 @@ def _measure(file: Path) -> tuple[int, int, int]:
 
 
 async def _next(call: Any, seconds: float) -> Any:
-    """The next message of a stream. Raises: TimeoutError: none comes."""
+    """Returns the next message of a stream. Raises TimeoutError if the stream ends, or is silent for `seconds`."""
     async with asyncio.timeout(seconds):
         answer = await call.read()
     if answer is grpc.aio.EOF:

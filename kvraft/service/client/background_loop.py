@@ -1,4 +1,4 @@
-"""The event loop on which all `Client`s of a process work, and how their threads wait for results.
+"""The event loop that runs all `Client`s of a process, and how their threads wait for results.
 
 a thread ── submit, run ──> the loop's thread ── Outcome ──> the thread that waits
 """
@@ -26,25 +26,25 @@ __all__ = ["BackgroundLoop", "Outcome", "background_loop"]
 T = TypeVar("T")
 
 LONGEST_SLEEP_SECONDS = 0.5
-"""A thread that waits for an outcome wakes up so often to see whether a signal has come."""
+"""A thread that waits for a result wakes up at this interval, so that it can handle signals."""
 
 
 GRACE_SECONDS = 1.0
-"""A thread waits this much longer than its timeout for the loop, which knows why there is no answer."""
+"""A thread waits this long past its timeout, so that the loop can report the timeout first, with its reason."""
 
 
 class Outcome(Generic[T]):
-    """Carries the result of something on the event loop to one thread, which Ctrl-C may interrupt at any point.
+    """Passes a result from the event loop to a waiting thread, which Ctrl-C may interrupt at any point.
 
-    The thread therefore holds no lock that the loop needs, as it would with a future. A signal that comes just before
-    the thread falls asleep is only seen when it wakes up, so it wakes up now and then.
+    With a future, an interrupted thread could keep a lock that the loop needs. This class has no such lock. The thread
+    also wakes up periodically, because it would otherwise miss a signal that arrives just before it blocks.
     """
 
     def __init__(self) -> None:
         self._told: queue.SimpleQueue[tuple[BaseException | None, Any]] = queue.SimpleQueue()
 
     def tell(self, done: Any) -> None:
-        """Passes on the result of `done`, a future that is done. Called on the event loop."""
+        """Passes the result of the finished future `done` to the waiting thread. Called on the event loop."""
         if done.cancelled():
             self._told.put((concurrent.futures.CancelledError(), None))
         else:
@@ -74,13 +74,13 @@ class Outcome(Generic[T]):
 
 
 class BackgroundLoop:
-    """An event loop on a thread of its own, until the process ends."""
+    """An event loop that runs on its own thread until the process ends."""
 
     def __init__(self) -> None:
         self.loop = new_event_loop()
         self.process = os.getpid()
         self._mu = threading.Lock()
-        # Calls that the loop has not seen yet. The first one wakes it up, for all that come until it runs.
+        # Calls that the loop has not run yet. Only the first one wakes the loop, which then runs all of them.
         self._submitted: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
         # Not `Thread.is_alive`: if Ctrl-C interrupts that call, Python 3.11 marks the running thread as ended.
         self._has_ended = False
@@ -90,7 +90,7 @@ class BackgroundLoop:
 
     @property
     def is_running(self) -> bool:
-        """False in a forked child, and once the program is exiting."""
+        """Whether the loop's thread runs in this process. False in a forked child, and once the program is exiting."""
         return self.process == os.getpid() and not self._has_ended
 
     @property
@@ -99,7 +99,7 @@ class BackgroundLoop:
         return threading.get_ident() == self._thread.ident
 
     def check_usable(self, *, will_wait: bool = True) -> None:
-        """Raises: UsageError: the loop would never get to the caller's work."""
+        """Raises UsageError if the loop could never run the caller's work."""
         if self.process != os.getpid():
             raise forked_error(f"this client was created before, in process {self.process}")
         if self._has_ended:
@@ -108,7 +108,7 @@ class BackgroundLoop:
             raise UsageError("a callback runs on the clients' event loop, and cannot wait; use put_later or get_later")
 
     def submit(self, function: Callable[..., None], arguments: tuple[Any, ...]) -> None:
-        """Has the loop call `function` soon. Any thread may call this."""
+        """Schedules a call of `function` on the loop. Any thread may call this."""
         with self._mu:
             if not self._submitted:
                 self.loop.call_soon_threadsafe(self._call_submitted)
@@ -117,8 +117,8 @@ class BackgroundLoop:
     def run(self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float | None = None) -> T:
         """Runs `work` on the loop, and returns its result. Any thread but the loop's may call this.
 
-        What the thread has begun with `later` begins before it: a client that is closed knows its operations.
-        `timeout` is that of `Outcome.wait`.
+        Work that the thread has scheduled with `later` starts first, so closing a client also ends those operations.
+        `timeout` is passed to `Outcome.wait`.
         """
         self.check_usable()
         outcome = Outcome[T]()
@@ -126,7 +126,7 @@ class BackgroundLoop:
         return outcome.wait(self, timeout)
 
     def later(self, work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
-        """Begins `work` on the loop. Any thread may call this."""
+        """Schedules `work` on the loop, and returns its future. Any thread may call this."""
         return asyncio.run_coroutine_threadsafe(work, self.loop)
 
     def _run_forever(self) -> None:
@@ -147,13 +147,13 @@ class BackgroundLoop:
             self._thread.join(1.0)
 
 
-# By process id: a forked child inherits the parent's entries, whose threads it does not have.
+# Keyed by process id, because a forked child inherits the parent's entries but not their threads.
 _loops: dict[int, BackgroundLoop] = {}
 _locks: dict[int, threading.Lock] = {}
 
 
 def background_loop() -> BackgroundLoop:
-    """Returns the loop of this process, which the first call starts. Raises: UsageError: see `check_not_forked`."""
+    """Returns this process's loop, which the first call starts. Raises UsageError as `check_not_forked` does."""
     check_not_forked()
     process = os.getpid()
     with _locks.setdefault(process, threading.Lock()):

@@ -1,8 +1,8 @@
-"""The file of a backup: JSON Lines, with a last line by which a file that is cut short or changed is noticed.
+"""The backup file format: JSON Lines, ending with a count and a checksum that reveal truncation or changes.
 
 {"format": "kvraft backup", "version": 1}
 ["colour", "blue", 3]                            key, value, version
-{"keys": 1, "sha256": "…"}                       of the lines of the keys, without their ends
+{"keys": 1, "sha256": "…"}                       the hash covers the key lines, without their line ends
 """
 
 from __future__ import annotations
@@ -32,12 +32,12 @@ _decode = msgspec.json.Decoder(tuple[str, str, Annotated[int, msgspec.Meta(ge=1)
 
 @contextlib.contextmanager
 def writing_backup(path: Path) -> Iterator[Add]:
-    """Yields a function that adds keys. If the block ends well, the file takes the place of `path`, durably.
+    """Yields a function that adds keys to a new backup. If the block succeeds, the backup durably replaces `path`.
 
     Raises:
-        UsageError: `path` is something else than an earlier backup, it holds a write that the new one lacks, or its
-            folder is missing.
-        OSError: of the file system.
+        UsageError: `path` exists but is not a backup, it holds a write that the new backup lacks, or its folder is
+            missing.
+        OSError: the file could not be written.
     """
     if not path.parent.is_dir():
         raise UsageError(f"there is no directory {path.parent}; create it, or name another file")
@@ -73,7 +73,7 @@ def read_backup(path: Path) -> Iterator[Key]:
     """Yields the keys of a backup.
 
     Raises:
-        UsageError: it is no backup, or not as it was written. That may show only after its last key.
+        UsageError: the file is not a backup, or is damaged. Damage may be detected only after the last key is yielded.
     """
     if not path.is_file():
         raise UsageError(f"{path} is no file; name one that kvraft backup has written")
@@ -99,12 +99,9 @@ def read_backup(path: Path) -> Iterator[Key]:
 
 
 def _check_replacement(new: Path, old: Path) -> None:
-    """Checks that `new` reads back whole, and lacks nothing of `old`.
+    """Raises UsageError unless the backup `new` is intact and includes every write of the backup `old`.
 
-    A store never loses a key and no version goes back, so a later backup of the same store passes.
-
-    Raises:
-        UsageError: it does not.
+    A store never deletes a key or lowers a version, so a later backup of the same store passes.
     """
     found = {key: (version, hash(value)) for key, value, version in read_backup(new)}
     lost = []
@@ -112,7 +109,7 @@ def _check_replacement(new: Path, old: Path) -> None:
         for key, value, version in read_backup(old):
             if found.get(key, (0, 0))[0] <= version and found.get(key) != (version, hash(value)):
                 lost.append(key)
-    except UsageError:  # there is none, or it could not be restored
+    except UsageError:  # the old backup is missing or damaged, so nothing is lost
         return
     if lost:
         raise UsageError(
@@ -127,7 +124,7 @@ def _may_be_replaced(path: Path) -> bool:
 
 
 def _version_of(file: IO[bytes]) -> Any:
-    """The version in the first line of a backup; None if it is no backup."""
+    """Reads the first line of a backup and returns its format version, or None if the file is not a backup."""
     try:
         head = msgspec.json.decode(file.readline(1000).removeprefix(codecs.BOM_UTF8), type=dict)
     except (msgspec.DecodeError, UnicodeDecodeError):

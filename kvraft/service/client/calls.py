@@ -1,4 +1,4 @@
-"""What a client has asked, and how an operation can end: with an answer, `Unavailable`, `Closed` or `Refused`."""
+"""A client's pending operation, and the ways it can end: with an answer, `Unavailable`, `Closed` or `Refused`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from kvraft.rpc import Err
 __all__ = ["MESSAGE_OVERHEAD", "Answer", "Call", "Closed", "NoRoom", "Refused", "Unavailable", "Watched"]
 
 MESSAGE_OVERHEAD = 32
-"""About how many bytes an operation takes in a message beside its key and its value."""
+"""The approximate number of bytes that an operation takes in a message, apart from its key and value."""
 
 
 class Unavailable(TimeoutError):
@@ -21,15 +21,15 @@ class Closed(Unavailable):
 
 
 class Refused(Exception):
-    """The cluster does not accept this operation or this client: too large, no token, too busy. Nothing was done."""
+    """The cluster rejected the operation or the client (too large, no token, too busy). Nothing was done."""
 
 
 class NoRoom(Refused, Unavailable):
-    """The leader has as many clients as it takes. Nothing was done, and a later attempt may succeed."""
+    """The leader has reached its limit of clients. Nothing was done, and a later attempt may succeed."""
 
 
 class Watched(NamedTuple):
-    """The value of a watched key: its present one, or (`is_change`) one that it has just been given."""
+    """A value of a watched key. `is_change` is true for a new write, and false for a value that the key already had."""
 
     key: str
     value: str
@@ -38,7 +38,7 @@ class Watched(NamedTuple):
 
 
 class Answer(NamedTuple):
-    """How an operation ended. `value` and `version` are those that a get has found."""
+    """The result of an operation. For a get, `value` and `version` are those of the key."""
 
     err: Err
     value: str
@@ -50,7 +50,7 @@ class Call:
 
     Attributes:
         done: the future of its `Answer`.
-        attempts: how often a node may have put it into its log.
+        attempts: how many earlier attempts may have reached a node's log.
         sent_at: when it was last sent, in time.monotonic() seconds; 0.0: never.
         detail: why there is no answer yet, for the error message.
         size: about how many bytes it takes in a message.
@@ -81,13 +81,13 @@ class Call:
         self.size = _bytes_in(key) + (0 if value is None else _bytes_in(value)) + MESSAGE_OVERHEAD
 
     def refuse(self, detail: str, kind: type[Refused] = Refused) -> None:
-        """Ends it with `kind`; a put that was sent before may have been done, and ends with `Unavailable`."""
+        """Fails the call with `kind`, or with `Unavailable` if it is a put whose earlier attempt may have succeeded."""
         is_not_done = self.value is None or not self.attempts
         self.done.set_exception(kind(detail) if is_not_done else Unavailable(f"refused when sent again: {detail}"))
 
 
 def _bytes_in(text: str) -> int:
-    """Raises: TypeError, UnicodeEncodeError: it is no text."""
+    """Returns the size of `text` in UTF-8. Raises TypeError or UnicodeEncodeError if it is not a valid string."""
     if not isinstance(text, str):
         raise TypeError(f"{text!r} is a {type(text).__name__}")
     return len(text) if text.isascii() else len(text.encode())

@@ -1,4 +1,4 @@
-"""The client for threads: each call waits for its answer, while one event loop a process does the work.
+"""The blocking client for threads. Each call waits while the process's background event loop does the work.
 
 thread ─put─┐
 thread ─get─┼─> BackgroundLoop ─> AsyncClient ─> the node that leads
@@ -24,10 +24,10 @@ __all__ = ["Client"]
 
 
 class Client:
-    """An `AsyncClient` for threads, any number of which may share it. Close it, or use it in a `with` statement.
+    """A blocking wrapper of `AsyncClient`, which threads may share. Close it, or use it in a `with` statement.
 
-    The arguments are those of `AsyncClient`. A call raises `UsageError` instead of waiting for ever: after a fork, in
-    the callback of a future, and in an `atexit` function that was registered before the first client was created.
+    It takes the arguments of `AsyncClient`. A call that would block for ever raises `UsageError` instead: after a fork,
+    in the callback of a future, and in an `atexit` function that was registered before the first client was created.
     """
 
     def __init__(self, nodes: Sequence[str], **options: Any) -> None:
@@ -46,19 +46,19 @@ class Client:
     def put_later(
         self, key: str, value: str, version: int, *, timeout: float | None = None
     ) -> concurrent.futures.Future[Err]:
-        """Begins a put. The future gets what `put` returns."""
+        """Starts a put without waiting. Returns a future of the result of `put`."""
         self._loop.check_usable(will_wait=False)
         return self._loop.later(self._client.put(key, value, version, timeout=timeout))
 
     def get_later(
         self, key: str, *, reads: str | None = None, timeout: float | None = None
     ) -> concurrent.futures.Future[tuple[str, int, Err]]:
-        """Begins a get. The future gets what `get` returns."""
+        """Starts a get without waiting. Returns a future of the result of `get`."""
         self._loop.check_usable(will_wait=False)
         return self._loop.later(self._client.get(key, reads=reads, timeout=timeout))
 
     def watch(self, key: str, *, prefix: bool = False, timeout: float | None = None) -> Iterator[Watched]:
-        """See `AsyncClient.watch`. Each step waits for the next value."""
+        """See `AsyncClient.watch`. The iterator blocks until the next value arrives."""
         with contextlib.closing(self.watch_batches(key, prefix=prefix, timeout=timeout)) as batches:
             for batch in batches:
                 yield from batch
@@ -120,7 +120,7 @@ class Client:
         self.close()
 
     def _clean_up(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Runs `work` where that is possible. After a fork or the end of the loop there is nothing left to close."""
+        """Runs the cleanup `work` on the loop, unless a fork or the end of the loop has left nothing to close."""
         if self._loop.is_running and self._loop.is_calling:
             self._loop.later(work())
         elif self._loop.is_running:

@@ -1,6 +1,6 @@
-"""A client's gRPC connections to the nodes, kept for the next stream if they are good for one.
+"""A client's gRPC connections to the nodes. Healthy connections are kept for reuse.
 
-While no node leads, a client asks one node after the other. Without the kept connections it would open one each time.
+While no node leads, a client tries the nodes in turn. Without reuse, it would open a new connection for each attempt.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class Connections:
     """Connections to nodes, by the nodes' addresses.
 
     Args:
-        dial: the address to connect to instead of a node's own, by the node's own: a proxy's, for instance.
+        dial: maps a node's address to another address to connect to instead, such as a proxy's.
         credentials: for TLS; None: no TLS.
         has_certificate: whether the credentials hold a certificate of the client.
     """
@@ -35,7 +35,6 @@ class Connections:
         self._idle: dict[str, grpc.aio.Channel] = {}
 
     def open(self, node: str) -> grpc.aio.Channel:
-        """Opens a connection to `node`."""
         record_use(self)
         address = self.address_of(node)
         options = channel_options(may_use_proxy=not is_loopback(address))
@@ -44,11 +43,10 @@ class Connections:
         return grpc.aio.secure_channel(address, self.credentials, options)
 
     def address_of(self, node: str) -> str:
-        """Where connections to `node` go."""
         return self._dial.get(node, node)
 
     def explain(self, node: str, error: BaseException) -> str:
-        """Why a call of `node` has failed with `error`, and what may help."""
+        """Returns a message that explains why a call to `node` failed with `error`, and what may help."""
         detail = str(error.details()) if isinstance(error, grpc.aio.AioRpcError) else "it does not answer"
         if is_over_limit(error):
             return detail
@@ -56,11 +54,11 @@ class Connections:
         return "; ".join(filter(None, (detail, advice, proxy_advice(self.address_of(node)))))
 
     def take(self, node: str) -> grpc.aio.Channel:
-        """An idle connection to `node`, or a new one."""
+        """Returns an idle connection to `node`, or opens a new one."""
         return self._idle.pop(node, None) or self.open(node)
 
     async def give_back(self, node: str, channel: grpc.aio.Channel, *, is_sound: bool) -> None:
-        """Keeps `channel` for the next stream to `node`, or closes it."""
+        """Keeps `channel` for reuse if it is healthy and `node` has no idle connection yet. Otherwise closes it."""
         if is_sound and node not in self._idle:
             self._idle[node] = channel
         else:
@@ -74,7 +72,11 @@ class Connections:
 
 
 def credentials(authority: Path | None, certificate: Path | None, key: Path | None) -> Any:
-    """TLS credentials from PEM files; None without `authority`. Raises: UsageError: a file is missing or unreadable."""
+    """Loads TLS credentials from PEM files. Returns None if there is no `authority`.
+
+    Raises:
+        UsageError: a file is missing or unreadable.
+    """
     if authority is None:
         if certificate or key:
             raise UsageError("a certificate needs the authority of the nodes' certificates, too (--tls-ca)")
@@ -87,7 +89,7 @@ def credentials(authority: Path | None, certificate: Path | None, key: Path | No
 
 
 def is_over_limit(error: BaseException) -> bool:
-    """Whether the node has as many clients as it takes."""
+    """Whether `error` means that the node has reached its limit of clients."""
     return isinstance(error, grpc.aio.AioRpcError) and error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
 
 
@@ -102,7 +104,7 @@ def is_final(error: grpc.aio.AioRpcError) -> bool:
 
 
 def raise_if_final(error: grpc.aio.AioRpcError) -> None:
-    """Raises: Refused: `error` is final."""
+    """Raises Refused if a retry of the failed call cannot succeed at any node."""
     if error.code() is grpc.StatusCode.UNIMPLEMENTED:
         raise Refused("this is no kvraft node, or it runs a version that cannot do this; upgrade all nodes") from None
     if is_final(error):

@@ -17,7 +17,7 @@ __all__ = ["check_not_forked", "forked_error", "record_close", "record_use"]
 
 @dataclass
 class _Use:
-    """The process that has connected on an event loop, and the ids of that loop's clients that are still open."""
+    """The process that opened connections on an event loop, and the ids of that loop's open clients."""
 
     process: int
     clients: set[int] = field(default_factory=set)
@@ -32,13 +32,12 @@ def record_use(client: object) -> None:
 
 
 def record_close(client: object) -> None:
-    """Records that `client` has closed its connections."""
     if use := _uses.get(asyncio.get_running_loop()):
         use.clients.discard(id(client))
 
 
 def check_not_forked() -> None:
-    """Raises: UsageError: gRPC was running in the process from which this one was forked."""
+    """Raises UsageError if this process was forked while gRPC was running in its parent."""
     for loop, use in _uses.copy().items():
         if loop.is_closed() and not use.clients:
             _uses.pop(loop, None)
@@ -47,7 +46,6 @@ def check_not_forked() -> None:
 
 
 def forked_error(circumstance: str) -> UsageError:
-    """Returns the error for a client that cannot work after a fork."""
     return UsageError(
         f"this process was forked, and {circumstance}; gRPC does not survive a fork. Create the first client after the "
         f'fork (gunicorn: in post_fork, or without --preload), or start processes with the method "spawn"'

@@ -1,6 +1,6 @@
-"""What the clients of one event loop share: a timer, turns to connect, and the news that a node is down.
+"""State shared by the clients of one event loop: a timer, a limit on connection attempts, and which nodes are down.
 
-A thousand clients that each do this alone keep the loop so busy that all their attempts time out, and begin again.
+Without sharing, a thousand clients keep the loop so busy that all their attempts time out and start over.
 """
 
 from __future__ import annotations
@@ -20,25 +20,25 @@ __all__ = ["Neighbours", "neighbours"]
 LOOK_SECONDS = 0.05
 
 STANDSTILL_SECONDS = 0.2
-"""When this process gets no time for so long, a node's silence does not count: its answers may not have been read."""
+"""If this process stalls for this long, a node's silence is not held against it: its answers may be unread."""
 
 MOST_CONNECTING = 16
-"""So many clients may be connecting to one address at once."""
+"""The maximum number of clients that may be connecting to one address at once."""
 
 DOWN_SECONDS = 0.2
-"""Where more clients than that share a loop, an address that took no connection is left alone for so long."""
+"""How long an unreachable address is skipped, if more than `MOST_CONNECTING` clients share the event loop."""
 
 SECONDS_A_CLIENT = 0.002
 """About the time that a slow machine needs for one attempt of one client."""
 
 Look = Callable[[float, float], None]
-"""Called with the time, and with the time since which this process has not stood still."""
+"""A timer callback. It gets the current time, and the time at which this process's last stall ended."""
 
 _of_loop: dict[asyncio.AbstractEventLoop, Neighbours] = {}
 
 
 def neighbours() -> Neighbours:
-    """The `Neighbours` of the running event loop."""
+    """Returns the `Neighbours` of the running event loop, which the first call creates."""
     for other in list(_of_loop):
         if other.is_closed():
             _of_loop.pop(other, None)
@@ -47,7 +47,7 @@ def neighbours() -> Neighbours:
 
 
 class Neighbours:
-    """The clients of one event loop."""
+    """Coordinates the clients of one event loop."""
 
     def __init__(self) -> None:
         self._looks: set[Look] = set()
@@ -63,25 +63,24 @@ class Neighbours:
 
     @property
     def longest_pause(self) -> float:
-        """The longest pause between two attempts of one client, such that all together use little CPU."""
+        """The longest pause between one client's retries. It grows with the number of clients, to limit CPU use."""
         return max(PAUSE_SECONDS[1], self.queueing_seconds)
 
     def join(self, look: Look) -> None:
-        """Calls `look` several times a second, until `leave`."""
+        """Registers a callback that is called several times a second, until it is passed to `leave`."""
         self._looks.add(look)
         if self._timer is None:
             self._tick()
 
     def leave(self, look: Look) -> None:
-        """Ends what `join` began."""
         self._looks.discard(look)
 
     @contextlib.asynccontextmanager
     async def turn_to_connect(self, address: str) -> AsyncIterator[None]:
-        """Held while a client connects.
+        """Waits for a turn to connect to `address`, and holds it during the block.
 
         Raises:
-            AioRpcError, TimeoutError: what another client has just got from `address`.
+            AioRpcError, TimeoutError: another client has just failed to connect to `address` with this error.
         """
         async with self._turns[address]:
             until, error = self._down.get(address, (0.0, None))
@@ -90,7 +89,7 @@ class Neighbours:
             try:
                 yield
             except (grpc.aio.AioRpcError, TimeoutError) as failure:
-                # Other errors may be this client's own: its token, its certificate.
+                # Other errors may be specific to this client, such as a wrong token or certificate.
                 if isinstance(failure, TimeoutError) or "Connection refused" in str(failure.details()):
                     self._down[address] = time.monotonic() + DOWN_SECONDS, failure
                 raise

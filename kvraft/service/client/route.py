@@ -11,10 +11,10 @@ from typing import Any
 __all__ = ["ATTEMPT_SECONDS", "MOST_PATIENCE_SECONDS", "PAUSE_SECONDS", "Route"]
 
 ATTEMPT_SECONDS = 0.5
-"""After so long a silence an operation is sent to another node: a leader that was cut off can answer nobody."""
+"""The initial timeout of an attempt. After it the client tries another node, as the leader may be cut off."""
 
 MOST_PATIENCE_SECONDS = 4.0
-"""The wait grows up to this while nobody answers: the machine may be busy, or the link slow and the value long."""
+"""The timeout doubles up to this limit while no node answers: the machine may be busy, or the link slow."""
 
 PAUSE_SECONDS = (0.01, 0.2)
 """The shortest and the longest pause before an operation is sent again when no node leads."""
@@ -38,11 +38,11 @@ class Route:
 
     @property
     def is_patient(self) -> bool:
-        """Whether the waits have grown."""
+        """Whether the timeout has grown beyond its initial value."""
         return self.patience > ATTEMPT_SECONDS
 
     def learn(self, members: Any) -> None:
-        """Takes in the `Members` that a node has told. Addresses that the cluster does not know stay in `nodes`."""
+        """Updates `nodes` from a `Members` message, if it is the newest yet. Keeps addresses unknown to the cluster."""
         if members.index > self._learnt_at:
             self._learnt_at = members.index
             others = [node for node in self.nodes if node not in members.addresses]
@@ -50,27 +50,27 @@ class Route:
             self._turn = itertools.cycle(tuple(self.nodes))
 
     def turn_away(self, node: str) -> None:
-        """Makes another node the target, if it is `node`."""
+        """Moves on to the next node, if `node` is the current target."""
         while self.target == node:
             self.target = next(self._turn)
             if len(self.nodes) == 1:
                 break
 
     def answered(self) -> None:
-        """The leader has answered: the next failover begins with short waits."""
+        """Resets the timeout and the backoff, because the leader has answered."""
         self._refusals = 0
         self.patience = ATTEMPT_SECONDS
 
     def be_impatient(self) -> None:
-        """The link is quick: waits are short again."""
+        """Resets the timeout to its initial value."""
         self.patience = ATTEMPT_SECONDS
 
     def be_more_patient(self) -> None:
-        """A node has not answered in time."""
+        """Doubles the timeout, up to its limit."""
         self.patience = min(2 * self.patience, MOST_PATIENCE_SECONDS)
 
     async def pause(self, longest: float = PAUSE_SECONDS[1]) -> None:
-        """Pauses after a refusal, once every node has refused: they are electing a leader. Each pause is longer."""
+        """Counts a refusal. Once all nodes have refused, sleeps with exponential backoff while they elect a leader."""
         self._refusals += 1
         rounds = self._refusals // max(len(self.nodes), 1)
         if rounds:

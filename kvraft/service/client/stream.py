@@ -4,7 +4,7 @@
     on_results <---- ResultBatch <----
     on_lost    <---- the stream has ended
 
-A stream knows nothing of the client: it takes `Call`s, and reports to the two functions that it is given.
+A stream is independent of the client: it takes `Call`s, and reports through two callbacks.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ class Stream:
 
     Args:
         on_results: called with (this stream, a `ResultBatch`) when answers come.
-        on_lost: called with (this stream, the reason) when the stream has ended; `abandon` returns what was on it.
+        on_lost: called with (this stream, the reason) when the stream has ended. `abandon` returns its pending calls.
 
     Attributes:
-        calls: what was sent and has not been answered, by number.
-        is_over: it takes no more operations.
+        calls: the calls that were sent and not yet answered, by operation id.
+        is_over: whether the stream has stopped taking operations.
         heard_at: when the latest answer came, in time.monotonic() seconds.
     """
 
@@ -52,7 +52,7 @@ class Stream:
         self.heard_at = 0.0
         self._connections, self._metadata = connections, metadata
         self._on_results, self._on_lost = on_results, on_lost
-        # Whether the connection is good for another stream: the node has answered, if only that it does not lead.
+        # Whether the connection can be reused: the node has answered, even if only to say that it does not lead.
         self._is_sound = False
         self._channel: grpc.aio.Channel | None = connections.take(node)
         self._call: Any = None
@@ -60,10 +60,10 @@ class Stream:
         self._latest = 0
 
     async def open(self) -> None:
-        """Opens the stream. Raises: AioRpcError: the node cannot be reached, or refuses this client."""
+        """Opens the stream. Raises AioRpcError if the node is unreachable or refuses this client."""
         self._call = rpc.KVStub(self._channel).Pipeline(metadata=(*self._metadata, TAKES_MEMBERS))
         if ADMITTED not in dict(await self._call.initial_metadata() or ()):
-            await self._call.read()  # raises why
+            await self._call.read()  # raises an error with the node's reason
         self._reader = asyncio.get_running_loop().create_task(self._read())
 
     async def send(self, calls: list[Call]) -> None:
@@ -88,17 +88,14 @@ class Stream:
         except (grpc.aio.AioRpcError, asyncio.InvalidStateError) as error:
             self._on_lost(self, str(error))
         except asyncio.CancelledError:
-            # Either the stream was closed while this waited for a node that reads nothing, or this task is to end.
+            # Either the stream was closed during a blocked write, or this task itself was cancelled.
             task = asyncio.current_task()
             if task is None or task.cancelling():
                 raise
             self._on_lost(self, "it reads nothing")
 
     def abandon(self, *, is_sound: bool) -> list[Call]:
-        """Takes no more operations, and returns those that were not answered.
-
-        `is_sound`: the connection may serve the next stream.
-        """
+        """Stops taking operations, and returns the unanswered ones. `is_sound` allows reuse of the connection."""
         self.is_over, self._is_sound = True, is_sound
         calls, self.calls = list(self.calls.values()), {}
         return [call for call in calls if not call.done.done()]
@@ -110,8 +107,8 @@ class Stream:
             self._reader.cancel()
         if self._call is not None:
             self._call.cancel()
-        # A call that ended with an error refers to this stream, in a circle. Without this, both and the connection
-        # would stay until the garbage is collected.
+        # A failed call forms a reference cycle with this stream. Unless it is broken here, both objects and the
+        # connection stay alive until the next garbage collection.
         self._reader = self._call = None
         channel, self._channel = self._channel, None
         if channel is not None:

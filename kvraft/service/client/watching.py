@@ -1,4 +1,4 @@
-"""A watch that goes on at another node when its own is lost or stale, and tells no value of a key twice."""
+"""A watch that fails over when its node is down or stale, and never yields the same version of a key twice."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ __all__ = ["watch"]
 log = logging.getLogger("kvraft.watch")  # if the program has not set up logging, warnings go to the standard error
 
 QUIET_SECONDS = 1.0
-"""A watch looks for a node for so long before it warns."""
+"""How long a watch searches for a node before it logs a warning."""
 
 
 class _Client(Protocol):
@@ -38,10 +38,10 @@ class _Client(Protocol):
 async def watch(
     request: Any, client: _Client, route: Route, timeout: float | None
 ) -> AsyncGenerator[list[Watched], None]:
-    """Yields the new values in each message. See `AsyncClient.watch`."""
+    """Yields a list of the new values in each message from a node. See `AsyncClient.watch`."""
     seen = _Seen()
     node, failures, lost_at = route.target, 0, time.monotonic()
-    # Why each node has failed since one last served the watch.
+    # Why each node has failed since the watch was last served.
     reasons: dict[str, str] = {}
     no_room, has_warned = "", False
     while not client.is_closed:
@@ -64,7 +64,7 @@ async def watch(
                         is_served, has_warned = True, False
                     async with asyncio.timeout(
                         None if is_served else timeout
-                    ):  # a node may hang among the first values
+                    ):  # a node may hang while it sends the initial values
                         first = await call.read()
         except grpc.aio.AioRpcError as error:
             raise_if_final(error)
@@ -90,10 +90,10 @@ async def watch(
 
 
 class _Seen:
-    """What a watch has told of each key.
+    """Remembers the latest version of each key that a watch has yielded.
 
     Attributes:
-        missing: the keys of which the present node has not sent the version that was told, or a later one.
+        missing: the keys for which the current node has not yet sent that version or a later one.
     """
 
     def __init__(self) -> None:
@@ -102,11 +102,11 @@ class _Seen:
         self.missing: set[str] = set()
 
     def expect_again(self) -> None:
-        """A node begins to send its present values."""
+        """Marks all keys as missing. Called when a node starts to send its current values."""
         self.missing = set(self._told)
 
     def news(self, events: list[Any], route: Route) -> list[Watched]:
-        """The values in `events` that have not been told. `route` learns of the members in them."""
+        """Returns the values in `events` that were not yielded before. Passes membership events on to `route`."""
         news = []
         for event in events:
             key, value, version = event.key, event.value, event.version
@@ -120,7 +120,9 @@ class _Seen:
         return news
 
     async def explain_missing(self, client: _Client) -> str:
-        """Asks the leader why keys are missing. If the store itself has gone back, forgets what was told of them.
+        """Asks the leader for a missing key, and returns the reason why the watched node did not send it.
+
+        If the leader's version is too old as well, the store was replaced, and the missing keys are forgotten.
 
         Raises:
             Unavailable: no leader answers.

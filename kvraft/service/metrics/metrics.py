@@ -7,8 +7,8 @@
     node.listeners.append(metrics)
     MetricsEndpoint(metrics.registry, "127.0.0.1", 9100)
 
-Labels have few values, all known beforehand: the numbers of nodes, and the words below. Nothing that a client sends
-becomes a label.
+Each label has a small set of values that is known in advance: node numbers, or the constants below. Data from clients
+never becomes a label value.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ METHODS: dict[type, str] = {
     InstallSnapshotArgs: "InstallSnapshot",
     MembersSnapshotArgs: "InstallSnapshot",
 }
-"""The label `method` of each of Raft's messages."""
+"""The value of the label `method` for each type of Raft request."""
 
 OUTCOMES: dict[tuple[str, str], tuple[str, str]] = {
     ("get", "OK"): ("ok", "none"),
@@ -56,7 +56,7 @@ OUTCOMES: dict[tuple[str, str], tuple[str, str]] = {
 """The labels `status` and `reason` of an operation, by its method and its answer."""
 
 BATCHES = ("propose", "append", "persist", "apply")
-"""The values of label `type`: operations in an entry, entries in a message, saves in an fsync, operations applied."""
+"""The values of the label `type` of `raft_batch_size`, whose help text explains them."""
 
 SNAPSHOTS = ("take", "send", "install")
 """The values of label `kind` of snapshots."""
@@ -65,17 +65,17 @@ REFUSALS = (
     *(("client", code) for code in ("UNAUTHENTICATED", "UNAVAILABLE", "RESOURCE_EXHAUSTED")),
     *(("peer", code) for code in ("UNAUTHENTICATED", "UNAVAILABLE", "FAILED_PRECONDITION")),
 )
-"""The usual labels `caller` and `code` of calls that are refused. Their series are there from the start, at 0."""
+"""The common values of the labels `caller` and `code` for refused calls. Their series exist from the start, at 0."""
 
 _LONG_SECONDS = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0)
 _ELECTION_SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.3, 0.5, 0.75, 1.0, 2.0, 5.0, 10.0, 30.0)
 
 
 class NodeMetrics(Listener):
-    """The metrics of one node in a registry of their own, with those of the process and of the garbage collector.
+    """Collects the metrics of one node, its process and the garbage collector in its own `registry`.
 
     Args:
-        server: the node's server, whose open streams are shown; None: there is none.
+        server: the node's server, if it has one. Its open streams are counted.
         clock: returns seconds, like time.monotonic().
     """
 
@@ -88,9 +88,9 @@ class NodeMetrics(Listener):
         self._define(me, peers)
         # Entries that this leader has proposed and not committed: (index, when they were proposed).
         self._proposed: deque[tuple[int, float]] = deque()
-        # Whether the node has ever known a leader: an election before that is no failover. On a new leader until its
-        # first commit: since when nobody has answered clients.
+        # Whether the node has ever known a leader. An election before that is not a failover.
         self._has_known_leader = False
+        # When clients lost the previous leader. Set only on a new leader, until its first commit.
         self._leaderless_since: float | None = None
         self.gauges = NodeGauges(node, server)
         self.registry = CollectorRegistry()
@@ -189,7 +189,7 @@ class NodeMetrics(Listener):
             "kv_refused_calls_total", "Calls turned away, by gRPC's status code.", ["node", "caller", "code"]
         )
 
-        # The children, looked up here once instead of at each event.
+        # Look up the labelled series once, and not at each event.
         self._handled = self.handler_seconds.of(me)
         self._commits = self.commit_seconds.of(me)
         self._won_in = self.election_seconds.of(me)

@@ -27,7 +27,7 @@ class NotReadable(Exception):
 
 
 class NodeGauges(Collector):
-    """The gauges of one node. There are none before it has read its log, and none after its event loop has ended.
+    """Collects the gauges of one node. It reports none before the node has read its log or after its loop has ended.
 
     Attributes:
         last_snapshot_bytes: the size of the latest snapshot that this process has taken or installed; 0: none.
@@ -38,7 +38,7 @@ class NodeGauges(Collector):
         self.last_snapshot_bytes = 0
 
     def collect(self) -> Iterable[Metric]:
-        """Reads the gauges. Any thread may call it. Raises: NotReadable."""
+        """Reads the gauges on the node's event loop. Any thread may call this. Raises NotReadable on a timeout."""
         if not self._node.is_started:
             return []
         loop = self._node.raft.loop

@@ -1,12 +1,12 @@
-"""Counters and histograms for Prometheus that take a fraction of a microsecond, for events of every operation.
+"""Prometheus counters and histograms that are cheap enough for every operation: an update takes under a microsecond.
 
     waits = Histograms("raft_commit_latency_seconds", "From … to …", ["node"], SECONDS)
     mine = waits.of("0")            once; keep it
     mine.observe(0.003)             at each event
     registry.register(Tallies([waits]))
 
-Those of prometheus_client take two locks at each event. These take none: only one thread may write them. Any other may
-read them, and sees numbers that are at most one event apart.
+The metrics of prometheus_client take two locks at each event. These take none, so only one thread may write them. Any
+other thread may read them, and sees numbers that are at most one event apart.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ SIZES = (1.0, 2.0, 5.0, 10.0, 20.0, 50.0, 100.0, 200.0, 500.0, 1000.0)
 
 
 class Count:
-    """A number: `count.value += 1`."""
+    """The value of one counter or gauge. Update it directly: `count.value += 1`."""
 
     __slots__ = ("value",)
 
@@ -37,7 +37,7 @@ class Count:
 
 
 class Spread:
-    """How values are spread over buckets."""
+    """One histogram: the number of values in each bucket, and the sum of all values."""
 
     __slots__ = ("bounds", "counts", "total")
 
@@ -47,12 +47,12 @@ class Spread:
         self.total = 0.0
 
     def observe(self, value: float, times: int = 1) -> None:
-        """`value` was there so many times. A bucket holds what is at most its bound."""
+        """Records `times` occurrences of `value`. A bucket's upper bound is inclusive."""
         self.counts[bisect_left(self.bounds, value)] += times
         self.total += value * times
 
     def buckets(self) -> list[tuple[str, float]]:
-        """(upper bound, values up to it), as Prometheus has them."""
+        """Returns the buckets in Prometheus's form: (upper bound, cumulative count)."""
         names = [*(f"{bound:.12g}" if bound % 1 else f"{bound:.1f}" for bound in self.bounds), "+Inf"]
         return [(name, float(count)) for name, count in zip(names, accumulate(self.counts), strict=True)]
 
@@ -61,7 +61,7 @@ C = TypeVar("C")
 
 
 class _Series(Generic[C]):
-    """All series of one name: a child for each combination of labels' values."""
+    """All series of one metric, with one child for each combination of label values."""
 
     def __init__(self, name: str, text: str, labels: Sequence[str], make: Callable[[], C]) -> None:
         self.name, self.text, self.labels = name, text, list(labels)
@@ -69,7 +69,7 @@ class _Series(Generic[C]):
         self._make = make
 
     def of(self, *values: str) -> C:
-        """The child with these labels' values; it is there from then on."""
+        """Returns the child with these label values, and creates it on first use."""
         child = self.children.get(values)
         if child is None:
             assert len(values) == len(self.labels), f"{self.name} has labels {self.labels}, not {values}"
@@ -77,7 +77,7 @@ class _Series(Generic[C]):
         return child
 
     def family(self) -> Metric:
-        """What a scrape shows."""
+        """Returns the current values of all children, for a scrape."""
         raise NotImplementedError
 
 
@@ -105,11 +105,11 @@ class Gauges(_Series[Count]):
 
 
 class Histograms(_Series[Spread]):
-    """Spreads of values.
+    """A histogram for each combination of label values.
 
     Args:
-        shows_empty: whether those in which there is nothing are shown. Where there are many children, of which few are
-            used, that would be most of what a scrape has to write.
+        shows_empty: whether a scrape includes empty histograms. If few of many children are used, the empty ones would
+            be most of its output.
     """
 
     def __init__(
@@ -133,13 +133,12 @@ class Histograms(_Series[Spread]):
 
 
 class CountsOf:
-    """Counters of what `histograms` observe, those of empty children too. `name` ends in _total."""
+    """Counts the observations of each child of `histograms`, empty children included. `name` ends in _total."""
 
     def __init__(self, histograms: Histograms, name: str, text: str) -> None:
         self._histograms, self.name, self.text = histograms, name, text
 
     def family(self) -> Metric:
-        """What a scrape shows."""
         family = CounterMetricFamily(self.name, self.text, labels=self._histograms.labels)
         for values, child in tuple(self._histograms.children.items()):
             family.add_metric(values, float(sum(child.counts)))
@@ -147,7 +146,7 @@ class CountsOf:
 
 
 def gauge(name: str, text: str, labels: Sequence[str], values: Mapping[Any, float]) -> GaugeMetricFamily:
-    """A gauge as it is at this moment; `values` by tuples of labels' values."""
+    """Returns a gauge with the given `values`, which are keyed by tuples of label values."""
     family = GaugeMetricFamily(name, text, labels=list(labels))
     for each, value in tuple(values.items()):
         family.add_metric(each, value)
@@ -155,7 +154,7 @@ def gauge(name: str, text: str, labels: Sequence[str], values: Mapping[Any, floa
 
 
 class Tallies(Collector):
-    """Some of the above, for a registry."""
+    """A collector that exposes counters, gauges and histograms of this module to a Prometheus registry."""
 
     def __init__(self, series: Iterable[Counters | CountsOf | Gauges | Histograms]) -> None:
         self.series = tuple(series)

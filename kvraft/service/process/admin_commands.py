@@ -28,7 +28,6 @@ File = Annotated[Path, typer.Argument(help="The file of the backup.", show_defau
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the commands to `app`."""
     member = typer.Typer(help="Lists, adds, removes and replaces nodes while clients go on.", no_args_is_help=True)
     member.command("list")(list_members)
     for change in (add, remove, replace):
@@ -89,7 +88,7 @@ def backup(
 
     An earlier backup is replaced only if the new one has all of its writes.
 
-    Without a majority, stop a survivor and read its directory. It may be stale:
+    Without a majority, stop a surviving node and read its directory, which may be stale:
 
         kvraft backup saved --data /var/lib/kvraft
     """

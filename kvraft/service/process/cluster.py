@@ -31,24 +31,24 @@ __all__ = ["START_SECONDS", "Cluster", "last_words", "node_ports", "node_process
 
 REFRESH_SECONDS = 0.5
 PLAIN_SECONDS = 2.0
-"""Between two lines of output, if it goes to no terminal."""
+"""The interval between status lines when the output is not a terminal."""
 
 START_SECONDS = 60.0
-"""A cluster that is started here must serve within this time."""
+"""A newly started local cluster must be able to serve within this time."""
 
 STOP_SECONDS = 15.0
 
 
 @dataclass
 class Cluster:
-    """The addresses of the nodes; if they were started here, also their processes and the folder of their data."""
+    """The addresses of a cluster's nodes. For a cluster that this process started, also its processes and folder."""
 
     addresses: list[str]
     processes: Sequence[subprocess.Popen[bytes]] = ()
     folder: Path | None = None
 
     def problem(self, expected_codes: Container[int] = ()) -> str:
-        """Why a node that was started here has ended, by its signal or the last line of its log; "" if none has."""
+        """Returns a message about the first node that exited with a code not in `expected_codes`, or "" if none did."""
         for number, process in enumerate(self.processes):
             if (code := process.poll()) is not None and code not in expected_codes:
                 assert self.folder is not None
@@ -62,11 +62,11 @@ def run_cluster(
 ) -> int:
     """Runs a cluster until Ctrl-C or SIGTERM, or for `seconds`. Returns the exit code.
 
-    That is 1 if a node has failed or all have ended, else 0. After `seconds` it still waits until the cluster has
-    served once, and returns 1 if that takes `START_SECONDS` more.
+    The code is 1 if a node has failed or all have ended, else 0. If the cluster has never been able to serve when
+    `seconds` are over, waits up to `START_SECONDS` more for that, and returns 1 if it still cannot.
 
     Args:
-        metrics_port: the port of node 0's metrics; that of node i is i higher. 0: no metrics.
+        metrics_port: the port of node 0's metrics, or 0 for no metrics. Node i uses `metrics_port + i`.
 
     Raises:
         UsageError: `data` holds a cluster of another size, or cannot be created; a port is invalid or taken.
@@ -79,7 +79,7 @@ def run_cluster(
         there = [path for path in data.glob("node-*") if path.is_dir()]
         if there and len(there) != nodes:
             raise UsageError(f"{data} holds a cluster of {len(there)} nodes, not of {nodes}")
-        for number in range(nodes):  # here, since the cluster may be ended before its last node has started
+        for number in range(nodes):  # create them now, since the cluster may be stopped before all nodes have started
             (data / f"node-{number}").mkdir(mode=0o700, exist_ok=True)
     stop = threading.Event()
     with stopped_by_signals(stop), data_folder(data, "kvraft-") as (folder, holds), node_ports(nodes) as ports:
@@ -97,13 +97,13 @@ def run_cluster(
 
 
 def last_words(number: int, folder: Path) -> str:
-    """The last line of a node's log."""
+    """Returns the last line of a node's log file."""
     lines = (folder / f"node-{number}.log").read_text(errors="replace").strip().splitlines()
     return lines[-1] if lines else "its log is empty"
 
 
 def _check_ports(ports: range) -> None:
-    """Raises: UsageError: one of the ports is invalid or taken."""
+    """Raises UsageError if one of the ports is invalid or in use."""
     for port in ports:
         try:
             with socket.socket() as probe:
@@ -116,7 +116,7 @@ def _check_ports(ports: range) -> None:
 
 @contextlib.contextmanager
 def node_ports(count: int) -> Iterator[list[int]]:
-    """Reserves ports of this machine for nodes. On Linux no other program gets one, even while its node is down."""
+    """Yields `count` free local ports. On Linux they stay reserved during the block, even while a node is down."""
     with contextlib.ExitStack() as stack:
         sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
         for each in sockets:
@@ -124,7 +124,7 @@ def node_ports(count: int) -> Iterator[list[int]]:
             each.bind(("127.0.0.1", 0))
         ports = [each.getsockname()[1] for each in sockets]
         if sys.platform != "linux":
-            stack.close()  # a node could not listen there
+            stack.close()  # on other systems, a node cannot listen on a port that is still bound here
         yield ports
 
 
@@ -136,12 +136,12 @@ def node_processes(
     metrics_ports: range = range(0),
     holds: Sequence[int] = (),
 ) -> Iterator[list[subprocess.Popen[bytes]]]:
-    """Runs a node for each address, with its data and output in `folder`. At the end it stops them and waits.
+    """Runs a node for each address during the block, with its data and output in `folder`, and then stops them all.
 
     If this process is killed, the nodes stop by themselves.
 
     Args:
-        options: for `kvraft serve`.
+        options: more arguments for `kvraft serve`.
         metrics_ports: one for each node, or none at all.
         holds: file descriptors for the nodes to inherit; see `data_folder`.
     """
@@ -174,7 +174,7 @@ def node_processes(
 
 
 def _show(client: Client, cluster: Cluster, seconds: float | None, metrics_ports: range, stop: threading.Event) -> str:
-    """Shows the nodes' state until the cluster is to end. Returns what has gone wrong; "" if nothing has."""
+    """Displays the nodes' state until it is time to stop. Returns an error message, or "" if all went well."""
     out = console()
     counts: dict[str, tuple[float, int]] = {}
     end = None if seconds is None else time.monotonic() + seconds
@@ -208,7 +208,7 @@ def _show(client: Client, cluster: Cluster, seconds: float | None, metrics_ports
 
 
 def _rates(found: dict[str, Any], counts: dict[str, tuple[float, int]]) -> dict[str, float]:
-    """Operations a second of each node since the last call."""
+    """Returns each node's operations per second since the last call, and stores the new totals in `counts`."""
     rates = {}
     now = time.monotonic()
     for peer, status in found.items():

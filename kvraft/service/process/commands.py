@@ -34,14 +34,14 @@ from labrpc.errors import UsageError
 __all__ = ["register"]
 
 STATUS_SECONDS = 2.0
-"""How long a node may take to tell its status."""
+"""The timeout of a status request."""
 
 TRANSFER_SECONDS = 2.0
-"""Between two requests to hand over. Each holds for longer than this, while the successor catches up."""
+"""The interval between requests to transfer leadership. Each stays in force longer, so the successor can catch up."""
 
 
 class _TakesText(typer.core.TyperCommand):
-    """A command whose arguments are the user's own text: -5 is a value, and -x is told how to become one."""
+    """A command whose arguments are arbitrary text. It takes -5 as a value, and suggests `--` for an unknown -x."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         options = {name: each for each in self.get_params(ctx) for name in (*each.opts, *each.secondary_opts)}
@@ -61,7 +61,6 @@ class _TakesText(typer.core.TyperCommand):
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the commands to `app`."""
     for command in (serve, cluster, get, put, watch, status, transfer):
         app.command(cls=_TakesText if command in (get, put, watch) else None)(command)
 
@@ -146,13 +145,13 @@ def serve(
 ) -> None:
     """Runs one node of a cluster, in the foreground.
 
-    At SIGTERM or Ctrl-C it finishes the operations under way, hands over if it leads, and ends.
+    On SIGTERM or Ctrl-C it finishes its operations, transfers leadership if it leads, and exits.
 
         kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft
 
-    Exit codes: 0 ended by a signal, or removed; 1 failed, or cannot start yet:
-    a full disk, a name that does not resolve; 2 a wrong setting, which a
-    restart does not mend: another program's port, another node's data.
+    Exit codes: 0 stopped by a signal, or removed from the cluster; 1 failed, or
+    cannot start yet (a full disk, a name that does not resolve); 2 a wrong setting
+    that a restart will not fix (a port in use, another node's data).
     """
     log_to_stderr(verbose=verbose)
     if attached:
@@ -264,7 +263,7 @@ def put(
     """Sets a key, if it has the expected version.
 
     Exit code 3: the key has another version (VERSION), there is no such key
-    (NO_KEY), or an answer was lost, so that the put may have been done or not
+    (NO_KEY), or an answer was lost, so the put may or may not have taken effect
     (MAYBE).
     """
     with _errors(), access.connect(nodes, timeout) as client:
@@ -277,7 +276,10 @@ def put(
 
 
 def _put(client: Client, key: str, value: str, version: int | None) -> tuple[Err, int]:
-    """How the put has ended, and with OK the key's version. After a lost answer it reads the key to find that out."""
+    """Does a put, and returns its result and the key's new version, which is valid only with OK.
+
+    Without `version`, it overwrites any version. After a lost answer, it reads the key to determine the result.
+    """
     while True:
         expected = client.get(key)[1] if version is None else version
         try:
@@ -289,7 +291,7 @@ def _put(client: Client, key: str, value: str, version: int | None) -> tuple[Err
         if err is Err.MAYBE:
             with contextlib.suppress(Unavailable):
                 found, found_version, _ = client.get(key)
-                # With a version the value proves nothing: two clients that add 1 to a counter write the same.
+                # With --version, a matching value proves nothing: two clients that increment a counter write the same.
                 if found == value and version is None:
                     return Err.OK, found_version
                 if found != value and found_version == expected + 1:
@@ -315,7 +317,7 @@ def watch(
 ) -> None:
     """Prints the value of a key, and each new one, until Ctrl-C.
 
-    It leaves a node that is cut off or lags behind. While it finds no other, it says so on stderr and tries on.
+    If its node is cut off or lags behind, it moves to another. If it finds none, it warns on stderr and keeps trying.
     """
     logging.basicConfig(format="kvraft: %(message)s")
     with _errors(), access.connect(nodes, 10.0) as client:
@@ -385,7 +387,7 @@ def transfer(
 
 
 def _value(given: str | None, file: Path | None) -> str:
-    """The value of a put: `given`, or exactly what `file` holds."""
+    """Returns the value for a put: `given`, or the exact contents of `file`."""
     if (given is None) == (file is None):
         raise UsageError("give either a value or --file FILE; --file - reads the standard input")
     if given == "-":
@@ -405,7 +407,7 @@ def _value(given: str | None, file: Path | None) -> str:
 
 
 def _write(text: str) -> None:
-    """Prints values. If the output's encoding cannot hold them, a terminal gets escapes and a program gets UTF-8."""
+    """Writes `text` to stdout. If stdout's encoding cannot represent it, a terminal gets escapes and a pipe UTF-8."""
     try:
         data = text.encode(sys.stdout.encoding, "backslashreplace" if sys.stdout.isatty() else "strict")
     except UnicodeEncodeError:

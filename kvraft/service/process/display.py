@@ -1,4 +1,4 @@
-"""What the commands display alike: consoles, tables, bar charts, and the state of a cluster.
+"""Output helpers that the commands share: consoles, tables, bar charts, and the state of a cluster.
 
 The functions import rich themselves, since that is slow and nodes do not need it.
 """
@@ -19,11 +19,11 @@ __all__ = ["ROLE_STYLES", "bar_chart", "console", "new_table", "status_lines", "
 ROLE_STYLES = {"leader": "bold green", "candidate": "yellow", "follower": ""}
 
 PLAIN_WIDTH = 200
-"""Columns of output that goes to no terminal: a pipe gets whole addresses."""
+"""The width of output that is not a terminal. It is wide enough that addresses are not truncated."""
 
 
 def console(*, stderr: bool = False, is_plain: bool = False) -> Console:
-    """A console that prints text without markup and respects NO_COLOR. `is_plain`: it acts as without a terminal."""
+    """Returns a console that ignores markup and respects NO_COLOR. With `is_plain`, it never acts as a terminal."""
     from rich.console import Console
 
     made = Console(stderr=stderr, highlight=False, markup=False, force_terminal=False if is_plain else None)
@@ -33,7 +33,7 @@ def console(*, stderr: bool = False, is_plain: bool = False) -> Console:
 
 
 def new_table(*titles: str, left: Container[str]) -> Table:
-    """An empty table without borders. Columns are aligned to the right, except those whose title is in `left`."""
+    """Returns an empty table without borders. Columns are right-aligned, except those whose title is in `left`."""
     from rich.table import Column, Table
 
     columns = [Column(title, justify="left" if title in left else "right") for title in titles]
@@ -41,13 +41,13 @@ def new_table(*titles: str, left: Container[str]) -> Table:
 
 
 def bar_chart(counts: Sequence[int]) -> str:
-    """A bar chart with one character for each count."""
+    """Returns a one-line bar chart with a character for each count."""
     most = max(counts, default=0)
     return "".join(" ▁▂▃▄▅▆▇█"[round(8 * count / most)] if most else " " for count in counts)
 
 
 def status_table(survey: Survey, rates: Mapping[str, float] | None = None) -> Table:
-    """A table with a row for each node. `rates`: operations a second, by address."""
+    """Returns a table with a row for each node. `rates` maps addresses to operations per second."""
     titles = ("node", "address", "role", "term", "commit", "applied", "lag", "log MB", "keys", "op/s")
     table = new_table(*titles, left=("address", "role"))
     newest = max((each.commit_index for each in survey.answers.values()), default=0)
@@ -74,7 +74,7 @@ def status_table(survey: Survey, rates: Mapping[str, float] | None = None) -> Ta
 
 
 def status_lines(survey: Survey, rates: Mapping[str, float]) -> str:
-    """One line about all nodes, for logs. See `status_table`."""
+    """Returns a one-line summary of `status_table`, for logs."""
     parts = [
         f"{number}: down" if each is None else f"{number}: {each.role} term {each.term} applied {each.applied_index}"
         for number, _, each in survey.rows

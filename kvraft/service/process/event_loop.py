@@ -1,4 +1,4 @@
-"""The kind of event loop that nodes and clients run on: uvloop, where there is one."""
+"""The event loop that nodes and clients run on: uvloop, except on Windows."""
 
 from __future__ import annotations
 

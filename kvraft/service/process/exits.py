@@ -18,7 +18,7 @@ INTERRUPTED = 130
 
 @contextlib.contextmanager
 def one_line_errors(*, failure_code: int = FAILED, failure_prefix: str = "") -> Iterator[None]:
-    """Turns an exception into one line on stderr and an exit code. The options are for errors other than misuse."""
+    """Turns an exception into one line on stderr and an exit code. The options do not apply to usage errors."""
     try:
         yield
     except NotYet as error:

@@ -13,10 +13,10 @@ KEYS_A_FREEZE = 10_000
 
 
 async def exempt_from_collection(store: ServiceStore) -> None:
-    """Freezes all objects now, and again whenever the store has grown; until it is cancelled.
+    """Calls `gc.freeze` now, and again whenever the store has grown by `KEYS_A_FREEZE` keys. Runs until cancelled.
 
-    A frozen object is still freed with its last reference. Only cycles that were alive at a freeze stay for ever, and
-    they are few beside the keys that caused it.
+    A frozen object is still freed with its last reference. Only reference cycles that were alive at a freeze leak, and
+    they are few compared with the new keys.
     """
     gc.set_threshold(10_000, 2, 1000)
     while True:

@@ -20,13 +20,15 @@ QUIET_SECONDS, JOIN_SECONDS = 2.0, 60.0
 
 
 class _JoinRefused(UsageError, Refused):
-    """A restart with the same options would be refused again."""
+    """The cluster has refused the joining node. A restart with the same options would be refused again."""
 
 
 async def join(
     id: int, nodes: Sequence[str], data: Path, cluster: str, token: str | None = None, tls: Tls | None = None
 ) -> tuple[list[str], int]:
-    """The `peers` and `founders` of the `Settings` of node `id`. Only at its first start is one of `nodes` asked.
+    """Returns the `peers` and `founders` for the `Settings` of the added node `id`.
+
+    At the node's first start they are fetched from one of `nodes`. Later they are read from its directory `data`.
 
     Raises:
         UsageError: the cluster waits for no such node or refuses its credentials, or `data` is another node's.

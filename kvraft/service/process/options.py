@@ -1,4 +1,4 @@
-"""The options that the commands share, and options for the fields of a dataclass."""
+"""The options that the commands share, and a decorator that makes options from the fields of a dataclass."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ AsJson = Annotated[bool, typer.Option("--json", help="Print one JSON object a li
 
 @dataclass(frozen=True)
 class Access:
-    """The options by which nodes and clients trust each other. See `with_access`."""
+    """The token and TLS options with which nodes and clients authenticate. See `with_access`."""
 
     token_file: Path | None = None
     tls_ca: Path | None = None
@@ -55,12 +55,12 @@ class Access:
     tls_key: Path | None = None
 
     def for_client(self) -> dict[str, Any]:
-        """The same as arguments of `Client`. Raises: UsageError: the token cannot be read."""
+        """Returns these options as keyword arguments of `Client`. Raises UsageError if the token cannot be read."""
         token = read_token(self.token_file)
         return {"token": token, "authority": self.tls_ca, "certificate": self.tls_cert, "key": self.tls_key}
 
     def connect(self, nodes: str, timeout: float) -> Client:
-        """A client with these options. Raises: UsageError: one of them is bad."""
+        """Returns a client with these options. Raises UsageError if an option is invalid."""
         if not timeout >= 0:  # nan, too
             raise UsageError(f"--timeout must be a number of seconds, 0 or more, not {timeout}")
         return Client(parse_peers(nodes), timeout=timeout, **self.for_client())
@@ -69,9 +69,10 @@ class Access:
 def with_fields(
     parameter: str, kind: type, /, *, listed_last: bool = False, **fields: Any
 ) -> Callable[[Callable[..., None]], Callable[..., None]]:
-    """Gives a command options for fields of the dataclass `kind`. Its `parameter` gets the `kind` that they make.
+    """Returns a decorator that gives a command one option for each of the named `fields` of the dataclass `kind`.
 
-    An option has the type and the default of its field. If `kind` refuses the values, the command ends as misused.
+    The command receives the options as one instance of `kind`, in its argument `parameter`. Each option has the type
+    and default of its field. If `kind` rejects the values, the command exits with a usage error.
 
     Args:
         listed_last: whether the help lists these options at its end, and not in the place of `parameter`.
@@ -117,7 +118,7 @@ with_access = with_fields(
 
 
 def parse_election(text: str) -> tuple[float, float]:
-    """The shortest and the longest timeout in the value of --election. Raises: UsageError: it is malformed."""
+    """Parses the value of --election into (shortest, longest) timeout. Raises UsageError if it is malformed."""
     low, _, high = text.partition("-")
     try:
         return float(low), float(high)
@@ -126,7 +127,7 @@ def parse_election(text: str) -> tuple[float, float]:
 
 
 def check_writable(file: Path) -> None:
-    """Checks before a long run that its result can be written to `file`. Raises: UsageError: it cannot."""
+    """Raises UsageError if `file` cannot be written. Call it before a long run whose result goes there."""
     folder = file.absolute().parent
     if not folder.is_dir():
         raise UsageError(f"{folder} is not a directory, so {file.name} cannot be written there")

@@ -29,7 +29,6 @@ log = logging.getLogger("kvraft")
 
 
 def log_to_stderr(*, verbose: bool = False) -> None:
-    """Sets up the log of a node's process."""
     logging.basicConfig(
         level=logging.DEBUG if verbose else logging.INFO,
         format="%(asctime)s.%(msecs)03d %(levelname)s %(message)s",
@@ -40,7 +39,10 @@ def log_to_stderr(*, verbose: bool = False) -> None:
 
 
 def serve_as_process(settings: Settings) -> int:
-    """Runs `serve` on a new event loop. If a thread hangs in the disk after that, it ends the process with code 1."""
+    """Runs `serve` on a new event loop, and returns its exit code.
+
+    If a thread that is stuck on the disk blocks the shutdown, the process exits with code 1 after the disk timeout.
+    """
 
     def leave() -> None:
         log.error("node %d ends without waiting for its disk", settings.id)
@@ -54,7 +56,7 @@ def serve_as_process(settings: Settings) -> int:
         except (PermissionError, NotADirectoryError, FileExistsError) as error:
             raise UsageError(f"{error}; --data must name a directory that this user may write") from None
         except UsageError as error:
-            if runs_already(settings):  # it holds the ports and the directory, and may be about to end
+            if runs_already(settings):  # the other process holds the ports and the directory, but may exit soon
                 raise NotYet(f"{error}. This node runs already, or is still stopping") from None
             raise
         finally:
@@ -75,15 +77,15 @@ async def serve(
 ) -> int:
     """Runs a node until SIGTERM, SIGINT or its removal. Returns the exit code.
 
-    That is 0; 1 if the node failed; 2 if it found that it was started wrongly, which a restart would not mend.
+    The code is 0 after a clean stop, 1 if the node failed, and 2 for a wrong setting that a restart would not fix.
 
     Args:
         on_ready: called with the node once it takes part in the cluster.
-        listeners: hear the node's events, see `Listener`.
-        files: opens the log's directory; tests give one with faults.
+        listeners: receive the node's events; see `Listener`.
+        files: opens the log's directory. Tests pass one that injects faults.
 
     Raises:
-        UsageError, DiskCorruption, OSError: it could not start; see `Node` and `Server`.
+        UsageError, DiskCorruption, OSError: the node could not start; see `Node` and `Server`.
     """
     loop = asyncio.get_running_loop()
     node = Node(settings, Links(settings), listeners, files=files)
@@ -130,7 +132,7 @@ async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Ca
 
 
 async def _start(node: Node, stopping: asyncio.Event) -> None:
-    """Starts `node`. It waits for a hung disk only until `stopping` is set."""
+    """Starts `node`. If its disk hangs, gives up once `stopping` is set."""
     starting, signalled = asyncio.create_task(node.start()), asyncio.create_task(stopping.wait())
     try:
         await asyncio.wait([starting, signalled], return_when=asyncio.FIRST_COMPLETED)
@@ -142,7 +144,7 @@ async def _start(node: Node, stopping: asyncio.Event) -> None:
 
 @contextlib.contextmanager
 def _metrics(node: Node, server: Server) -> Iterator[None]:
-    """Serves the node's metrics if `metrics_port` is set: while it reads its log, too, and until it has stopped."""
+    """Serves the node's metrics during the block, if `metrics_port` is set."""
     settings = node.settings
     if not settings.metrics_port:
         yield

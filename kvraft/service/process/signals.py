@@ -1,4 +1,4 @@
-"""Signals that end a command in order: it stops its load and its nodes, and still prints a result."""
+"""Graceful shutdown on signals: a command stops its load and its nodes, and still prints a result."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ __all__ = ["end_with_stdin", "stopped_by_signals", "wait_or_kill"]
 def stopped_by_signals(stop: threading.Event) -> Iterator[None]:
     """Sets `stop` at Ctrl-C, at SIGTERM and when the terminal closes. A second signal raises KeyboardInterrupt.
 
-    Does nothing on any thread but the main one. A SIGHUP that `nohup` has the process ignore stays ignored.
+    Does nothing outside the main thread. If SIGHUP is ignored, as under `nohup`, it stays ignored.
     """
     if threading.current_thread() is not threading.main_thread():
         yield
@@ -41,7 +41,7 @@ def stopped_by_signals(stop: threading.Event) -> Iterator[None]:
 
 
 def wait_or_kill(processes: Iterable[subprocess.Popen[bytes]], seconds: float) -> None:
-    """Waits for processes that were told to end, and kills those that still run after `seconds`."""
+    """Waits for the processes to exit, and kills those that still run after `seconds`."""
     deadline = time.monotonic() + seconds
     for process in processes:
         try:
@@ -52,7 +52,7 @@ def wait_or_kill(processes: Iterable[subprocess.Popen[bytes]], seconds: float) -
 
 
 def end_with_stdin() -> None:
-    """Sends this process SIGTERM when its standard input ends, which it does however the parent process ends."""
+    """Sends SIGTERM to this process when its stdin closes, which happens even if the parent process is killed."""
 
     def wait() -> None:
         while os.read(0, 1024):

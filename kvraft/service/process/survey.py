@@ -1,4 +1,4 @@
-"""What the nodes of a cluster say of themselves, and what follows from it: who is who, who leads, and what is wrong.
+"""Collects the status of a cluster's nodes, and derives the members, the leader and any problem from it.
 
 A node's number comes from the node itself or from the list of members, never from its place in a list of addresses.
 """
@@ -15,11 +15,11 @@ from kvraft.service.client import Client, Refused, Unavailable
 __all__ = ["Row", "Survey"]
 
 HEARD_SECONDS = 1.0
-"""The leader hears from a node that has answered it within this time."""
+"""A node counts as in contact with the leader if it has answered the leader within this time."""
 
 
 class Row(NamedTuple):
-    """One node: its number (None: unknown), the address asked, and its `StatusResponse` (None: it does not answer)."""
+    """One node's number, address and `StatusResponse`. `id` is None if unknown, `status` if the node is silent."""
 
     id: int | None
     address: str
@@ -27,14 +27,16 @@ class Row(NamedTuple):
 
 
 class Survey:
-    """Asks the nodes at `addresses`, and then all other members that they name. Each has `timeout` seconds.
+    """Fetches the status of the nodes at `addresses`, and then of all other members that they name.
+
+    Each node has `timeout` seconds to answer.
 
     Attributes:
         answers: each `StatusResponse`, by address.
-        errors: why the other addresses gave none.
+        errors: the error for each address that did not answer.
 
     Raises:
-        Refused: no node answers, and one does not accept this client.
+        Refused: no node answers, and at least one rejects this client.
     """
 
     def __init__(self, client: Client, addresses: Sequence[str], timeout: float) -> None:
@@ -44,7 +46,7 @@ class Survey:
             self._ask(client, addresses, timeout)
             asked = {"", *self.answers, *self.errors}  # a copy of a cluster does not name the original's addresses
             addresses = [member.address for member in self._silent_members() if member.address not in asked]
-        if (leader := self.leader) is not None and self.errors:  # its answer may be as old as the timeout
+        if (leader := self.leader) is not None and self.errors:  # its answer got old while others timed out
             self._ask(client, [leader.address], timeout)
         for error in self.errors.values():
             if isinstance(error, Refused) and not self.answers:
@@ -65,7 +67,7 @@ class Survey:
 
     @property
     def members(self) -> Any:
-        """The newest `Members` that a node knows."""
+        """The newest `Members` message that any node has reported."""
         return max(map(_members_of, self.answers.values()), key=lambda members: members.index, default=pb.Members())
 
     def _silent_members(self) -> list[Any]:
@@ -74,7 +76,7 @@ class Survey:
 
     @property
     def rows(self) -> list[Row]:
-        """The nodes that answer and the members that do not, by number. If none answers, the addresses asked."""
+        """A row for each answering node and silent member, by node number. If no node answers, one for each address."""
         if not self.answers:
             return [Row(None, address, None) for address in self.errors]
         rows = [Row(status.id, address, status) for address, status in self.answers.items()]
@@ -83,13 +85,13 @@ class Survey:
 
     @property
     def leader(self) -> Row | None:
-        """The node that answers and leads in the latest term."""
+        """The answering leader with the highest term, or None."""
         leaders = [row for row in self.rows if row.status is not None and row.status.role == "leader"]
         return max(leaders, key=lambda row: row.status.term, default=None)
 
     @property
     def with_leader(self) -> set[int]:
-        """The leader, the nodes that it hears from, and those that say that they follow it."""
+        """The numbers of the leader, the nodes that have recently answered it, and those that report following it."""
         if self.leader is None:
             return set()
         leader = self.leader.status
@@ -97,15 +99,15 @@ class Survey:
         return heard | {status.id for status in self.answers.values() if status.leader and status.term == leader.term}
 
     def leads(self, node: int) -> bool:
-        """Whether a node of the latest term names `node` as its leader, which itself need not answer."""
+        """Whether some node in the latest term names `node` as its leader. `node` itself need not have answered."""
         term = max((status.term for status in self.answers.values()), default=0)
         latest = (status for status in self.answers.values() if status.term == term and status.leader)
         return any(peer.id == node and peer.address == status.leader for status in latest for peer in status.peers)
 
     def obstacle_to_leading(self, node: int) -> str:
-        """Why the leader should not be asked to hand over to the member `node` now; "" if it may be."""
+        """Returns the reason why leadership should not be transferred to `node` now, or "" if there is none."""
         if node not in {member.id for member in self.members.members}:
-            return ""  # the leader's refusal says more
+            return ""  # the leader will refuse, with a better message
         if node not in self.with_leader:
             return "the leader does not hear from it"
         problem = next((status.problem for status in self.answers.values() if status.id == node), "")
@@ -113,7 +115,7 @@ class Survey:
 
     @property
     def problem(self) -> str:
-        """Why clients are not served; "" if they are."""
+        """The reason why the cluster cannot serve clients, or "" if it can."""
         if len(clusters := sorted({status.cluster for status in self.answers.values()})) > 1:
             return f"these nodes are of different clusters, {' and '.join(map(repr, clusters))}; correct --nodes"
         if self.leader is None:
@@ -125,7 +127,7 @@ class Survey:
 
 
 def _members_of(status: Any) -> Any:
-    """The `Members` that a node knows. One whose program cannot change members only lists its peers."""
+    """Returns the `Members` in a node's status. For a release without membership changes, uses the node's peers."""
     if status.members.members:
         return status.members
     return pb.Members(members=[pb.Member(id=peer.id, address=peer.address, is_voter=True) for peer in status.peers])

@@ -16,9 +16,9 @@ _REMOVER = "import shutil, sys; sys.stdin.read(); shutil.rmtree(sys.argv[1], ign
 
 @contextlib.contextmanager
 def data_folder(data: Path | None, prefix: str) -> Iterator[tuple[Path, list[int]]]:
-    """Yields `data` or else a temporary folder, and file descriptors for the processes that write to it.
+    """Yields `data`, or a temporary folder if that is None, and file descriptors to pass to processes that use it.
 
-    Another process removes a temporary folder when the block has ended, and so have all that hold the descriptors.
+    A helper process removes the temporary folder once the block has ended and all holders of the descriptors are gone.
     """
     if data is not None:
         yield data, []
