@@ -89,7 +89,7 @@ class ClassArchive:
             entries = self._entries.values()
             code = {member.path for entry in entries for path, member in entry.inside if _is_code(path, member)}
             self._contents = self._source.read(code)
-        return _Below(self._entries[name].inside, self._contents, self._source)
+        return _StudentFiles(self._entries[name].inside, self._contents, self._source)
 
     def contents_of(self, name: str) -> dict[str, bytes]:
         """Returns the content of each file in the entry `name`, by relative path.
@@ -148,7 +148,7 @@ def archives_below(source: SubmissionSource) -> list[str]:
     ]
 
 
-class _Below:
+class _StudentFiles:
     """One student's files in the archive `whole`. `contents` caches the files that have been read already."""
 
     def __init__(

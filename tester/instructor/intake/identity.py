@@ -20,10 +20,10 @@ Id = tuple[str, str]
 CANVAS = canvas.ID
 
 Spelling = tuple[int, str, str]
-"""(step, kind, text). The step is one of `STEPS`, and the kind is a key of `_MEETS`."""
+"""(step, kind, text). The step is one of `STEPS`, and the kind is a key of `_MATCHING_KINDS`."""
 STEPS = range(4)
 """Names are compared as written, then without case and accents, then in either order, then as Canvas joins them."""
-_MEETS = {"name": ("name", "id"), "id": ("name",), "joined": ("Canvas",), "Canvas": ("joined",)}
+_MATCHING_KINDS = {"name": ("name", "id"), "id": ("name",), "joined": ("Canvas",), "Canvas": ("joined",)}
 
 
 @dataclass(frozen=True)
@@ -60,15 +60,15 @@ class Identity:
         """The texts by which a row of `--names` can refer to this person and not to a namesake."""
         values = [value for _, value in sorted(self.marks)]
         numbered = (f"{self.name}_{value}" for value in values)
-        return [alike(each) for each in (*self.files, *map(plain_name, self.files), *numbered, *values)]
+        return [alike(text) for text in (*self.files, *map(plain_name, self.files), *numbered, *values)]
 
     @functools.cached_property
     def sought(self) -> set[Spelling]:
         """The spellings to look up in order to find this person among the known students."""
         is_numbered = self.is_file and bool(self.marks)  # then teammates or namesakes may have a file of that name
         own = {*spellings(self.names, (*(value for _, value in self.ids), *self.hints), self.files)}
-        own -= {each for each in spellings((), (), self.files) if is_numbered and each[1] != "Canvas"}
-        return {(step, other, text) for step, kind, text in own for other in _MEETS[kind]}
+        own -= {spelling for spelling in spellings((), (), self.files) if is_numbered and spelling[1] != "Canvas"}
+        return {(step, other, text) for step, kind, text in own for other in _MATCHING_KINDS[kind]}
 
 
 def identity_of(taken: Taken) -> Identity:
@@ -80,7 +80,7 @@ def identity_of(taken: Taken) -> Identity:
         name=owner.student,
         where=taken.handed_in or owner.student,
         names=(owner.student,),
-        ids=tuple(each for each in ids if each[1]),
+        ids=tuple(pair for pair in ids if pair[1]),
         files=(taken.handed_in,) if taken.handed_in else (),
         participant=owner.number if owner.system == "Moodle" else "",
         is_file=True,
@@ -114,7 +114,7 @@ def _of_name(name: str) -> list[Spelling]:
     if "@" in plain:
         return [*found, (2, "id", plain.partition("@")[0])]
     in_order = f"{first.strip()} {last.strip()}" if comma else plain
-    return [*found, (2, "name", in_order), *((3, "joined", each) for each in canvas.joined_names(plain))]
+    return [*found, (2, "name", in_order), *((3, "joined", text) for text in canvas.joined_names(plain))]
 
 
 @functools.cache

@@ -102,16 +102,16 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
     def names(has: Callable[[SheetRow], object]) -> str:
         return some([*dict.fromkeys(name for name, row in named if has(row))])
 
-    said = []
+    warnings = []
     if drafts := names(moodle.is_draft):
-        said.append(f"Moodle has the work of {drafts} as a draft or reopened; it is graded like any other")
+        warnings.append(f"Moodle has the work of {drafts} as a draft or reopened; it is graded like any other")
     if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(canvas.DEDUCTED))):
         text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
-        said.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
+        warnings.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
     if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(canvas.UNCOUNTED))):
         text = f"Canvas has the status Late for {marked}, but no days, so nothing is deducted"
-        said.append(f"{text}; enter the days beside that status, and save the list again")
-    return said
+        warnings.append(f"{text}; enter the days beside that status, and save the list again")
+    return warnings
 
 
 def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:

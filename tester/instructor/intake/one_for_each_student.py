@@ -77,7 +77,7 @@ def one_of(files: Mapping[str, Taken]) -> Taken:
 
 def _refused(chosen: Taken, reason: str, files: Mapping[str, Taken]) -> Taken:
     """Returns one refusal for all `files` of a student, under the name of `chosen`."""
-    results = [each.result for each in files.values()]
-    hashes = sorted(each.content if isinstance(each, Refusal) else each.digest for each in results)
+    results = [taken.result for taken in files.values()]
+    hashes = sorted(work.content if isinstance(work, Refusal) else work.digest for work in results)
     content, first = hashlib.sha256(" ".join(hashes).encode()).hexdigest(), chosen.result
     return replace(chosen, result=Refusal(first.name, one_line(reason), first.original, (), first.handed_in, content))

@@ -86,13 +86,13 @@ def take_all(
     """
     skeleton()  # fills the cache, so that the child processes do not each build the skeleton
     read = [taken for argument in arguments for taken in _take_argument(argument, parts, until)]
-    return sorted(one_for_each_student(read), key=lambda each: each.result.name)
+    return sorted(one_for_each_student(read), key=lambda taken: taken.result.name)
 
 
 def passed_over(arguments: Sequence[str]) -> list[str]:
     """Returns the entries in a class's folder or archive that `take_all` ignores because they are not submissions."""
     found = []
-    for folder in [_class_in(Path(argument)) for argument in arguments if _is_of_many(Path(argument))]:
+    for folder in [_class_in(Path(argument)) for argument in arguments if _is_class_folder(Path(argument))]:
         entries = _entries(folder)
         owned = owners_in([entry.name for entry in entries], folder.resolve().name)
         found += [entry for entry in entries if not _may_be_submitted(entry) and entry.name not in (*owned, METADATA)]
@@ -103,9 +103,9 @@ def passed_over(arguments: Sequence[str]) -> list[str]:
 def doubtful(taken: Sequence[Taken]) -> list[str]:
     """Returns warnings about folders and archives that were treated as a class, but may be one student's work."""
     among: dict[str, list[str]] = {}
-    for each in taken:
-        if not each.owners and Path(each.among).name != "submissions":
-            among.setdefault(each.among, []).append(each.original)
+    for submission in taken:
+        if not submission.owners and Path(submission.among).name != "submissions":
+            among.setdefault(submission.among, []).append(submission.original)
     hint = "if it is one student's work, grade the folder that contains it"
     return [
         f"{place} is graded as a class: {', '.join(names)}; {hint}"
@@ -128,19 +128,19 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
         raise UsageError(f"{argument} does not exist; name a folder, an archive or a git repository (also PATH@REV)")
     place = path.resolve()
     owners = {name: (owner,) for name, owner in owners_in([place.name], place.parent.name).items()}
-    if _is_of_many(path) and (not rev or any(map(_is_repository, _entries(_class_in(path))))):
-        taken = [replace(each, among=str(path) if rev else argument) for each in _take_entries(path, parts, rev, until)]
+    if _is_class_folder(path) and (not rev or any(map(_is_repository, _entries(_class_in(path))))):
+        taken = [replace(one, among=str(path) if rev else argument) for one in _take_entries(path, parts, rev, until)]
     elif rev or (path.is_dir() and _is_repository(path)):
         taken = [_take_repository(path, parts, rev, until(readable(place.name)))]
     elif path.is_file():
         taken = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
     else:
         taken = [_take_student(path, parts)]
-    for each in taken:
-        yield _with_content(_owned(each, place.name, owners), path)
+    for submission in taken:
+        yield _with_upload_hash(_with_owners(submission, place.name, owners), path)
 
 
-def _with_content(taken: Taken, argument: Path) -> Taken:
+def _with_upload_hash(taken: Taken, argument: Path) -> Taken:
     """Adds the upload's hash to a refusal. `argument` is the path of the upload, or of the class that contains it."""
     if not isinstance(taken.result, Refusal):
         return taken
@@ -152,7 +152,7 @@ def _with_content(taken: Taken, argument: Path) -> Taken:
     return replace(taken, result=replace(taken.result, content=content))
 
 
-def _is_of_many(path: Path) -> bool:
+def _is_class_folder(path: Path) -> bool:
     if not path.is_dir() or _is_repository(path) or any((path / package).is_dir() for package in PACKAGES):
         return False
     place = path.resolve()
@@ -162,10 +162,10 @@ def _is_of_many(path: Path) -> bool:
 def _class_in(folder: Path) -> Path:
     """Returns the class's folder: `folder` itself, or its only subfolder if that is a course system's download."""
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry)]
-    if len(entries) != 1 or entries[0].is_symlink() or not entries[0].is_dir() or not _is_of_many(entries[0]):
+    if len(entries) != 1 or entries[0].is_symlink() or not entries[0].is_dir() or not _is_class_folder(entries[0]):
         return folder
     inner = entries[0]
-    return _class_in(inner) if is_download([each.name for each in _entries(inner)], inner.name) else folder
+    return _class_in(inner) if is_download([entry.name for entry in _entries(inner)], inner.name) else folder
 
 
 def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines) -> Iterator[Taken]:
@@ -188,7 +188,7 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
             taken = [_take_student(entry, parts)]
         else:
             taken = list(_take_file(entry, parts, is_one=entry.name in owners, is_alone=False))
-        yield from (_owned(each, entry.name, owners) for each in taken)
+        yield from (_with_owners(submission, entry.name, owners) for submission in taken)
 
 
 def _owners(
@@ -212,7 +212,7 @@ def _submitters(source: Callable[[], SubmissionSource]) -> dict[str, list[tuple[
     def read() -> dict[str, list[tuple[str, str, str]]]:
         try:
             files = source()
-            paths = [each.path for each in files.members() if each.path.rpartition("/")[2] == METADATA]
+            paths = [member.path for member in files.members() if member.path.rpartition("/")[2] == METADATA]
             path = min(paths, key=lambda path: path.count("/"))  # students may have a file of that name, too
             return submitters_in(files.read([path], _MOST_METADATA)[path])
         except ImportError:
@@ -240,7 +240,7 @@ def _may_be_submitted(entry: Path) -> bool:
     return entry.is_symlink() or entry.is_dir() or is_archive(entry) or _is_loose(entry.name)
 
 
-def _owned(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
+def _with_owners(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
     """Returns `taken` with the file name `name` and its owners. A submission from a nested class stays unchanged."""
     if taken.among:
         return taken
@@ -286,24 +286,24 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
             return read_files(lambda: archive_source(path), parts)
         students = [
             (
-                readable(each),
-                read_files(partial(archive.source_of, each), parts) if archive.is_folder(each) else {"loose": True},
-                [os.fsencode(path) for path in archive.archives(each)],
+                readable(entry),
+                read_files(partial(archive.source_of, entry), parts) if archive.is_folder(entry) else {"loose": True},
+                [os.fsencode(path) for path in archive.archives(entry)],
             )
-            for each in archive.names
+            for entry in archive.names
         ]
         return {"folder": readable(archive.folder or path.stem), "students": students}
 
-    said = in_child(look)
-    if "students" not in said:
-        yield _taken(name, said)
+    data = in_child(look)
+    if "students" not in data:
+        yield _taken(name, data)
         return
-    students = said["students"]
-    owners = _owners([each for each, _, _ in students], said["folder"], lambda: archive_source(path, is_class=True))
-    for each, found, archives in students:
-        if each in owners or archives or "loose" not in found or _is_loose(each):
-            taken = _take_from_archive(path, each, found, archives, parts)
-            yield replace(_owned(taken, each, owners), among=str(path))
+    students = data["students"]
+    owners = _owners([entry for entry, _, _ in students], data["folder"], lambda: archive_source(path, is_class=True))
+    for entry, found, archives in students:
+        if entry in owners or archives or "loose" not in found or _is_loose(entry):
+            taken = _take_from_archive(path, entry, found, archives, parts)
+            yield replace(_with_owners(taken, entry, owners), among=str(path))
 
 
 def _is_loose(name: str) -> bool:
@@ -326,16 +326,16 @@ def _passed_over_in(path: Path) -> list[str]:
 
 
 def _take_from_archive(
-    path: Path, name: str, said: dict[str, Any], archives: list[bytes], parts: Collection[str]
+    path: Path, name: str, data: dict[str, Any], archives: list[bytes], parts: Collection[str]
 ) -> Taken:
     """Returns one student's submission from a class's archive: the folder that was read, or else an inner archive."""
-    if archives and ("loose" in said or "nothing" in said):
+    if archives and ("loose" in data or "nothing" in data):
         return _take_inner(
-            plain_name(name) if "loose" in said else name, lambda: archive_source(path, is_class=True), archives, parts
+            plain_name(name) if "loose" in data else name, lambda: archive_source(path, is_class=True), archives, parts
         )
-    if "loose" in said:
+    if "loose" in data:
         return _refusal(Path(name).stem, _why_loose(name))
-    return _taken(readable(name), said)
+    return _taken(readable(name), data)
 
 
 # ------------------------------------------------------------------ folders and repositories
@@ -357,11 +357,11 @@ def _take_repository(path: Path, parts: Collection[str], rev: str, until: float 
 
     taken = _take(path.resolve().name.removesuffix(".git"), source, parts)
     if rev in ("", "HEAD") and until is None and (path / ".git").is_dir():
-        return _compared(taken, take_folder(path, parts=parts))
+        return _note_uncommitted(taken, take_folder(path, parts=parts))
     return taken
 
 
-def _compared(taken: Taken, beside: Submission | Refusal) -> Taken:
+def _note_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
     """Adds a note if the working tree differs from the graded commit: the student may have forgotten to commit."""
     result = taken.result
     if isinstance(result, Refusal) or not (paths := differing_files(result, beside)):
@@ -375,15 +375,15 @@ def _take_student(folder: Path, parts: Collection[str]) -> Taken:
     name = folder.resolve().name
 
     def look() -> dict[str, Any]:
-        said = read_files(lambda: FolderSource(folder), parts)
-        if "nothing" in said:
-            said["archives"] = [os.fsencode(path) for path in archives_below(FolderSource(folder))]
-        return said
+        data = read_files(lambda: FolderSource(folder), parts)
+        if "nothing" in data:
+            data["archives"] = [os.fsencode(path) for path in archives_below(FolderSource(folder))]
+        return data
 
-    said = in_child(look)
-    if said.get("archives"):
-        return _take_inner(name, lambda: FolderSource(folder), said["archives"], parts)
-    return _taken(name, said)
+    data = in_child(look)
+    if data.get("archives"):
+        return _take_inner(name, lambda: FolderSource(folder), data["archives"], parts)
+    return _taken(name, data)
 
 
 def _take_inner(
@@ -412,8 +412,8 @@ def _take(name: str, make_source: Callable[[], SubmissionSource], parts: Collect
     return _taken(name, in_child(lambda: read_files(make_source, parts)))
 
 
-def _taken(name: str, said: dict[str, Any]) -> Taken:
-    return Taken(result_of(name, said), said.get("committed_at"))
+def _taken(name: str, data: dict[str, Any]) -> Taken:
+    return Taken(result_of(name, data), data.get("committed_at"))
 
 
 def _refusal(name: str, reason: str) -> Taken:

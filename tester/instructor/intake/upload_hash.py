@@ -27,22 +27,22 @@ def upload_hash(place: Path, entry: str = "") -> str:
         files = sorted((readable(path), hashlib.sha256(content).hexdigest()) for path, content in _files(place, entry))
     except OSError as error:
         raise Refused(f"{place} cannot be read: {error.strerror}") from None
-    return hashlib.sha256(repr([each for each in files if not is_passed_over(each[0].split("/"))]).encode()).hexdigest()
+    return hashlib.sha256(repr([file for file in files if not is_passed_over(file[0].split("/"))]).encode()).hexdigest()
 
 
 def _files(place: Path, entry: str) -> Iterator[tuple[str, bytes]]:
     if entry and place.is_file():
         archive = ClassArchive(place, only_downloads=False)
-        for name in (each for each in archive.names if readable(each) == entry):
+        for name in (name for name in archive.names if readable(name) == entry):
             yield from archive.contents_of(name).items()
         return
-    top = next((each for each in place.iterdir() if readable(each.name) == entry), place / entry) if entry else place
+    top = next((path for path in place.iterdir() if readable(path.name) == entry), place / entry) if entry else place
     if top.is_symlink():
         return
     paths = [top]
     for folder, folders, names in os.walk(top):
         folders[:] = [name for name in folders if not is_passed_over([name])]
         paths += (Path(folder, name) for name in names)
-    for path in (each for each in paths if each.is_file() and not each.is_symlink()):
+    for path in (path for path in paths if path.is_file() and not path.is_symlink()):
         with path.open("rb") as file:
             yield "/".join(path.relative_to(top).parts), file.read(MOST_ARCHIVE + 1)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 
 __all__ = ["packed", "zipped"]
 
-_LONG_AGO = (2000, 1, 1, 0, 0, 0)
+_FIXED_DATE = (2000, 1, 1, 0, 0, 0)
 _TARS: dict[tuple[str, ...], Callable[[bytes], bytes]] = {
     (".tar",): bytes,
     (".gz", ".tgz"): functools.partial(gzip.compress, mtime=0),
@@ -27,7 +27,7 @@ def zipped(files: Mapping[str, bytes]) -> bytes:
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w") as archive:
         for path, content in sorted(files.items()):
-            info = zipfile.ZipInfo(path, _LONG_AGO)
+            info = zipfile.ZipInfo(path, _FIXED_DATE)
             info.external_attr = 0o100644 << 16
             archive.writestr(info, content, zipfile.ZIP_DEFLATED)
     return out.getvalue()
@@ -35,7 +35,7 @@ def zipped(files: Mapping[str, bytes]) -> bytes:
 
 def packed(files: Mapping[str, bytes], name: str) -> bytes:
     """Returns a tar archive of `files` if `name` has a tar extension, such as `.tgz`, and a zip archive otherwise."""
-    compress = next((each for endings, each in _TARS.items() if name.lower().endswith(endings)), None)
+    compress = next((codec for endings, codec in _TARS.items() if name.lower().endswith(endings)), None)
     if compress is None:
         return zipped(files)
     out = io.BytesIO()

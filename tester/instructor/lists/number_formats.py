@@ -69,7 +69,7 @@ def _number(number: Decimal, tokens: list[str]) -> str:
     point = tokens.index(".") if "." in tokens else len(tokens)
     slots = [at for at, token in enumerate(tokens) if token in _DIGITS]
     before, after = [at for at in slots if at < point], [at for at in slots if at > point]
-    texts = [f"{number:f}" if it.lower() == "general" else "" if it == "," else _literal(it) for it in tokens]
+    texts = [f"{number:f}" if code.lower() == "general" else "" if code == "," else _literal(code) for code in tokens]
     if over := re.search(r"[#?]/(?:([1-9]\d*)|[0#?]+)", codes):
         nearest = Fraction(number).limit_denominator(10 ** (len(over[0]) - 2) - 1)
         share = _rounded(number * int(over[1]), 0) / int(over[1]) if over[1] else nearest

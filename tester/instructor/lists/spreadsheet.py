@@ -30,7 +30,7 @@ _Lines = Iterator[tuple[int, list[str]]]
 """The number of each line, from 1, with its cells."""
 
 _MOST_BYTES = 64 << 20
-_MOST_ABOVE = 20
+_HEADER_LINES = 20
 """The header must be within this many lines of the top."""
 _SEPARATORS = (",", ";", "\t", "|")
 _CODE_PAGES = (
@@ -145,17 +145,17 @@ def list_bytes(path: Path, option: str) -> bytes:
 
 def _from_csv(text: str) -> Iterator[_Lines]:
     """Yields a lazy iterator over the rows of a CSV text for each separator that the text may use."""
-    said = re.match(r"sep=(.)\r?\n", text, re.IGNORECASE)  # Excel's own line, which names the separator
-    for separator in [said[1]] if said else _SEPARATORS:
+    declared = re.match(r"sep=(.)\r?\n", text, re.IGNORECASE)  # Excel's own line, which names the separator
+    for separator in [declared[1]] if declared else _SEPARATORS:
         yield enumerate(
-            csv.reader(io.StringIO(text[said.end() :] if said else text, newline=""), delimiter=separator), 1
+            csv.reader(io.StringIO(text[declared.end() :] if declared else text, newline=""), delimiter=separator), 1
         )
 
 
-def _table(path: Path, readings: Iterable[_Lines], is_header: Callable[[Sequence[str]], bool], expected: str) -> Table:
-    for lines in readings:
+def _table(path: Path, parses: Iterable[_Lines], is_header: Callable[[Sequence[str]], bool], expected: str) -> Table:
+    for lines in parses:
         with contextlib.suppress(csv.Error):
-            for _, line in itertools.islice(lines, _MOST_ABOVE):
+            for _, line in itertools.islice(lines, _HEADER_LINES):
                 columns = tuple(" ".join(re.sub(r"[\W_]+", " ", alike(cell)).split()) for cell in line)
                 if is_header(columns):
                     return Table(columns, tuple(_rows(path, columns, lines)), tuple(line))

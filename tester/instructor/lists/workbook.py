@@ -64,7 +64,7 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     for area in merged:
         text = rows.get(area.min_row, {}).get(area.min_col, "")
         spanned = range(area.min_row, area.max_row + 1)
-        for row in [each for each in min(spanned, rows, key=len) if text and each in spanned and each in rows]:
+        for row in [at for at in min(spanned, rows, key=len) if text and at in spanned and at in rows]:
             rows[row][area.min_col] = text
     columns = tuple(sorted({column for cells in rows.values() for column in cells}))
     return Sheet({row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}, columns, others)
@@ -91,7 +91,7 @@ def _cells(sheet: Any, merged: list[Any]) -> Iterator[tuple[int, int, str]]:
     with sheet._get_source() as source:
         parser = Parser(source, sheet._shared_strings, True, book.epoch, book._date_formats, book._timedelta_formats)
         for _, row in parser.parse():
-            for cell in (ReadOnlyCell(sheet, **each) for each in row if each["value"] is not None):
+            for cell in (ReadOnlyCell(sheet, **fields) for fields in row if fields["value"] is not None):
                 text = cell.value if cell.data_type == "e" else formatted(cell.value, cell.number_format)
                 yield cell.row, cell.column, text
     merged += parser.merged_cells.mergeCell if parser.merged_cells else ()

@@ -54,7 +54,7 @@ def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
     if not earlier or not set(names).isdisjoint(earlier) or not (len(names) > 1 or is_like_one):
         return []
     words = zip(*(name.split("-")[:-1] for name in names), strict=False)
-    assignment = "-".join(each[0] for each in takewhile(lambda each: len(set(each)) == 1, words))
+    assignment = "-".join(column[0] for column in takewhile(lambda column: len(set(column)) == 1, words))
     return [
         plain(f"no name is known from earlier gradings, so {min(names)} and {min(earlier)} count as two students")
         + "; if these are the same students, grade each part again with --only, and either with --names or from a "

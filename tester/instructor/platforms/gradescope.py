@@ -98,7 +98,7 @@ def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
     except (yaml.YAMLError, msgspec.ValidationError) as error:
         raise Refused(f"{METADATA} cannot be read: {' '.join(str(error).split())[:200]}") from None
     return {
-        folder: [(each.name or each.email or folder, each.email, each.sid) for each in submission.submitters]
+        folder: [(user.name or user.email or folder, user.email, user.sid) for user in submission.submitters]
         for folder, submission in submissions.items()
     }
 

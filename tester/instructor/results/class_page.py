@@ -108,17 +108,17 @@ def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
     words = ", ".join(
         f"{count} at {low} to {high} %" for count, low, high in zip(counts, edges, edges[1:], strict=False) if count
     )
-    low, quarter, middle, three, high = _five([score.total for score in scores])
-    said = (
+    low, quarter, middle, three, high = _quartiles([score.total for score in scores])
+    summary = (
         f"Of {shown(of)} points: lowest {shown(low)}, a quarter of the class at or below {shown(quarter)}, median "
         f"{shown(middle)}, three quarters at or below {shown(three)}, highest {shown(high)}."
     )
     caption = "Submissions by their percentage of all points, after late deductions and without pending points."
     label = f"Distribution of scores: {words}"
-    return [tag("p", said), histogram(counts, edges, label=label), tag("p", caption, class_="soft")]
+    return [tag("p", summary), histogram(counts, edges, label=label), tag("p", caption, class_="soft")]
 
 
-def _five(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal, Decimal]:
+def _quartiles(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal, Decimal]:
     """Returns the minimum, the three quartiles and the maximum. Only the median may be interpolated."""
     ordered = sorted(totals)
     last = len(ordered) - 1
@@ -132,9 +132,9 @@ def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
     for place, part in enumerate(scores[0].parts if scores else ()):
         same = [score.parts[place] for score in scores]
-        tests = [test for each in same for test in each.tests]
-        full = sum(each.points == each.of for each in same)
-        mean = sum((each.points for each in same), Decimal(0)) / len(same)
+        tests = [test for scored in same for test in scored.tests]
+        full = sum(scored.points == scored.of for scored in same)
+        mean = sum((scored.points for scored in same), Decimal(0)) / len(same)
         name = f"{part.part} {PARTS.get(part.part, '')}"
         rows.append([name, *_rate(tests), f"{shown(mean)} of {shown(part.of)}", f"{full} of {len(same)}"])
     columns = [
@@ -156,7 +156,7 @@ def _hardest(scores: Sequence[SubmissionScore]) -> list[Markup]:
         (share, name, same) for name, same in _by_test(passing) if (share := _share(same)) is not None and share < 1
     ]
     rows = []
-    for _, name, same in sorted(hard, key=lambda each: each[0])[:_HARDEST]:
+    for _, name, same in sorted(hard, key=lambda entry: entry[0])[:_HARDEST]:
         found = kinds(failure for test in same for failure in test.failed)
         rows.append([name, *_rate(same), found[0].verdict if found else ""])
     columns = [Column("test"), Column("runs that pass"), Column("", "number"), Column("commonest verdict", "words")]
@@ -185,13 +185,13 @@ def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
 def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     failures = [(score, test, failure) for score in scores for test in score.tests for failure in test.failed]
     rows = []
-    groups = alike(failures, lambda each: each[2].verdict)
+    groups = alike(failures, lambda entry: entry[2].verdict)
     groups.sort(key=lambda group: -len({score.name for score, _, _ in group}))
     for same in groups[:_MOST_VERDICTS]:
         names = list({score.name: score for score, _, _ in same}.values())
         tests = list(dict.fromkeys(test.rule.test for _, test, _ in same))
         where = {score.name: test for score, test, _ in reversed(same)}
-        linked = _some([_to(score, anchor(where[score.name])) for score in names])
+        linked = _some([_link(score, anchor(where[score.name])) for score in names])
         rows.append([verdict_of(same[0][2]), str(len(names)), str(len(same)), _some([*map(code, tests)], 3), linked])
     columns = [
         Column("verdict", "words"), Column("submissions", "number"), Column("runs", "number"), Column("tests", "words"),
@@ -205,7 +205,7 @@ def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = [
-        [_to(score), join([f"{test.rule.part} ", code(test.rule.test)]), "; ".join(_why_open(test))]
+        [_link(score), join([f"{test.rule.part} ", code(test.rule.test)]), "; ".join(_why_unresolved(test))]
         for score in scores
         for test in score.unresolved
     ]
@@ -215,22 +215,22 @@ def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
     return _table(caption, [Column("submission"), Column("test", "names"), Column("", "words")], rows)
 
 
-def _why_open(test: TestScore) -> Iterator[str]:
+def _why_unresolved(test: TestScore) -> Iterator[str]:
     yield test.sentence
     if test.broken:
         yield f"for example: {verdict_of(test.broken[0])}"
 
 
 def _refused(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> list[Markup]:
-    rows = {score.name: [_to(score), plain(score.refused)] for score in scores if score.refused}
-    rows |= {refusal.name: [_to(refusal), plain(refusal.reason)] for refusal in refusals}
+    rows = {score.name: [_link(score), plain(score.refused)] for score in scores if score.refused}
+    rows |= {refusal.name: [_link(refusal), plain(refusal.reason)] for refusal in refusals}
     caption = "Submissions that could not be graded, and so have no total."
     columns = [Column("submission"), Column("why", "words")]
     return _table(caption, columns, [row for _, row in sorted(rows.items())])
 
 
 def _unrun(scores: Sequence[SubmissionScore]) -> list[Markup]:
-    rows = [[_to(score), plain(cause)] for score in scores for cause in unrun_causes(score)]
+    rows = [[_link(score), plain(cause)] for score in scores for cause in unrun_causes(score)]
     caption = "Work that gets 0 because a package is missing, or because its code cannot be imported or started."
     return _table(caption, [Column("submission"), Column("why", "words")], rows)
 
@@ -245,13 +245,13 @@ def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
     for score in scores:
         flaky = [test for test in score.tests if test.flaky]
         if flaky:
-            rows.append([_to(score), str(len(flaky)), _some([*map(_odds, flaky)])])
+            rows.append([_link(score), str(len(flaky)), _some([*map(_pass_count, flaky)])])
     caption = "Submissions with tests that pass only under some seeds, and how often each test passes."
     columns = [Column("submission"), Column("flaky tests", "number"), Column("which", "words")]
     return _table(caption, columns, rows)
 
 
-def _odds(test: TestScore) -> Markup:
+def _pass_count(test: TestScore) -> Markup:
     return join([code(test.rule.test), f"\N{NO-BREAK SPACE}{len(test.passed)}/{test.counted}"])
 
 
@@ -266,12 +266,12 @@ def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) ->
         remarks += exception_sentences(score)
         remarks += ["Canvas's test student, who is in no figure"] * score.is_trial
         uploaded = [grade_cells(score).get(column, "") for column in grades]
-        rows[score.name] = [_to(score), _total(score), *cells, late, *uploaded, join(remarks, "; ")]
+        rows[score.name] = [_link(score), _total(score), *cells, late, *uploaded, join(remarks, "; ")]
     for refusal in refusals:
         empty = [""] * (len(parts) + 1 + len(grades))
-        rows[refusal.name] = [_to(refusal), badge("refused", "bad"), *empty, plain(refusal.reason)]
+        rows[refusal.name] = [_link(refusal), badge("refused", "bad"), *empty, plain(refusal.reason)]
     columns = [Column("submission"), Column("total", "number"), *(Column(part.part, "number") for part in parts),
-               Column("late", "number"), *(Column(it, "number") for it in grades), Column("notes")]  # fmt: skip
+               Column("late", "number"), *(Column(grade, "number") for grade in grades), Column("notes")]  # fmt: skip
     of = ", ".join(f"{part.part} {shown(part.of)}" for part in parts)
     caption = f"A line for each submission. Points to earn: {of}." if of else "A line for each submission."
     return [table(caption, columns, [row for _, row in sorted(rows.items())])] if rows else []
@@ -301,5 +301,5 @@ def _rate(tests: Sequence[TestScore]) -> tuple[str, str]:
     return ("", "no run") if share is None else (bar(share), f"{percent(share)} %")
 
 
-def _to(whose: SubmissionScore | Refusal, fragment: str = "") -> Markup:
+def _link(whose: SubmissionScore | Refusal, fragment: str = "") -> Markup:
     return link(plain(whose.original or whose.name), "submissions", whose.name, REPORT, fragment=fragment)

@@ -66,7 +66,7 @@ def _grade(column: str, score: SubmissionScore) -> str:
 
 
 def _names(name: str, original: str, handed_in: Iterable[Submission | Refusal]) -> list[str]:
-    files = dict.fromkeys(each.handed_in for each in handed_in if each.handed_in)
+    files = dict.fromkeys(work.handed_in for work in handed_in if work.handed_in)
     return [original or name, name, "; ".join(files) or original or name]
 
 
@@ -76,8 +76,8 @@ def class_csv(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], ru
     It begins with a byte-order mark, without which Excel misreads accents. An apostrophe precedes text that a
     spreadsheet would treat as a formula.
     """
-    head, *others = _table(scores, refusals, rules)
-    lines = [[cell(text) if column in _TEXTS else text for column, text in zip(head, it, strict=True)] for it in others]
+    head, *rows = _table(scores, refusals, rules)
+    lines = [[cell(text) if column in _TEXTS else text for column, text in zip(head, row, strict=True)] for row in rows]
     return csv_text([head, *lines]).encode("utf-8-sig")
 
 

@@ -42,7 +42,7 @@ class Reports:
     ) -> None:
         self._grades, self._name_for = grades, name_for
         work = ((part.part, part.submission.handed_in) for score in scores for part in score.parts)
-        self._shared = {each for each, count in Counter(work).items() if count > 1 and owners_in([each[1]])}
+        self._shared = {pair for pair, count in Counter(work).items() if count > 1 and owners_in([pair[1]])}
         self.files: dict[str, bytes] = {}
 
     def add(self, row: SheetRow, score: SubmissionScore) -> str:
@@ -86,7 +86,7 @@ def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
     """
     who, number = name_in(row), numbers_in(row).get("Moodle", "")
     if moodle.is_for_teams(row):
-        owner = next((each for each in owners_in(_files(score)).values() if each.system == "Moodle"), None)
+        owner = next((owner for owner in owners_in(_files(score)).values() if owner.system == "Moodle"), None)
         who, number = (owner.student, owner.number) if owner else ("", "")
     return moodle.report_name(who, number) if number else ""
 

@@ -124,7 +124,7 @@ def fill(
                 f"{', '.join(parts)} has 0 points, which cannot be scaled to {most:g}; leave out --of, or write "
                 f"of = false under [instructor.{parts[0]}] in course.toml"
             )
-        tables = read_tables(gradebook, "", lambda it: not WHO.isdisjoint(it), "name, and one for the points")
+        tables = read_tables(gradebook, "", lambda columns: not WHO.isdisjoint(columns), "name, and one for the points")
         table = best_reading(tables, upload.matcher)
         rows = students_of(table.rows)
         keys_of_rows = upload.match(rows, teams)
@@ -132,7 +132,7 @@ def fill(
         heads = [row for row in table.rows if row.written[0].strip().lower() == canvas.POINTS_POSSIBLE]
         is_moodle = moodle.is_worksheet(table.columns)
         scale = Scale(tuple(sorted(parts)), None if most is None else Decimal(str(most)), is_capped=is_moodle)
-        _check_most(table, at, heads, scale.most(of))
+        _check_maximum(table, at, heads, scale.most(of))
         upload.set_scale(scale)
         if with_reports and not is_moodle and not canvas.is_gradebook(table.columns):
             raise UsageError(
@@ -143,8 +143,8 @@ def fill(
     listed = {(key, part) for keys in keys_of_rows for part, key in keys.items()}
     left_out = [
         f"{name}: {why or f'not in {gradebook}'}"
-        for each, name in upload.graded().items()
-        if (why := upload.obstacle(*each)) or each not in listed
+        for pair, name in upload.graded().items()
+        if (why := upload.obstacle(*pair)) or pair not in listed
     ]
     left_out, notes, missing = list(dict.fromkeys(left_out)), upload.notes, []
     reports = Reports(grades, upload.points.scores.values(), name_for_moodle if is_moodle else name_for_canvas)
@@ -156,7 +156,7 @@ def fill(
         if not keys and not (student and student.is_trial):
             missing.append(name)
             if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):
-                filled[row.where] = _with(row.written, at, "0")
+                filled[row.where] = _with_cell(row.written, at, "0")
         if not keys or any(upload.obstacle(key, part) for part, key in keys.items()):
             continue
         score = upload.score(keys)
@@ -172,16 +172,16 @@ def fill(
         if is_moodle and moodle.COMMENT in table.columns:
             comment = table.columns.index(moodle.COMMENT)
             summary = with_summary(line[comment], score, grade, has_report=with_reports and not why)
-            line = _with(line, comment, summary)
-        filled[row.where] = _with(line, at, shown(new))
+            line = _with_cell(line, comment, summary)
+        filled[row.where] = _with_cell(line, at, shown(new))
         written[score.name] = score
         if grade.is_cut:
             notes.append(f"{name}: {shown(score.total)} of {shown(of)} points, but Moodle takes at most {shown(new)}")
         if _number(row.written[at]) not in (None, new):
             notes.append(f"{name}: {shown(new)} replaces {row.written[at].strip()}")
         if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
-            notes += _if_of_a_team(row, score, student.name if student else "")
-    if missing_as_zero and missing and any(each not in listed for each in upload.graded()):
+            notes += _team_warnings(row, score, student.name if student else "")
+    if missing_as_zero and missing and any(pair not in listed for pair in upload.graded()):
         notes.append("some submissions are in no line, so check that none of them is of a student who gets 0")
     notes += [
         f"{grades / file} was changed by hand; these changes are not in the points"
@@ -192,7 +192,7 @@ def fill(
     lines += [filled[row.where] for row in table.rows if row.where in filled]
     kept = canvas.columns_to_upload(table, at) if canvas.is_gradebook(table.columns) else range(len(table.columns))
     return Filled(
-        lines=tuple(tuple(line[each] for each in kept) for line in lines),
+        lines=tuple(tuple(line[index] for index in kept) for line in lines),
         column=table.written[at],
         count=len(filled),
         left_out=tuple(left_out),
@@ -214,7 +214,7 @@ def _steps(table: Table, at: int, scores: Iterable[SubmissionScore], *, has_repo
     return []
 
 
-def _with(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
+def _with_cell(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
     return (*line[:at], text, *line[at + 1 :])
 
 
@@ -232,7 +232,7 @@ def _number(text: str) -> Decimal | None:
     return Decimal(found[0].replace(",", ".")) if found else None
 
 
-def _if_of_a_team(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
+def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
     """Returns a warning for each Canvas file that has the student's ID but another name, since it may be a team's."""
     return [
         f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
@@ -262,7 +262,7 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
     return found[0]
 
 
-def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
+def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
     """Raises `UsageError` unless the course system grades this assignment in points, with the maximum `of`."""
     if moodle.is_worksheet(table.columns) and moodle.has_scale(table):
         raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")

@@ -88,5 +88,5 @@ def passes(test: TestScore) -> Markup:
     if test.interval is None:
         return tag("small", f"{len(test.passed)} of {test.counted}, final") if test.counted else Markup("–")
     low, high = test.interval
-    said = f"{len(test.passed)} of {test.counted}, {percent(low)}–{percent(high)} %"
-    return join([interval_bar(len(test.passed) / test.counted, low, high), tag("small", said)])
+    text = f"{len(test.passed)} of {test.counted}, {percent(low)}–{percent(high)} %"
+    return join([interval_bar(len(test.passed) / test.counted, low, high), tag("small", text)])

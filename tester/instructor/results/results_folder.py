@@ -87,7 +87,7 @@ class ResultsWriter:
         """Marks all earlier result files that this writer has not written as current, so that they are not removed."""
         for path in self._before.keys() - self._now.keys():
             digests = sorted(self._before[path])
-            self._now[path] = next((it for it in digests[1:] if not _is_edited(self._out / path, [it])), digests[0])
+            self._now[path] = next((sha for sha in digests[1:] if not _is_edited(self._out / path, [sha])), digests[0])
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
         if kind is not None:

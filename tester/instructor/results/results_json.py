@@ -248,9 +248,9 @@ def _output(test: TestScore, reports: Mapping[Job, bytes]) -> Iterator[str]:
         yield NO_REPLAY if test.rule.is_secret else f"replay: {command}"
     if len(found) > MOST_KINDS:
         yield f"\nand {len(found) - MOST_KINDS} more kinds of failure"
-    told = next((failure.job for failure in test.failed if failure.job in reports), None)
-    if told is not None:
-        text, whole = plain_lines(reports[told], _MOST_REPORT)
-        yield f"\nreport of seed {told.seed}:\n\n{text.rstrip()}"
+    job = next((failure.job for failure in test.failed if failure.job in reports), None)
+    if job is not None:
+        text, whole = plain_lines(reports[job], _MOST_REPORT)
+        yield f"\nreport of seed {job.seed}:\n\n{text.rstrip()}"
         if not whole:
             yield "…"

@@ -40,9 +40,9 @@ def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
     found: dict[object, list[TestScore]] = {}
     for test in tests:
         if test.failed:
-            ways = {failure.verdict and failure.verdict.kind for failure in test.failed}
-            is_always = not test.passed and len(ways) == 1
-            found.setdefault(ways.pop() if is_always else test.rule.test, []).append(test)
+            verdict_kinds = {failure.verdict and failure.verdict.kind for failure in test.failed}
+            is_always = not test.passed and len(verdict_kinds) == 1
+            found.setdefault(verdict_kinds.pop() if is_always else test.rule.test, []).append(test)
     return list(found.values())
 
 

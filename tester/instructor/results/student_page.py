@@ -58,7 +58,7 @@ def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Ma
     body: list[Markup] = [_head(name, course, seen, score), *_notes(seen)]
     if seen.tests:
         body += [tag("h2", "Parts"), _parts_table(seen)]
-    for part in (each for each in seen.parts if seen.tests and each.submission.digest):
+    for part in (part for part in seen.parts if seen.tests and part.submission.digest):
         body += [tag("h2", f"{part.part}: {PARTS.get(part.part, '')}"), _tests_table(part)]
     if failing:
         body.append(tag("h2", "What failed", id="failed"))

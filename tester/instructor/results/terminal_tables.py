@@ -62,14 +62,14 @@ def submissions_table(course: Course, facts: Facts, points: Points, download: Ma
     for column in ("student", "handed in as", "graded files", "late"):
         table.add_column(column, overflow="fold")
     titles, first = facts.roster.titles(), course.parts[0]
-    mine = {key: its[first] for key, its in facts.counted().items() if first in its and its[first].name in download}
+    mine = {key: own[first] for key, own in facts.counted().items() if first in own and own[first].name in download}
     for title, key in sorted((titles.get(key, work.original), key) for key, work in mine.items()):
         work, late = mine[key], ""
         if isinstance(work, Refusal):
             files = Text(f"refused: {work.reason}", "red")
         else:
             files = Text(some(sorted(own_files(work.files)), _MOST_NAMES))
-            texts = {each.part: _late(each) for each in points.scores[key].parts if each.part in course.parts}
+            texts = {part.part: _late(part) for part in points.scores[key].parts if part.part in course.parts}
             late = texts[first] if len({*texts.values()}) == 1 else "\n".join(map(": ".join, texts.items()))
         table.add_row(Text(plain(title)), Text(plain(download[work.name].handed_in)), files, late)
     return table

@@ -47,7 +47,7 @@ def foreseen_causes(score: SubmissionScore, parts: Collection[str]) -> list[str]
 
 def unrun_lines(causes: Iterable[tuple[SubmissionScore, list[str]]], title: str = "never ran") -> list[str]:
     """Returns the lines that a command prints for each student's causes; none if there are no causes."""
-    lines = [plain(f"{title}: {score.original}, {cause}") for score, its in causes for cause in its]
+    lines = [plain(f"{title}: {score.original}, {cause}") for score, texts in causes for cause in texts]
     return [*lines, REMEDY] if lines else []
 
 
@@ -104,13 +104,13 @@ def _import_faults(files: Mapping[str, bytes], packages: Iterable[str]) -> Itera
         if (path := paths.get(name)) is None:  # a folder without __init__.py
             continue
         yield from _syntax_errors(path, files[path])
-        for each in (each for each in outline_of(files[path]).imports if not each.is_nested):
-            module = each._replace(name="").full_name(name, path.endswith("/__init__.py"))
-            waiting += (module, f"{module}.{each.name}")
+        for imported in (imported for imported in outline_of(files[path]).imports if not imported.is_nested):
+            module = imported._replace(name="").full_name(name, path.endswith("/__init__.py"))
+            waiting += (module, f"{module}.{imported.name}")
             is_own = module.partition(".")[0] in known
-            if module not in known and (is_own or (each.is_used and not _is_provided(module))):
+            if module not in known and (is_own or (imported.is_used and not _is_provided(module))):
                 why = REFUSED.get(module) or f"it is not in the submission{' or the standard library' * (not is_own)}"
-                yield f"{path}:{each.line} cannot import {module}: {why}"
+                yield f"{path}:{imported.line} cannot import {module}: {why}"
 
 
 def _is_provided(module: str) -> bool:

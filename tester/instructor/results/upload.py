@@ -51,11 +51,11 @@ class Upload:
         self._facts, known = Facts.load(store), CourseFile.load(store)
         self._path = course or known.find(self._out)
         self._file = known.after(self._path, self._out, parts if course else ())
-        self.course, said = with_todays_rules(store, Course(stored.name, ()), self._path, self._file.parts)
+        self.course, warnings = with_todays_rules(store, Course(stored.name, ()), self._path, self._file.parts)
         corrected = recall_shown(self._facts, store)
-        self._on_pages = self._beside_points()
+        self._on_pages = self._page_details()
         self._is_outdated = bool(corrected) or self.course.as_json() != stored.as_json()
-        self.notes = [*corrected, *said, *days_that_stay(self._facts, stored, self.course)]
+        self.notes = [*corrected, *warnings, *days_that_stay(self._facts, stored, self.course)]
         if self._path is None and known.places:
             text = f"{known.places[-1]} is gone, so the rules and exceptions of the last grading stay"
             self.notes.append(f"{text}; if it has moved, name it with --course")
@@ -79,7 +79,7 @@ class Upload:
         claim_work(facts, of_teams or rows)
         students = matcher.record([*map(identity_in, rows)], enrols=True)
         if teams is None:
-            self.notes += [f"{each}, which counts" for each in set_teams(matcher, rows, students, replaces="none")]
+            self.notes += [f"{text}, which counts" for text in set_teams(matcher, rows, students, replaces="none")]
         else:
             self._set_teams(teams, of_teams)
         facts.check_uncontested()
@@ -89,10 +89,10 @@ class Upload:
         graded, in_teams = self.graded(), {part: facts.roster.teams_in(part) for part in self._parts}
         self.students = students
         found, first = [], dict[str, SheetRow]()
-        for row, key in zip(rows, (each.key if each else "" for each in students), strict=True):
-            authors = {part: its[key].author for part, its in in_teams.items() if key in its}
+        for row, key in zip(rows, (student.key if student else "" for student in students), strict=True):
+            authors = {part: team_of[key].author for part, team_of in in_teams.items() if key in team_of}
             found.append(
-                {part: it for part in self._parts for it in (authors.get(part, ""), key) if (it, part) in graded}
+                {part: who for part in self._parts for who in (authors.get(part, ""), key) if (who, part) in graded}
             )
             if first.setdefault(key, row) is not row and found[-1]:
                 raise UsageError(
@@ -104,22 +104,22 @@ class Upload:
     def graded(self) -> dict[tuple[str, str], str]:
         """Maps each (key, part) of this upload that has points or a refusal to the student's name."""
         scores, refused = self.points.scores.items(), self.points.refused.items()
-        found = {(key, part): it.original or it.name for key, its in refused for part, it in its.items()}
-        found |= {(key, it.part): score.original for key, score in scores for it in score.parts if it.is_graded}
+        found = {(key, part): work.original or work.name for key, works in refused for part, work in works.items()}
+        found |= {(key, part.part): score.original for key, score in scores for part in score.parts if part.is_graded}
         return {(key, part): plain(name) for (key, part), name in found.items() if part in self._parts}
 
     def obstacle(self, key: str, part: str) -> str:
         """Returns why the points of `key` in `part` cannot be uploaded, or "" if they can."""
         if part in self.points.refused.get(key, {}):
             return "refused, so there are no points"
-        is_pending = any(each.unresolved for each in self.points.scores[key].parts if each.part == part)
+        is_pending = any(scored.unresolved for scored in self.points.scores[key].parts if scored.part == part)
         return "some points are pending; repeat the grading" if is_pending else ""
 
     def score(self, keys: dict[str, str]) -> SubmissionScore:
         """Returns a row's score in the parts of this upload. `keys` is the row's result from `match`."""
         scores = {part: self.points.scores[keys.get(part) or min(keys.values())] for part in sorted(self._parts)}
-        parts = (each for part, score in scores.items() for each in score.parts if each.part == part)
-        return SubmissionScore(tuple(each for each in parts if each.part in keys or not each.is_graded))
+        parts = (scored for part, score in scores.items() for scored in score.parts if scored.part == part)
+        return SubmissionScore(tuple(scored for scored in parts if scored.part in keys or not scored.is_graded))
 
     def set_scale(self, scale: Scale) -> None:
         """Records how the points are uploaded, for tables and reports."""
@@ -135,18 +135,18 @@ class Upload:
             self._file.save(self._store)
             self._store.set_fact("course", json.dumps(self.course.as_json()))
         scores, scales = self.points.scores.values(), tuple(self._facts.scales)  # the scores have the earlier scales
-        is_rescaled = any(grade_cells(each) != grade_cells(replace(each, scales=scales)) for each in scores)
-        if now != before or self._is_outdated or is_rescaled or self._beside_points() != self._on_pages:
+        is_rescaled = any(grade_cells(score) != grade_cells(replace(score, scales=scales)) for score in scores)
+        if now != before or self._is_outdated or is_rescaled or self._page_details() != self._on_pages:
             write(self._store, self.course, self._out, self._note_edit)
             self._facts.shown = now
             self._facts.save(self._store)
         else:
             write_roster(self._facts, self.course, self._out, self._note_edit)
 
-    def _beside_points(self) -> tuple[object, ...]:
+    def _page_details(self) -> tuple[object, ...]:
         """Returns the other data on the pages that a gradebook can change: names, missing work and test students."""
         facts = self._facts
-        trials = [key for key, each in facts.roster.students.items() if each.is_trial]
+        trials = [key for key, student in facts.roster.students.items() if student.is_trial]
         return facts.roster.titles(), missing_students(facts, self.course.parts), trials
 
     def _note_edit(self, file: Path, copy: Path) -> None:
@@ -157,12 +157,12 @@ class Upload:
     def _set_teams(self, path: Path, rows: Sequence[SheetRow]) -> None:
         roster = self._facts.roster
         members = self.matcher.record([replace(identity_in(row), participant="") for row in rows], enrols=False)
-        if unknown := [name_in(row) for row, each in zip(rows, members, strict=True) if each is None]:
+        if unknown := [name_in(row) for row, student in zip(rows, members, strict=True) if student is None]:
             self.notes.append(f"{path} names {some(unknown)}, but the gradebook has no such student")
-        for each in set_teams(self.matcher, rows, members, replaces="unshared"):
-            raise UsageError(f"--teams {path}: {each}; leave out --teams, or grade that part again with this list")
-        by_id = {value: each for each in roster.students.values() for kind, value in each.ids if kind == CANVAS}
-        for part, team in ((each, it) for each in self._parts for it in roster.teams.get(each, ())):
+        for message in set_teams(self.matcher, rows, members, replaces="unshared"):
+            raise UsageError(f"--teams {path}: {message}; leave out --teams, or grade that part again with this list")
+        by_id = {value: who for who in roster.students.values() for kind, value in who.ids if kind == CANVAS}
+        for part, team in ((name, team) for name in self._parts for team in roster.teams.get(name, ())):
             work = self._facts.work.get(team.author, {}).get(part)
             owner = owner_of(work.handed_in if work and team.members and not team.is_shared else "")
             if owner.system == "Canvas" and (sender := by_id.get(owner.number)) and sender.key not in team.members:

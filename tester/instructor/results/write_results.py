@@ -67,8 +67,8 @@ def write(
     scores, refusals = list(points.scores.values()), points.refusals
     of = sum(map(course.points_of, course.parts), Decimal(0))
     with ResultsWriter(out, on_kept) as tree:
-        for each in scores:
-            _write_submission(tree, each, store, course.name)
+        for score in scores:
+            _write_submission(tree, score, store, course.name)
         for refusal in refusals:
             folder = f"submissions/{refusal.name}"
             tree.write(f"{folder}/results.json", as_bytes(refusal_json(refusal, of)))

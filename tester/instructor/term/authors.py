@@ -27,11 +27,11 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     Raises:
         UsageError: `Matcher.find` fails, two namesakes cannot be told apart, or a team member also handed in alone.
     """
-    students, identities = matcher.facts.roster.students, [identity_of(each) for each in download]
-    known = {alike(name): each for each in students.values() if each.key in matcher.facts.work for name in each.names}
+    students, identities = matcher.facts.roster.students, [identity_of(taken) for taken in download]
+    known = {alike(name): who for who in students.values() if who.key in matcher.facts.work for name in who.names}
     index = TeamIndex(matcher.facts.roster)
-    teams = [_team(matcher, index, each) for each in identities]
-    alone = [each for each, team in zip(identities, teams, strict=True) if team is None]
+    teams = [_team(matcher, index, identity) for identity in identities]
+    alone = [identity for identity, team in zip(identities, teams, strict=True) if team is None]
     before = {*students}
     found = iter(matcher.record(alone, enrols=True))
     groups: dict[str, list[Taken]] = {}
@@ -39,9 +39,9 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     for taken, identity, team in zip(download, identities, teams, strict=True):
         author = team or next(found)
         assert author is not None
-        other, its = first.setdefault(identity.name, (author, identity))
-        if other is not author and not any(each.is_named or each.ids for each in (author, other)):
-            clash = plain(f"{taken.among} has two students called {identity.name}: {its.where} and {identity.where}")
+        other, twin = first.setdefault(identity.name, (author, identity))
+        if other is not author and not any(student.is_named or student.ids for student in (author, other)):
+            clash = plain(f"{taken.among} has two students called {identity.name}: {twin.where} and {identity.where}")
             how = "with --names FILE, a list with the columns name,student and a line for each of the two"
             raise UsageError(f"{clash}; tell them apart {how}")
         if author.key not in before and identity.ids and not (team or author.is_named) and alike(author.name) in known:
@@ -51,16 +51,16 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
         result = replace(taken.result, name=author.key, original=identity.name, handed_in=file)
         groups.setdefault(author.key, []).append(replace(taken, result=result))
     for part in matcher.parts:
-        for key, its_team in matcher.facts.roster.teams_in(part).items():
-            if its_team.is_shared and key in groups and its_team.author in groups:
-                both = plain(f"{students[key].name} would have 2 submissions, alone and in {its_team.name}")
+        for key, own_team in matcher.facts.roster.teams_in(part).items():
+            if own_team.is_shared and key in groups and own_team.author in groups:
+                both = plain(f"{students[key].name} would have 2 submissions, alone and in {own_team.name}")
                 raise UsageError(f"{both}; keep only one of them, or correct the team with --teams")
-    return {key: each for author, its in groups.items() for key, each in _one_counts(students[author], its).items()}
+    return {key: work for author, own in groups.items() for key, work in _choose_one(students[author], own).items()}
 
 
 def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
     """Returns the roster entry that holds a team's work if the file is a team's, and None if it is a student's."""
-    given = [matcher.names[each] for each in (*identity.aliases, alike(identity.name)) if each in matcher.names][:1]
+    given = [matcher.names[alias] for alias in (*identity.aliases, alike(identity.name)) if alias in matcher.names][:1]
     roster, author = matcher.facts.roster, None
     for part in matcher.parts:
         if (team := index.of_file(part, [*given, identity.name], identity.where, matcher.notes)) is None:
@@ -69,18 +69,18 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
         team.author, author.name = author.key, [*given, author.name][0]
         if team.is_shared and not team.members:
             matcher.notes.append(plain(f"{identity.where} counts for nobody: {team.name} has no members in {part}"))
-        ids = [[each for each in roster.students[key].ids if each[0] == CANVAS] for key in team.members]
-        if identity.ids and ids and all(its and identity.ids[0] not in its for its in ids):
+        ids = [[pair for pair in roster.students[key].ids if pair[0] == CANVAS] for key in team.members]
+        if identity.ids and ids and all(known and identity.ids[0] not in known for known in ids):
             matcher.notes.append(plain(f"{identity.where} has the ID of no member of {team.name}: check the team"))
     return author
 
 
-def _one_counts(author: Student, files: Sequence[Taken]) -> dict[str, Taken]:
-    if all(each.owners for each in files) and len({each.among for each in files}) == 1:
-        return {author.key: one_of({each.handed_in: each for each in files})}
-    first, *others = sorted(files, key=lambda each: isinstance(each.result, Refusal))
+def _choose_one(author: Student, files: Sequence[Taken]) -> dict[str, Taken]:
+    if all(taken.owners for taken in files) and len({taken.among for taken in files}) == 1:
+        return {author.key: one_of({taken.handed_in: taken for taken in files})}
+    first, *others = sorted(files, key=lambda taken: isinstance(taken.result, Refusal))
     reason = f"there is another submission called {author.name}; only that one is graded"
-    keys = {f"{author.key}{SECOND}{number}": each for number, each in enumerate(others, 2)}
+    keys = {f"{author.key}{SECOND}{number}": taken for number, taken in enumerate(others, 2)}
     return {author.key: first} | {
-        key: replace(it, result=Refusal(key, reason, author.name)) for key, it in keys.items()
+        key: replace(taken, result=Refusal(key, reason, author.name)) for key, taken in keys.items()
     }

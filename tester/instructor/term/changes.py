@@ -32,17 +32,17 @@ def recall_shown(facts: Facts, store: Store) -> list[str]:
     """
     if store.fact("shown") or not facts.work:
         return []
-    points, said = derive(facts, stored_course(store), store.outcomes), []
+    points, warnings = derive(facts, stored_course(store), store.outcomes), []
     changes(facts, points, ())
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError, ArithmeticError):  # it may be gone, or edited
         written = json.loads((store.path.parent / "class.json").read_bytes())["submissions"]
-        for each in points.scores.values():
-            if each.is_final and (old := Decimal(str(written[each.name]["score"]))) != each.total:
-                said.append(
-                    f"{plain(each.original)}: now {shown(each.total)} points in all instead of {shown(old)} in "
+        for score in points.scores.values():
+            if score.is_final and (old := Decimal(str(written[score.name]["score"]))) != score.total:
+                warnings.append(
+                    f"{plain(score.original)}: now {shown(score.total)} points in all instead of {shown(old)} in "
                     "class.json; rounding, penalties and slip days have been corrected, as the changelog says"
                 )
-    return said
+    return warnings
 
 
 def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
@@ -50,7 +50,7 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
 
     A student's first points in a part of `graded` do not count as a change.
     """
-    before, facts.shown, said, titles = facts.shown, {}, [], facts.roster.titles()
+    before, facts.shown, messages, titles = facts.shown, {}, [], facts.roster.titles()
     for key, score in points.scores.items():
         for part in score.parts:
             old = before.get(key, {}).get(part.part)
@@ -65,26 +65,26 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
                 continue
             student = titles.get(key) or (new or olds[name]).name
             gone = "the submission is refused" if name in points.refused.get(key, {}) else "nothing counts any more"
-            said.append(
+            messages.append(
                 plain(
                     f"{student}, {name}: now {shown(new.points) if new else 'no'} points instead of "
                     f"{shown(old.points) if old else 'none'} ({_why(old, new) if new else gone}); "
                     f"{'upload that part again' if new else 'correct what you have uploaded'}"
                 )
             )
-    return said
+    return messages
 
 
 def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:
     """Returns a warning for each part whose due date has moved while some students' lateness is known only in days."""
-    titles, said = facts.roster.titles(), []
-    for part in (each for each in before.due if now.due_at(each) != before.due_at(each)):
-        work = (its.get(part) for its in facts.work.values())
-        late = (it for it in work if isinstance(it, Submission) and it.days_late)
-        if names := [plain(titles[it.name]) for it in late if it.arrival.due_then != now.due_at(part)]:
+    titles, warnings = facts.roster.titles(), []
+    for part in (part for part in before.due if now.due_at(part) != before.due_at(part)):
+        work = (works.get(part) for works in facts.work.values())
+        late = (entry for entry in work if isinstance(entry, Submission) and entry.days_late)
+        if names := [plain(titles[entry.name]) for entry in late if entry.arrival.due_then != now.due_at(part)]:
             text = f"the due date of {part} has moved, but no list gave the times of {some(names)}, so their late days"
-            said.append(f"{text} stay; to change them, grade their work again with a new --submitted")
-    return said
+            warnings.append(f"{text} stay; to change them, grade their work again with a new --submitted")
+    return warnings
 
 
 def _causes(part: PartScore) -> dict[str, str]:

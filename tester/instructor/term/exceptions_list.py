@@ -36,8 +36,8 @@ __all__ = ["apply_exceptions", "read_exceptions"]
 _FILES = ("exceptions.csv", "exceptions.xlsx")
 _PART = ("part", "parts")
 _REASON = ("reason", "reasons")
-_WHAT = (EXTENSION, "points", "adjustment")
-_COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_WHAT, *_REASON))
+_EFFECTS = (EXTENSION, "points", "adjustment")
+_COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_EFFECTS, *_REASON))
 
 
 def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> list[str]:
@@ -46,8 +46,8 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
     if path is None:
         kept = "there is no exceptions.csv beside --course, so the exceptions of the last grading stay"
         return [kept] if facts.exceptions else []
-    facts.exceptions, said = read_exceptions(path, course, facts)
-    return said
+    facts.exceptions, warnings = read_exceptions(path, course, facts)
+    return warnings
 
 
 def _beside(course: Path | None) -> Path | None:
@@ -69,16 +69,16 @@ def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exception
     """
 
     def is_header(columns: Sequence[str]) -> bool:
-        return all(not {*columns}.isdisjoint(names) for names in ((*WHO, *TEAM), _PART, _WHAT))
+        return all(not {*columns}.isdisjoint(names) for names in ((*WHO, *TEAM), _PART, _EFFECTS))
 
     tables = read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
-    readings = (_read(path, table, course, facts) for table in tables)
-    return min(readings, key=lambda each: len(each[1]))  # a wrong encoding gives more warnings about unknown names
+    results = (_read(path, table, course, facts) for table in tables)
+    return min(results, key=lambda result: len(result[1]))  # a wrong encoding gives more warnings about unknown names
 
 
 def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
     table.check_once(path, _COLUMNS)
-    said = table.ignored(path, _COLUMNS.__contains__)
+    notes = table.ignored(path, _COLUMNS.__contains__)
     names_in = functools.cache(lambda part: _Names(facts, part))
     counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
     found: Exceptions = {}
@@ -90,28 +90,30 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
         for key in names_in(part).meant_by(row)
     }
     for row in table.rows:
-        if not row.first(_WHAT):
-            said.append(f"{row.where} has no effect: it has no extension, points or adjustment")
+        if not row.first(_EFFECTS):
+            notes.append(f"{row.where} has no effect: it has no extension, points or adjustment")
             continue
         for part in filter(course.parts.__contains__, _parts_in(row, course)):
             meant = names_in(part).meant_by(row)
             if not meant:
                 name = name_in(row)
-                said.append(f"{row.where} has no effect: no download or list has {name}{near(name, titles.values())}")
+                notes.append(f"{row.where} has no effect: no download or list has {name}{near(name, titles.values())}")
             for key in meant:
                 if part not in counted.get(key, {}):
                     team, who = teams_in(part).get(key), plain(titles[key])
                     if team is not None and part in facts.work.get(team.author, {}) and (key, part) not in with_points:
-                        said.append(
+                        notes.append(
                             f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; name "
                             "the team, or grade it with --teams"
                         )
                         continue
                     if not row.cells.get(EXTENSION):
-                        said.append(f"{row.where}: {who} has handed in nothing for {part}, and gets these points alone")
-                its, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
-                its[part] = _with_line(its.get(part, Allowance()), row, part, course, stored)
-    return found, said
+                        notes.append(
+                            f"{row.where}: {who} has handed in nothing for {part}, and gets these points alone"
+                        )
+                allowed, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
+                allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, course, stored)
+    return found, notes
 
 
 def _parts_in(row: SheetRow, course: Course) -> list[str]:
@@ -130,7 +132,7 @@ class _Names:
         """Maps (kind of name, text) to roster keys."""
         keys, students = self._keys, facts.roster.students
         self._files = files = {
-            key: its[part].handed_in for key, its in facts.work.items() if part in its and its[part].handed_in
+            key: works[part].handed_in for key, works in facts.work.items() if part in works and works[part].handed_in
         }
         for team in facts.roster.teams.get(part, ()):
             file = next((files[key] for key in (team.author, *team.members) if key in files), "")
@@ -150,9 +152,9 @@ class _Names:
         for key, authors in names_of_copies(facts, part).items():
             for author in authors:
                 keys["copy", team_spelling(author, is_canvas=True)].append(key)
-        for key, each in students.items():
-            if each.is_team and key in facts.shown:  # it has a row of its own, and perhaps no work in this part
-                keys["row", alike(each.name)].append(key)
+        for key, student in students.items():
+            if student.is_team and key in facts.shown:  # it has a row of its own, and perhaps no work in this part
+                keys["row", alike(student.name)].append(key)
 
     def meant_by(self, row: SheetRow) -> list[str]:
         """Returns the roster keys that `row` refers to. A team's name or file name means its members in this part."""

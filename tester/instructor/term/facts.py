@@ -77,15 +77,15 @@ class Facts:
             replaced=json.loads(store.fact("replaced", "{}")),
             scales=msgspec.json.decode(store.fact("scales", "[]"), type=list[Scale]),
         )
-        for each in store.handed_in():
-            facts.put(each.name, each, each.parts)
+        for work in store.handed_in():
+            facts.put(work.name, work, work.parts)
         if unknown := [key for key in facts.work if key not in facts.roster.students and SECOND not in key]:
-            facts._adopt(unknown, json.loads(store.fact("ids", "{}")), stored_course(store))
+            facts._build_old_roster(unknown, json.loads(store.fact("ids", "{}")), stored_course(store))
         return facts
 
     def save(self, store: Store) -> None:
         with store.transaction():
-            store.replace_all(each for its in self.work.values() for each in its.values())
+            store.replace_all(work for works in self.work.values() for work in works.values())
             for name in ("roster", "exceptions", "shown", "dates", "replaced", "scales"):
                 store.set_fact(name, msgspec.json.encode(getattr(self, name)).decode())
 
@@ -114,8 +114,8 @@ class Facts:
 
     def set_scale(self, scale: Scale) -> None:
         """Records how some parts are uploaded, replacing any earlier scale that covers one of them."""
-        others = [each for each in self.scales if {*each.parts}.isdisjoint(scale.parts)]
-        self.scales = sorted([*others, scale], key=lambda each: each.parts)
+        others = [other for other in self.scales if {*other.parts}.isdisjoint(scale.parts)]
+        self.scales = sorted([*others, scale], key=lambda other: other.parts)
 
     def check_uncontested(self) -> None:
         """Raises `UsageError` if a student still has two submissions for a part. Call it before saving the facts."""
@@ -141,38 +141,38 @@ class Facts:
         for part in self.shown.get(source.key, {}).keys() - self.shown.get(target.key, {}).keys():
             self.shown.setdefault(target.key, {})[part] = self.shown[source.key].pop(part)
         for teams in self.roster.teams.values():
-            for team in [each for each in teams if source.key in each.members]:
+            for team in [team for team in teams if source.key in team.members]:
                 team.members.remove(source.key)
-                team.members += [target.key] * all(target.key not in each.members for each in teams)
+                team.members += [target.key] * all(target.key not in other.members for other in teams)
         self.roster.remove(source)
 
     def counted(self) -> dict[str, dict[str, Work]]:
         """Returns a copy of `work` in which a shared team's work belongs to each member who has none of their own."""
-        found = {key: dict(its) for key, its in self.work.items()}
+        found = {key: dict(works) for key, works in self.work.items()}
         for part, teams in self.roster.teams.items():
             for team in teams:
                 if team.is_shared and (work := found.get(team.author, {}).pop(part, None)):
                     for key in team.members:
                         found.setdefault(key, {}).setdefault(part, work)
-        return {key: its for key, its in found.items() if its}
+        return {key: works for key, works in found.items() if works}
 
-    def _adopt(self, keys: Iterable[str], ids: dict[str, list[str]], course: Course) -> None:
+    def _build_old_roster(self, keys: Iterable[str], ids: dict[str, list[str]], course: Course) -> None:
         """Builds the roster for a database in the older format 2.
 
         Each name becomes one student, so no points change.
         """
-        holders = Counter((part, each.handed_in) for its in self.work.values() for part, each in its.items())
+        holders = Counter((part, work.handed_in) for works in self.work.values() for part, work in works.items())
         teams: dict[tuple[str, str], Team] = {}
         self.dates = {part: [due.timestamp()] for part, due in course.due.items()}
         for key in keys:
-            for part, each in self.work[key].items():
-                name, file = each.original or key, each.handed_in
+            for part, work in self.work[key].items():
+                name, file = work.original or key, work.handed_in
                 student = self.roster.students.setdefault(key, Student(key, name, [name], old_title=name))
                 if not file and owner_of(name).system:  # version 0.1 kept a course system's numbers in names
                     name, file = owner_of(name).student, name
-                    self.work[key][part] = each = replace(each, original=name, handed_in=file)
-                if isinstance(each, Submission):
-                    self.work[key][part] = replace(each, arrival=Arrival(due_then=course.due_at(part)))
+                    self.work[key][part] = work = replace(work, original=name, handed_in=file)
+                if isinstance(work, Submission):
+                    self.work[key][part] = replace(work, arrival=Arrival(due_then=course.due_at(part)))
                 owner = owner_of(file)
                 if file and holders[part, file] > 1 and owner.system != "Gradescope":  # a copy for each member
                     teams.setdefault((part, file), Team(owner.student, is_shared=True)).members.append(key)
@@ -180,7 +180,7 @@ class Facts:
                 is_renamed = owner.system in ("Moodle", "Canvas") and owner.student != name
                 student.is_named |= is_renamed
                 owner = Owner(name, owner.system, owner.number, also=tuple(ids.get(key, ())))
-                student.learn(identity_of(Taken(each, handed_in=file, owners=(owner,))), [part])
+                student.learn(identity_of(Taken(work, handed_in=file, owners=(owner,))), [part])
         for (part, _), team in teams.items():
             self.roster.teams.setdefault(part, []).append(team)
 

@@ -43,13 +43,13 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
     Raises:
         UsageError: rows contradict each other, or a student who is late cannot be found.
     """
-    facts, said, part = matcher.facts, matcher.notes, course.parts[0]
+    facts, warnings, part = matcher.facts, matcher.notes, course.parts[0]
     teams, when = facts.roster.teams_in(part), (course.due_at(part), course.timezone)
     students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
-    titles = {key: each.original for key, each in download.items()} | facts.roster.titles()
+    titles = {key: taken.original for key, taken in download.items()} | facts.roster.titles()
     times: Times = {}
     author_of = _authors(matcher, download)
-    senders = {it.number: key for key, each in download.items() for it in each.owners if it.system == "Canvas"}
+    senders = {who.number: key for key, taken in download.items() for who in taken.owners if who.system == "Canvas"}
     late: dict[str, float] = {}
     lost, unknown, unchanged = [], [], []
     is_newer: dict[str, bool] = {}
@@ -80,12 +80,14 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             differ = f"{row.where}: members of {plain(titles[key])} are {both}"
             if not late_list.is_whole_class:
                 raise UsageError(f"{differ}; give them all the same days")
-            said.append(f"{differ}; the fewest days count for all")  # one of them has an extension
+            warnings.append(f"{differ}; the fewest days count for all")  # one of them has an extension
         if days <= late[key]:
             late[key], times[key] = days, (arrival, listed)
-    unnamed = [titles[key] for key, it in download.items() if key not in times and isinstance(it.result, Submission)]
+    unnamed = [
+        titles[key] for key, work in download.items() if key not in times and isinstance(work.result, Submission)
+    ]
     if lost and (unnamed or not late_list.is_whole_class):
-        others = unnamed or [each.original for each in download.values()]
+        others = unnamed or [taken.original for taken in download.values()]
         names = some(
             [name_in(row) + near(name_in(row), others if at < _MOST_HINTS else ()) for at, row in enumerate(lost)]
         )
@@ -93,26 +95,26 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             f"{lost[0].where}: there is no submission of {names}, so nobody knows who is late: write the names as the "
             "submissions have them, or remove these lines"
         )
-    said += late_list.ignored
-    said += remarks([(plain(titles[key]), row) for key, row in graded], course)
-    said += _doubts(course, is_anybody_late=any(late.values())) if late_list.has_times else []
-    said += _without_zone(course, late_list.near_a_change)
+    warnings += late_list.ignored
+    warnings += remarks([(plain(titles[key]), row) for key, row in graded], course)
+    warnings += _future_due_date(course, is_anybody_late=any(late.values())) if late_list.has_times else []
+    warnings += _without_zone(course, late_list.near_a_change)
     if late_list.empty:
-        said.append(f"{path} does not say when {some(late_list.empty)} handed in, so that counts as on time")
+        warnings.append(f"{path} does not say when {some(late_list.empty)} handed in, so that counts as on time")
     if lost or unknown:
-        said.append(
+        warnings.append(
             f"{path} names {some([name_in(row) for row in (*lost, *unknown)])}, but there is no such submission"
         )
     if late_list.is_whole_class and (newer := [plain(titles[key]) for key in is_newer if is_newer[key]]):
         text = f"{path} seems older than the work of {some(newer)}, whose lateness may therefore be wrong"
-        said.append(f"{text}; download it again, or give another list with --submitted")
+        warnings.append(f"{text}; download it again, or give another list with --submitted")
     if unchanged:
-        said.append(f"{path} gives {some(unchanged)} other days than before; to apply them, grade their work again")
+        warnings.append(f"{path} gives {some(unchanged)} other days than before; to apply them, grade their work again")
     if unnamed:
         which = plain(unnamed[0]) if len(unnamed) == 1 else f"{len(unnamed)} submissions"
-        said.append(f"{path} does not name {which}, so that work counts as on time")
-    said += by_system(
-        course, [each for key, each in download.items() if key not in times and isinstance(each.result, Submission)]
+        warnings.append(f"{path} does not name {which}, so that work counts as on time")
+    warnings += by_system(
+        course, [taken for key, taken in download.items() if key not in times and isinstance(taken.result, Submission)]
     )
     return dict.fromkeys(download, (Arrival(), 0.0)) | times
 
@@ -136,36 +138,38 @@ def _authors(matcher: Matcher, download: Mapping[str, Taken]) -> Callable[[str],
     """
     new: dict[tuple[bool | None, str], str] = {}
     old: dict[tuple[bool | None, str], str] = {
-        (False, team_spelling(it.name)): it.author for it in matcher.facts.roster.teams.get(matcher.parts[0], ())
+        (False, team_spelling(team.name)): team.author for team in matcher.facts.roster.teams.get(matcher.parts[0], ())
     }
-    stored = ((old, key, each) for key, its in matcher.facts.work.items() for each in its.values())
-    for keys, key, work in itertools.chain(((new, key, each.result) for key, each in download.items()), stored):
+    stored = ((old, key, work) for key, works in matcher.facts.work.items() for work in works.values())
+    for keys, key, work in itertools.chain(((new, key, taken.result) for key, taken in download.items()), stored):
         is_canvas = owner_of(work.handed_in).system == "Canvas"
         keys[None, work.handed_in] = keys[is_canvas, team_spelling(work.original or key, is_canvas=is_canvas)] = key
 
     def author_of(name: str) -> str:
-        sought = [(None, name), *((each, team_spelling(name, is_canvas=each)) for each in (False, True))]
-        return next((keys[each] for keys in (new, old) for each in sought if keys.get(each)), "")
+        sought = [(None, name), *((canvas, team_spelling(name, is_canvas=canvas)) for canvas in (False, True))]
+        return next((keys[pair] for keys in (new, old) for pair in sought if keys.get(pair)), "")
 
     return author_of
 
 
-def by_commit(course: Course, download: Mapping[str, Taken], said: list[str]) -> Times:
+def by_commit(course: Course, download: Mapping[str, Taken], warnings: list[str]) -> Times:
     """Returns the time of the last commit to each submission's graded files, and appends warnings to `warnings`.
 
     Raises:
         UsageError: there is no due date.
     """
     due = due_of(course, "--late-by-commit")
-    said += _doubts(course, is_anybody_late=any((it.committed_at or 0) > due.timestamp() for it in download.values()))
+    warnings += _future_due_date(
+        course, is_anybody_late=any((work.committed_at or 0) > due.timestamp() for work in download.values())
+    )
     near_a_change = []
     for taken in download.values():
         if taken.committed_at is None and isinstance(taken.result, Submission):
-            said.append(f"{plain(taken.original)} is not a git repository, so it counts as on time")
+            warnings.append(f"{plain(taken.original)} is not a git repository, so it counts as on time")
         if course.timezone is None and depends_on_zone(due, taken.committed_at or 0):
             near_a_change.append(plain(taken.original))
-    said += _without_zone(course, near_a_change)
-    return {key: (Arrival(each.committed_at), 0.0) for key, each in download.items()}
+    warnings += _without_zone(course, near_a_change)
+    return {key: (Arrival(taken.committed_at), 0.0) for key, taken in download.items()}
 
 
 def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
@@ -188,9 +192,9 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
 def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
     """Returns a warning if a course system counts lateness from an earlier due date than the course does."""
     due = course.due_at(course.parts[0])
-    timed = (each for each in work if isinstance(each, Submission) and each.arrival.at is not None)
+    timed = (entry for entry in work if isinstance(entry, Submission) and entry.arrival.at is not None)
     # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
-    names = [plain(each.original) for each in timed if due and (each.arrival.deadline(due) or due) < due - 3660]
+    names = [plain(entry.original) for entry in timed if due and (entry.arrival.deadline(due) or due) < due - 3660]
     text = f"the course system counts the lateness of {some(names)} from an earlier date than due in course.toml"
     return [f"{text}; if the later date holds, set it there too, and export the list again"] if names else []
 
@@ -205,7 +209,7 @@ def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
     ]
 
 
-def _doubts(course: Course, *, is_anybody_late: bool) -> list[str]:
+def _future_due_date(course: Course, *, is_anybody_late: bool) -> list[str]:
     """Returns a warning if the due date is in the future, since it was then probably copied from the example course."""
     due = course.due_date()
     if due is None or due.timestamp() <= time.time():

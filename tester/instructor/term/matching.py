@@ -38,24 +38,24 @@ class Matcher:
 
     def refresh(self) -> None:
         """Rebuilds the indexes. Call it after other code has changed the roster."""
-        self._spelt: dict[Spelling, set[Student]] = defaultdict(set)
-        self._marked: dict[Id, set[Student]] = defaultdict(set)
+        self._by_spelling: dict[Spelling, set[Student]] = defaultdict(set)
+        self._by_mark: dict[Id, set[Student]] = defaultdict(set)
         roster = self.facts.roster
         self._members = {key for part in self.parts for key in roster.teams_in(part)}
         self._titles = roster.titles()
-        people = [each for each in roster.students.values() if not each.is_team]
+        people = [student for student in roster.students.values() if not student.is_team]
         handles = roster.handles()
-        self._titled = {its[each.key]: each for its in (self._titles, handles) for each in people}
-        for each in people:
-            names = {self._titles[each.key], handles[each.key], *each.names}
-            for spelling in spellings(names, (it for _, it in each.ids), each.files):
-                self._spelt[spelling].add(each)
-            for mark in self._marks_of(each):
-                self._marked[_comparable(mark)].add(each)
+        self._by_title = {names[student.key]: student for names in (self._titles, handles) for student in people}
+        for student in people:
+            names = {self._titles[student.key], handles[student.key], *student.names}
+            for spelling in spellings(names, (value for _, value in student.ids), student.files):
+                self._by_spelling[spelling].add(student)
+            for mark in self._marks_of(student):
+                self._by_mark[_comparable(mark)].add(student)
 
     def knows(self, identity: Identity) -> bool:
         """Whether any student matches a spelling of `identity`."""
-        return not self._spelt.keys().isdisjoint(identity.sought)
+        return not self._by_spelling.keys().isdisjoint(identity.sought)
 
     def record(
         self, identities: Sequence[Identity], *, enrols: bool, among: Collection[str] = ()
@@ -87,19 +87,21 @@ class Matcher:
         Raises:
             UsageError: an identity fits two students, two people fit one student, or an id contradicts the roster.
         """
-        found = [self._by_names(each, each.aliases) for each in identities]
-        taken = {student: each for student, each in zip(found, identities, strict=True) if student}
+        found = [self._by_names_list(identity, identity.aliases) for identity in identities]
+        taken = {student: identity for student, identity in zip(found, identities, strict=True) if student}
         for step in (None, *STEPS):
             now: dict[Student, Identity] = {}
-            for at, each in enumerate(identities):
+            for at, identity in enumerate(identities):
                 if found[at] is not None:
                     continue
-                found[at] = student = self._surely(each) if step is None else self._by_name(each, step, taken, among)
-                if student is not None and _differ(other := now.setdefault(student, each), each):
-                    raise self._unclear(each, f"and {_described(other)} both fit {self._title(student)}")
+                found[at] = student = (
+                    self._by_id(identity) if step is None else self._by_name(identity, step, taken, among)
+                )
+                if student is not None and _differ(other := now.setdefault(student, identity), identity):
+                    raise self._unclear(identity, f"and {_described(other)} both fit {self._title(student)}")
             taken = now | taken
-        for student, each in list(taken.items()):
-            self._join_work(student, each, taken)
+        for student, identity in list(taken.items()):
+            self._join_work(student, identity, taken)
         joined = self._join_names(taken)
         return [student and joined.get(student, student) for student in found]
 
@@ -108,48 +110,48 @@ class Matcher:
 
         Among namesakes, `holders` are preferred.
         """
-        if name in self._titled and self._titled[name].key in self.facts.roster.students:
-            return self._titled[name]
+        if name in self._by_title and self._by_title[name].key in self.facts.roster.students:
+            return self._by_title[name]
         identity = Identity(name, "--names", (name,))
-        fitting = ({each for each in self._fitting(identity, step) if not each.is_named} for step in STEPS)
+        fitting = ({student for student in self._fitting(identity, step) if not student.is_named} for step in STEPS)
         found: set[Student] = next(filter(None, fitting), set())
         return self._one(found.intersection(holders) or found, identity)
 
     def rename(self, student: Student, name: str) -> Student:
         """Gives `student` a name from `--names`."""
-        if self._titled.get(student.name) is student:
-            del self._titled[student.name]
-        student.name, student.is_named, self._titled[name] = readable(name), True, student
+        if self._by_title.get(student.name) is student:
+            del self._by_title[student.name]
+        student.name, student.is_named, self._by_title[name] = readable(name), True, student
         student.learn(Identity(name, names=(student.name,)), ())
         return student
 
     # -------------------------------------------------------------- the steps
 
-    def _by_names(self, identity: Identity, aliases: Iterable[str]) -> Student | None:
-        name = next((self.names[each] for each in aliases if each in self.names), "")
+    def _by_names_list(self, identity: Identity, aliases: Iterable[str]) -> Student | None:
+        name = next((self.names[alias] for alias in aliases if alias in self.names), "")
         if not name:
             return None
-        holders = [each for each in self._holders(identity) if not each.is_named]
+        holders = [holder for holder in self._holders(identity) if not holder.is_named]
         student = self.called(name, holders) or (holders[0] if holders else self.facts.roster.enrol(name))
         for holder in holders:
             if holder is not student and holder.name not in self.names.values():
                 self.facts.merge(holder, student)
         return self.rename(student, name)
 
-    def _surely(self, identity: Identity) -> Student | None:
+    def _by_id(self, identity: Identity) -> Student | None:
         holders = self._holders(identity)
-        if not any(each.is_named for each in holders) and (
-            named := self._by_names(identity, map(alike, identity.names))
+        if not any(holder.is_named for holder in holders) and (
+            named := self._by_names_list(identity, map(alike, identity.names))
         ):
             return named
-        if len(holders) > 1 and sum(each.key in self.facts.work for each in holders) <= 1:
-            first, *others = sorted(holders, key=lambda each: each.key not in self.facts.work)
-            if not any(_conflict(self._marks_of(first), self._marks_of(each)) for each in others):
-                for each in others:  # two lists have known one student by different ids
-                    self.facts.merge(each, first)
+        if len(holders) > 1 and sum(holder.key in self.facts.work for holder in holders) <= 1:
+            first, *others = sorted(holders, key=lambda holder: holder.key not in self.facts.work)
+            if not any(_conflict(self._marks_of(first), self._marks_of(other)) for other in others):
+                for other in others:  # two lists have known one student by different ids
+                    self.facts.merge(other, first)
                 holders = [first]
-        if len(holders) > 1 and set.intersection(*({*each.ids} for each in holders)):  # in a grading of format 2
-            holders = [each for each in holders if self.facts.work.get(each.key, {}).keys() & {*self.parts}] or holders
+        if len(holders) > 1 and set.intersection(*({*holder.ids} for holder in holders)):  # in a grading of format 2
+            holders = [who for who in holders if self.facts.work.get(who.key, {}).keys() & {*self.parts}] or holders
         student = self._one(holders, identity)
         if student is not None and _conflict(identity.ids, student.ids) == CANVAS:
             raise self._unclear(identity, f"has another ID in Canvas than {self._title(student)}")
@@ -158,12 +160,13 @@ class Matcher:
     def _holders(self, identity: Identity) -> list[Student]:
         """Returns the students who have one of the ids of `identity`, or its participant number."""
         found = {
-            each
+            student
             for mark in identity.marks
-            for each in self._marked.get(_comparable(mark), ())
-            if each.key in self.facts.roster.students and (mark in identity.ids or self._is_participant(identity, each))
+            for student in self._by_mark.get(_comparable(mark), ())
+            if student.key in self.facts.roster.students
+            and (mark in identity.ids or self._is_participant(identity, student))
         }
-        return sorted(found, key=lambda each: each.key)
+        return sorted(found, key=lambda student: student.key)
 
     def _is_participant(self, identity: Identity, student: Student) -> bool:
         """Whether a matching Moodle number really means `student`, judging by the names.
@@ -180,24 +183,25 @@ class Matcher:
         return any(_words(name) & words for name in names)
 
     def _fitting(self, identity: Identity, step: int) -> Counter[Student]:
-        found = (each for it in identity.sought if it[0] == step for each in self._spelt.get(it, ()))
-        return Counter(each for each in found if each.key in self.facts.roster.students)
+        found = (student for key in identity.sought if key[0] == step for student in self._by_spelling.get(key, ()))
+        return Counter(student for student in found if student.key in self.facts.roster.students)
 
     def _by_name(
         self, identity: Identity, step: int, taken: Mapping[Student, Identity], among: Collection[str]
     ) -> Student | None:
         counts = {
-            each: count
-            for each, count in self._fitting(identity, step).items()
-            if not (each in taken and _differ(taken[each], identity)) and _conflict(identity.ids, each.ids) != CANVAS
+            student: count
+            for student, count in self._fitting(identity, step).items()
+            if not (student in taken and _differ(taken[student], identity))
+            and _conflict(identity.ids, student.ids) != CANVAS
         }
-        fitting = [each for each in counts if not _conflict(identity.marks, self._marks_of(each))]
+        fitting = [student for student in counts if not _conflict(identity.marks, self._marks_of(student))]
         if not fitting and (other := next(iter(counts), None)):
             raise self._unclear(identity, f"may be {self._title(other)} or a namesake")
-        fitting = [each for each in fitting if counts[each] == max(map(counts.__getitem__, fitting))]
+        fitting = [student for student in fitting if counts[student] == max(map(counts.__getitem__, fitting))]
         if not identity.is_file and not identity.marks:
-            fitting = [each for each in fitting if not _is_renamed(each, identity.name)] or fitting
-        return self._one([each for each in fitting if each.key in among] or fitting, identity)
+            fitting = [student for student in fitting if not _is_renamed(student, identity.name)] or fitting
+        return self._one([student for student in fitting if student.key in among] or fitting, identity)
 
     def _join_work(self, student: Student, identity: Identity, taken: dict[Student, Identity]) -> None:
         """Merges a listed `student` who has no work with the unlisted entry that is named after an id in `identity`.
@@ -207,7 +211,7 @@ class Matcher:
         if student.key in self.facts.work or student.is_named or identity.is_file or not identity.ids:
             return
         by_ids = replace(identity, names=(), files=(), hints=())
-        others = {each for step in STEPS for each in self._fitting(by_ids, step)} - taken.keys()
+        others = {found for step in STEPS for found in self._fitting(by_ids, step)} - taken.keys()
         if len(others) == 1 and not (other := others.pop()).is_listed and not other.ids:
             student.name, student.is_named = other.name, other.is_named
             self.facts.merge(other, student)
@@ -221,7 +225,7 @@ class Matcher:
         for student, identity in taken.items():
             if student.names or student.key not in self.facts.roster.students:
                 continue
-            fitting = ([it for it in self._fitting(identity, step) if not it.ids and it not in taken] for step in STEPS)
+            fitting = ([s for s in self._fitting(identity, step) if not s.ids and s not in taken] for step in STEPS)
             other = self._one(next(filter(None, fitting), []), identity)
             if other is not None and (first := nameless.setdefault(other, student)) is not student:
                 raise self._unclear(identity, f"and {_described(taken[first])} both fit {self._title(other)}")
@@ -247,12 +251,12 @@ class Matcher:
                 student.listed_name = ""  # the student has a new name, which the lists do not have yet
         if identity.names and not student.names and student.name.isdigit():  # only an id was known
             student.name = readable(identity.name)
-        own = (each for each in identity.ids if self._is_free(each, student))
+        own = (mark for mark in identity.ids if self._is_free(mark, student))
         student.learn(replace(identity, ids=tuple(own)), self.parts)
 
     def _is_free(self, mark: Id, student: Student) -> bool:
-        holders = self._marked.get(_comparable(mark), ())
-        return all(each is student or each.key not in self.facts.roster.students for each in holders)
+        holders = self._by_mark.get(_comparable(mark), ())
+        return all(holder is student or holder.key not in self.facts.roster.students for holder in holders)
 
     def _marks_of(self, student: Student) -> list[Id]:
         numbers = (number for part in self.parts for number in student.participants.get(part, ()))
@@ -262,15 +266,15 @@ class Matcher:
 
     def _check_namesakes(self, identities: Sequence[Identity], found: Sequence[Student | None]) -> None:
         """Raises `UsageError` if a list reveals a namesake of a student whose files were matched by name alone."""
-        pairs = [(each, student) for each, student in zip(identities, found, strict=True) if not each.is_file]
-        new = {each.name for each, student in pairs if student is None and each.marks}
-        for each, student in pairs:
-            if student is None or student.ids or student.is_named or each.name not in new.intersection(student.names):
+        pairs = [(row, student) for row, student in zip(identities, found, strict=True) if not row.is_file]
+        new = {row.name for row, student in pairs if student is None and row.marks}
+        for row, student in pairs:
+            if student is None or student.ids or student.is_named or row.name not in new.intersection(student.names):
                 continue
             if len(files := {work.handed_in for work in self.facts.work.get(student.key, {}).values()} - {""}) > 1:
-                clash = f"two students are called {each.name}, so {' and '.join(sorted(files))} may not be by the same"
+                clash = f"two students are called {row.name}, so {' and '.join(sorted(files))} may not be by the same"
                 how = "with --names FILE, a list with the columns name,student and a line for each of these files"
-                raise UsageError(plain(f"{each.where}: {clash}; settle it {how}"))
+                raise UsageError(plain(f"{row.where}: {clash}; settle it {how}"))
 
     def _one(self, students: Collection[Student], identity: Identity) -> Student | None:
         if len(students) > 1:
@@ -279,7 +283,7 @@ class Matcher:
 
     def _title(self, student: Student) -> str:
         title = self._titles.get(student.key, student.name)
-        marks = [*(value for _, value in student.ids), *(each for each in student.files[::-1] if each != title)]
+        marks = [*(value for _, value in student.ids), *(file for file in student.files[::-1] if file != title)]
         return f"{title} [{marks[0]}]" if marks and marks[0] not in title else title
 
     def _unclear(self, identity: Identity, what: str) -> UsageError:
@@ -295,7 +299,7 @@ class Matcher:
 
 def near(name: str, names: Iterable[str]) -> str:
     """Returns " (did you mean X?)" with the most similar of `names`, or "" if none is similar."""
-    known = {alike(each): each for each in names}
+    known = {alike(other): other for other in names}
     found = difflib.get_close_matches(alike(" ".join(name.split(",")[::-1])), known, 1)
     return f" (did you mean {plain(known[found[0]])}?)" if found else ""
 
@@ -313,7 +317,7 @@ def _conflict(some: Collection[Id], others: Collection[Id]) -> str:
 
     A conflict in Canvas's ID is returned first, since that ID never changes.
     """
-    kinds = ({kind for kind, _ in some} & {kind for kind, _ in others}) - {each[0] for each in some if each in others}
+    kinds = ({kind for kind, _ in some} & {kind for kind, _ in others}) - {mark[0] for mark in some if mark in others}
     return CANVAS if CANVAS in kinds else min(kinds, default="")
 
 

@@ -24,21 +24,21 @@ def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
 
     For example, `lab-2a-team-red` beside `lab-2a-team-blue` may be the work of `red`, `team-red`, and so on.
     """
-    work = {key: its[part] for key, its in facts.work.items() if part in its and its[part].handed_in}
-    common = os.path.commonprefix([each.handed_in for each in work.values()])  # noqa: RUF071 (these are no paths)
+    work = {key: works[part] for key, works in facts.work.items() if part in works and works[part].handed_in}
+    common = os.path.commonprefix([copy.handed_in for copy in work.values()])  # noqa: RUF071 (these are no paths)
     starts, found = [0, *(dash.end() for dash in re.finditer("-", common))], {}
-    for key, each in work.items():
-        student, owner = facts.roster.students.get(key), owner_of(each.handed_in)
+    for key, copy in work.items():
+        student, owner = facts.roster.students.get(key), owner_of(copy.handed_in)
         names = [owner.student] if owner.system else [owner.student[start:] for start in starts]
-        if student is not None and student.old_title and alike(each.original or key) not in map(alike, names):
+        if student is not None and student.old_title and alike(copy.original or key) not in map(alike, names):
             found[key] = names
     return found
 
 
 def name_old_teams(facts: Facts, teams: TeamNames, listed: Iterable[Identity]) -> None:
     """Adds each `listed` student who holds a copy of a team's work to that team, if it is among `teams`."""
-    sought = {spelling for each in listed for spelling in each.sought}
-    for part in sorted({part for its in facts.work.values() for part in its}):
+    sought = {spelling for identity in listed for spelling in identity.sought}
+    for part in sorted({part for works in facts.work.values() for part in works}):
         stored = facts.roster.teams_in(part)
         for key, names in names_of_copies(facts, part).items():
             student, file = facts.roster.students[key], facts.work[key][part].handed_in
@@ -50,5 +50,5 @@ def name_old_teams(facts: Facts, teams: TeamNames, listed: Iterable[Identity]) -
                     stored[key].name = team.name
             elif not sought.isdisjoint(spellings(student.names, (), student.files)):
                 facts.roster.teams.setdefault(part, []).append(Team(team.name, [key], is_shared=True))
-                student.files = [each for each in student.files if each != file]
+                student.files = [other for other in student.files if other != file]
                 student.participants.pop(part, None)  # it was the team's number

@@ -36,31 +36,31 @@ class Points:
     @property
     def refusals(self) -> list[Refusal]:
         """One combined refusal for each student who has no score at all."""
-        only = (list(its.values()) for key, its in self.refused.items() if key not in self.scores)
-        return [replace(its[0], reason="; ".join(dict.fromkeys(each.reason for each in its))) for its in only]
+        only = (list(by_part.values()) for key, by_part in self.refused.items() if key not in self.scores)
+        return [replace(own[0], reason="; ".join(dict.fromkeys(work.reason for work in own))) for own in only]
 
 
 @collection_paused()
 def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
     """Computes every student's points. It has no side effects, and takes time linear in the number of students."""
     found, counted, titles = Points(), facts.counted(), facts.roster.titles()
-    by_hand = {key for key, its in facts.exceptions.items() if any(each.is_by_hand for each in its.values())}
+    by_hand = {key for key, own in facts.exceptions.items() if any(grant.is_by_hand for grant in own.values())}
     handles = facts.roster.handles()
     folders = {
         key: facts.roster.students[key].folder(handles[key]) if key in titles else key
         for key in counted.keys() | by_hand & titles.keys()
     }
-    for key, folder in sorted(folders.items(), key=lambda each: each[1]):
-        its, allowed = counted.get(key, {}), facts.exceptions.get(key, {})
-        title = titles.get(key) or next(iter(its.values())).original
+    for key, folder in sorted(folders.items(), key=lambda item: item[1]):
+        works, allowed = counted.get(key, {}), facts.exceptions.get(key, {})
+        title = titles.get(key) or next(iter(works.values())).original
         nothing = Submission(folder, "", {}, original="" if title == folder else title)
         work = {
-            part: replace(its[part], name=folder, original=nothing.original) for part in course.parts if part in its
+            part: replace(works[part], name=folder, original=nothing.original) for part in course.parts if part in works
         }
         refused = {
-            part: each
-            for part, each in work.items()
-            if isinstance(each, Refusal) and allowed.get(part, Allowance()).points is None
+            part: entry
+            for part, entry in work.items()
+            if isinstance(entry, Refusal) and allowed.get(part, Allowance()).points is None
         }
         if refused:
             found.refused[key] = refused
@@ -76,12 +76,10 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
 
 def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
     """Returns the keys of students with no work for any of `parts`, alone or in a team, and no points by hand."""
-    done = {key for key, its in facts.work.items() if not its.keys().isdisjoint(parts)}
+    done = {key for key, works in facts.work.items() if not works.keys().isdisjoint(parts)}
     done |= {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in done}
-    done |= {key for key, its in facts.exceptions.items() for part in parts if part in its and its[part].is_by_hand}
-    return [
-        key for key, each in facts.roster.students.items() if key not in done and not (each.is_team or each.is_trial)
-    ]
+    done |= {key for key, own in facts.exceptions.items() for part in parts if part in own and own[part].is_by_hand}
+    return [key for key, who in facts.roster.students.items() if key not in done and not (who.is_team or who.is_trial)]
 
 
 def missing_students(facts: Facts, parts: Sequence[str]) -> dict[str, list[str]]:
@@ -101,12 +99,12 @@ def _score(
     outcomes: Outcomes,
 ) -> SubmissionScore:
     submissions, allowed = {}, dict(exceptions)
-    for part, each in work.items():
-        if isinstance(each, Submission):
+    for part, entry in work.items():
+        if isinstance(entry, Submission):
             when = course.due_at(part), course.timezone
-            submissions[part] = replace(each, days_late=each.arrival.days_late(each.days_late, *when))
+            submissions[part] = replace(entry, days_late=entry.arrival.days_late(entry.days_late, *when))
             if part in allowed and (until := allowed[part].until) is not None:
-                allowed[part] = structs.replace(allowed[part], extension=each.arrival.days_until(until, *when))
+                allowed[part] = structs.replace(allowed[part], extension=entry.arrival.days_until(until, *when))
     allowed, left = with_slip_days(allowed, submissions.values(), course)
     scored: dict[str, PartScore] = {}
     for part in course.parts:
@@ -115,13 +113,13 @@ def _score(
             absent = score_submission(replace(nothing, handed_in=file), course.of_part(part), (), absent={part: why})
             scored[part] = absent.parts[0]
         elif part not in scored:  # score parts with the same code together: a failure to start may apply to all
-            same = [other for other, each in submissions.items() if each.digest == submissions[part].digest]
-            for its in score(submissions[part], outcomes(submissions[part].digest), course, same).parts:
-                scored[its.part] = replace(its, submission=submissions[its.part])
+            same = [other for other, entry in submissions.items() if entry.digest == submissions[part].digest]
+            for result in score(submissions[part], outcomes(submissions[part].digest), course, same).parts:
+                scored[result.part] = replace(result, submission=submissions[result.part])
     parts = (replace(scored[part], allowed=allowed.get(part, Allowance())) for part in course.parts)
     return SubmissionScore(tuple(parts), slip_days_left=left)
 
 
 def _reasons(refused: Mapping[str, Refusal]) -> str:
-    reasons = dict.fromkeys(each.reason for each in refused.values())
+    reasons = dict.fromkeys(refusal.reason for refusal in refused.values())
     return "; ".join(f"{', '.join(part for part in refused if refused[part].reason == why)}: {why}" for why in reasons)

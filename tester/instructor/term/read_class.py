@@ -82,12 +82,12 @@ def read_class(
     if beside := passed_over(request.submissions):
         text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
         warn(err, f"{text}but not a hidden one, nor a grading")
-    download, said = record_download(facts, taken, request, course, outcomes)
-    said += apply_exceptions(facts, request.course, term)
+    download, warnings = record_download(facts, taken, request, course, outcomes)
+    warnings += apply_exceptions(facts, request.course, term)
     titles = facts.roster.titles()
-    results = {key: each.result for key, each in download.items() if isinstance(each.result, Submission)}
-    notes = [f"{plain(titles[key])}: {note}" for key, each in results.items() for note in each.notes]
-    warn(err, *doubtful(taken), *dict.fromkeys(said), *notes)
+    results = {key: item.result for key, item in download.items() if isinstance(item.result, Submission)}
+    notes = [f"{plain(titles[key])}: {note}" for key, work in results.items() for note in work.notes]
+    warn(err, *doubtful(taken), *dict.fromkeys(warnings), *notes)
     return download
 
 
@@ -95,10 +95,10 @@ def record_download(
     facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Course, outcomes: Outcomes
 ) -> tuple[dict[str, Taken], list[str]]:
     """Records the author and the hand-in time of each submission. Returns the submissions by key, and warnings."""
-    said: list[str] = []
-    names = {} if request.names_file is None else read_names(request.names_file, said.append)
+    warnings: list[str] = []
+    names = {} if request.names_file is None else read_names(request.names_file, warnings.append)
     matcher = Matcher(facts, course.parts, names)
-    matcher.notes = said
+    matcher.notes = warnings
     apply_names(matcher)
     late_list = None if request.submitted is None else _late_list(request.submitted, course, matcher, taken)
     _record_lists(
@@ -112,18 +112,20 @@ def record_download(
         return stored.is_final and not stored.earned
 
     repairs = Repairs(facts, course.parts, earns_nothing, is_single=len(request.submissions) == 1)
-    said += repairs.keep(download)
+    warnings += repairs.keep(download)
     if request.submitted is not None and late_list is not None:
         times = lateness.by_file(request.submitted, late_list, course, matcher, download)
     elif request.late_by_commit or request.at_deadline:
-        times = lateness.by_commit(course, download, said)
+        times = lateness.by_commit(course, download, warnings)
     else:
         times = dict.fromkeys(download, (Arrival(), 0.0))
-        said += lateness.by_system(course, taken)
-        if course.late.percent_per_day and not any(owner_of(it.handed_in).system == "Canvas" for it in taken):
-            said.append("[late] is not applied: without --submitted or --late-by-commit everybody counts as on time")
-    said += _record_work(facts, download, times, request, course, repairs)
-    said += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
+        warnings += lateness.by_system(course, taken)
+        if course.late.percent_per_day and not any(owner_of(item.handed_in).system == "Canvas" for item in taken):
+            warnings.append(
+                "[late] is not applied: without --submitted or --late-by-commit everybody counts as on time"
+            )
+    warnings += _record_work(facts, download, times, request, course, repairs)
+    warnings += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
     teams = [team for part in course.parts for team in facts.roster.teams.get(part, ())]
     if request.teams is not None and not any(team.author or facts.work.keys() & {*team.members} for team in teams):
         raise UsageError(
@@ -131,22 +133,22 @@ def record_download(
             "files do"
         )
     students = facts.roster.students
-    met = {each.name for key, each in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
+    met = {who.name for key, who in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
     if unmet := [plain(name) for name in dict.fromkeys(names.values()) if readable(name) not in met]:
         text = f"names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines"
-        said.append(f"{request.names_file} {text}")
+        warnings.append(f"{request.names_file} {text}")
     if not any(team.author in download for team in teams):
-        said += all_new(download.keys(), earlier)
-    return download, said
+        warnings += all_new(download.keys(), earlier)
+    return download, warnings
 
 
 def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
     """Reads the list of late students in the encoding under which the most names match a student or a file."""
-    files = {it for each in map(identity_of, taken) for it in spellings(each.names, (), each.files)}
+    files = {spelling for who in map(identity_of, taken) for spelling in spellings(who.names, (), who.files)}
 
-    def met(reading: LateList) -> int:
-        identities = (identity_in(row) for row, *_ in reading.lines)
-        return sum(matcher.knows(each) or not files.isdisjoint(each.sought) for each in identities)
+    def met(late_list: LateList) -> int:
+        identities = (identity_in(row) for row, *_ in late_list.lines)
+        return sum(matcher.knows(member) or not files.isdisjoint(member.sought) for member in identities)
 
     return max(read_late_lists(path, course), key=met)
 
@@ -161,18 +163,18 @@ def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[She
     students = matcher.record([*map(identity_in, of_system)], enrols=True)
     if not of_teams:
         kept = set_teams(matcher, of_system, students, replaces="unshared")
-        matcher.notes += [f"{each}; to change that, use --teams" for each in kept]
+        matcher.notes += [f"{message}; to change that, use --teams" for message in kept]
     if request.class_list is not None:
-        tables = read_tables(request.class_list, "--class-list", lambda it: not WHO.isdisjoint(it), "name,email")
+        tables = read_tables(request.class_list, "--class-list", lambda row: not WHO.isdisjoint(row), "name,email")
         matcher.record([*map(identity_in, students_of(best_reading(tables, matcher).rows))], enrols=True)
     if of_teams:
         members = [identity_in(row) for row in of_teams]
         if request.teams != request.submitted:  # it may be the worksheet of another assignment
-            members = [replace(each, participant="") if each.names else each for each in members]
+            members = [replace(member, participant="") if member.names else member for member in members]
         set_teams(matcher, of_teams, matcher.record(members, enrols=True), replaces="all")
 
 
-def _same(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:
+def _same_stored(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:
     """Returns the stored submission if it has the same files as `taken`, and None otherwise."""
     before = facts.work.get(key, {}).get(part)
     return before if isinstance(before, Submission) and before.digest == getattr(taken.result, "digest", "") else None
@@ -189,7 +191,7 @@ def _record_work(
     """Puts the download into `facts`. Returns a warning for each replaced submission, in case the new one is older."""
     before, titles = facts.counted(), facts.roster.titles()
     is_timed = request.submitted is not None or request.late_by_commit or request.at_deadline
-    needed = {key for key, each in facts.roster.students.items() if each.is_listed or each.is_team}
+    needed = {key for key, student in facts.roster.students.items() if student.is_listed or student.is_team}
     needed |= {key for part in facts.roster.teams for key in facts.roster.teams_in(part)}
     for key in [key for key in facts.work if key not in download]:
         if request.only or key.partition(SECOND)[0] in download:
@@ -199,21 +201,21 @@ def _record_work(
     for part in course.parts:
         teams = [team for team in facts.roster.teams.get(part, ()) if team.author in download]
         files = {download[team.author].handed_in for team in teams}
-        copies = [key for key, its in facts.work.items() if part in its and its[part].handed_in in files]
+        copies = [key for key, works in facts.work.items() if part in works and works[part].handed_in in files]
         for key in {*copies, *(key for team in teams if team.is_shared for key in team.members)} - download.keys():
             facts.drop(key, [part])
         due, dates = course.due_at(part), facts.dates.setdefault(part, [])
         if due is not None and due not in dates:
             dates.append(due)
         for key, taken in download.items():
-            work = _timed(taken.result, times[key], _same(facts, key, part, taken), due, dates)
+            work = _timed(taken.result, times[key], _same_stored(facts, key, part, taken), due, dates)
             facts.put(key, repairs.record(key, part, taken, work, is_timed=is_timed), [part])
             facts.contested.pop((key, part), None)
     facts.check_uncontested()
     replaced: dict[tuple[str, str, str], list[str]] = {}
-    for key, its in facts.counted().items():
-        for part in its.keys() & before.get(key, {}).keys() & {*course.parts}:
-            new, old = (_version(each[part], course) for each in (its, before[key]))
+    for key, works in facts.counted().items():
+        for part in works.keys() & before.get(key, {}).keys() & {*course.parts}:
+            new, old = (_version(by_part[part], course) for by_part in (works, before[key]))
             if new != old and isinstance(before[key][part], Submission):
                 replaced.setdefault((plain(titles[key]), new, old), []).append(part)
     verb = "would replace" if request.dry_run else "replaces"
@@ -247,9 +249,9 @@ def _later_deadlines(due: float, course: Course, facts: Facts, download: Mapping
     """
     found: dict[str, float] = {}
     teams = facts.roster.teams_in(course.parts[0])
-    for key, its in facts.exceptions.items():
-        allowed = (its.get(part, Allowance()) for part in course.parts)
-        deadline = min(each.until or time_after(due, each.extension, course.timezone) for each in allowed)
+    for key, by_part in facts.exceptions.items():
+        allowed = (by_part.get(part, Allowance()) for part in course.parts)
+        deadline = min(grant.until or time_after(due, grant.extension, course.timezone) for grant in allowed)
         taken = download.get(key) or download.get(teams[key].author if key in teams else "")
         if taken is not None and deadline > found.get(taken.handed_in, due):
             found[taken.handed_in] = deadline

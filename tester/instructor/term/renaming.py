@@ -29,23 +29,23 @@ def apply_names(matcher: Matcher) -> None:
     """
     facts, wanted = matcher.facts, {*matcher.names.values()}
     holders: dict[str, set[Student]] = defaultdict(set)
-    for each in facts.roster.students.values() if wanted else ():
-        of_work = (alias for work in facts.work.get(each.key, {}).values() for alias in _aliases(work))
-        for alias in (*map(alike, (*each.names, *each.files)), *(value for _, value in each.ids), *of_work):
-            holders[alias].add(each)
+    for student in facts.roster.students.values() if wanted else ():
+        of_work = (alias for work in facts.work.get(student.key, {}).values() for alias in _aliases(work))
+        for alias in (*map(alike, (*student.names, *student.files)), *(value for _, value in student.ids), *of_work):
+            holders[alias].add(student)
     merges: dict[Student, Student] = {}
     for alias, name in matcher.names.items():
-        found = [each for each in holders[alias] if not each.is_team]
+        found = [student for student in holders[alias] if not student.is_team]
         if len(found) != 1:
             continue
         [holder], target = found, matcher.called(name, found)
         work = facts.work.get(holder.key, {})
-        parts = [part for part, each in work.items() if alias in _aliases(each)]
+        parts = [part for part, entry in work.items() if alias in _aliases(entry)]
         is_some = 0 < len(parts) < len(work) and owner_of(work[parts[0]].handed_in).system != "Canvas"
         parts += [
             part
-            for part, each in work.items()
-            if alias == _author(each) and matcher.names.keys().isdisjoint(_aliases(each))
+            for part, entry in work.items()
+            if alias == _author(entry) and matcher.names.keys().isdisjoint(_aliases(entry))
         ]
         if target is not holder and (holder.name in wanted or is_some or (holder.is_named and target and parts)):
             merges[_split(facts, holder, alias, parts)] = target = target or facts.roster.enrol(name)
@@ -68,14 +68,14 @@ def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) ->
     """
     new = facts.roster.enrol(f"the author of {alias}")
     facts.move(holder, new, parts)
-    moved, kept = ({*map(_author, facts.work.get(each.key, {}).values())} for each in (new, holder))
+    moved, kept = ({*map(_author, facts.work.get(student.key, {}).values())} for student in (new, holder))
     texts = {alias} if holder.is_listed else {alias, *(moved - kept - {alike(holder.name)})}
-    new.ids = [each for each in holder.ids if each[1] in texts]
-    new.names = [each for each in holder.names if alike(each) in texts]
-    new.files += [each for each in holder.files if alike(plain_name(each)) in texts]
-    holder.ids = [each for each in holder.ids if each not in new.ids]
-    holder.names = [each for each in holder.names if each not in new.names]
-    holder.files = [each for each in holder.files if each not in new.files]
+    new.ids = [pair for pair in holder.ids if pair[1] in texts]
+    new.names = [name for name in holder.names if alike(name) in texts]
+    new.files += [file for file in holder.files if alike(plain_name(file)) in texts]
+    holder.ids = [pair for pair in holder.ids if pair not in new.ids]
+    holder.names = [name for name in holder.names if name not in new.names]
+    holder.files = [file for file in holder.files if file not in new.files]
     return new
 
 

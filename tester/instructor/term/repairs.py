@@ -42,7 +42,7 @@ class Repairs:
 
         An upload that is graded on its own is never swapped, which lets the instructor withdraw a repair.
         """
-        said = []
+        messages = []
         for key, taken in download.items():
             if self._is_single and not taken.among:
                 continue
@@ -54,8 +54,8 @@ class Repairs:
                 download[key] = replace(taken, result=kept[0])
                 file = taken.handed_in or taken.original
                 text = f"{self._facts.roster.titles()[key]}: {file} was replaced before, so submission "
-                said.append(plain(f"{text}{kept[0].digest[:8]} stays; to go back, grade that file or folder alone"))
-        return said
+                messages.append(plain(f"{text}{kept[0].digest[:8]} stays; to go back, grade that file or folder alone"))
+        return messages
 
     def record(self, key: str, part: str, taken: Taken, new: Work, *, is_timed: bool) -> Work:
         """Returns the work to store for `taken`, and remembers what it replaces.
@@ -74,11 +74,11 @@ class Repairs:
             return new
         is_by_hand = not taken.owners and bool(owner_of(old.handed_in).system)
         is_by_hand |= not taken.among and (self._is_single or not taken.owners)
-        if _mark(old) == _mark(new):
+        if _fingerprint(old) == _fingerprint(new):
             is_repair = bool(marks)
         else:
             is_repair = is_by_hand or isinstance(old, Refusal) or self._earns_nothing(old, part)
-            marks = [each for each in (*marks, _mark(old)) if each != _mark(new)]
+            marks = [mark for mark in (*marks, _fingerprint(old)) if mark != _fingerprint(new)]
         if is_repair:
             self._facts.replaced.setdefault(key, {})[part] = marks
         if is_by_hand and not taken.owners and owner_of(old.handed_in).system:
@@ -89,11 +89,11 @@ class Repairs:
 
     def _was_replaced(self, key: str, part: str, work: Work) -> bool:
         marks: Mapping[str, list[str]] = self._facts.replaced.get(key, {})
-        unhashed = [_mark(replace(work, content=""))] if isinstance(work, Refusal) else []
-        return any(each in marks.get(part, ()) for each in (_mark(work), *unhashed))
+        unhashed = [_fingerprint(replace(work, content=""))] if isinstance(work, Refusal) else []
+        return any(mark in marks.get(part, ()) for mark in (_fingerprint(work), *unhashed))
 
 
-def _mark(work: Work) -> str:
+def _fingerprint(work: Work) -> str:
     """Returns a fingerprint of an upload. Refusals from earlier releases have no hash, so their file name is used."""
     if isinstance(work, Submission):
         return digest_of(own_files(work.files))

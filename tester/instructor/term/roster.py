@@ -99,17 +99,17 @@ class Roster(Struct):
 
     def titles(self) -> dict[str, str]:
         """Maps each key to the name shown in all results. A name from a list wins over a file's, such as `amesann`."""
-        return self._unique(lambda each: each.name if each.is_named or each.is_team else each.listed_name or each.name)
+        return self._unique(lambda who: who.name if who.is_named or who.is_team else who.listed_name or who.name)
 
     def handles(self) -> dict[str, str]:
         """Maps each key to the name that folders and seeds are made from. A later list does not change that name."""
-        return self._unique(lambda each: each.name)
+        return self._unique(lambda student: student.name)
 
     def _unique(self, name_of: Callable[[Student], str]) -> dict[str, str]:
         """Maps each key to a unique name. Namesakes after the first get an id or a number appended."""
         found: dict[str, str] = {}
-        for each in sorted(self.students.values(), key=lambda each: (each.is_team, not each.is_named)):
-            name, marks = name_of(each), itertools.chain((value for _, value in each.ids), itertools.count(2))
+        for student in sorted(self.students.values(), key=lambda student: (student.is_team, not student.is_named)):
+            name, marks = name_of(student), itertools.chain((value for _, value in student.ids), itertools.count(2))
             names = itertools.chain([name], (f"{name} ({mark})" for mark in marks))
-            found[next(it for it in names if it not in found)] = each.key
+            found[next(name for name in names if name not in found)] = student.key
         return {key: name for name, key in found.items()}

@@ -18,17 +18,17 @@ class TeamNames:
     """An index of teams by the normalised spellings of their names."""
 
     def __init__(self, teams: Iterable[Team] = ()) -> None:
-        self._spelt: dict[tuple[bool, str], list[Team]] = defaultdict(list)
+        self._by_spelling: dict[tuple[bool, str], list[Team]] = defaultdict(list)
         for team in teams:
             self.add(team)
 
     def add(self, team: Team) -> None:
         for is_canvas in (False, True):
-            self._spelt[is_canvas, team_spelling(team.name, is_canvas=is_canvas)].append(team)
+            self._by_spelling[is_canvas, team_spelling(team.name, is_canvas=is_canvas)].append(team)
 
     def like(self, name: str, *, is_canvas: bool) -> list[Team]:
         """Returns the teams whose names have the same `team_spelling` as `name`."""
-        return self._spelt.get((is_canvas, team_spelling(name, is_canvas=is_canvas)), [])
+        return self._by_spelling.get((is_canvas, team_spelling(name, is_canvas=is_canvas)), [])
 
     def of_file(self, names: Collection[str], file: str) -> Team | None:
         """Returns the team that matches one of `names`, the possible names of the author of `file`, or None.
@@ -51,12 +51,12 @@ class TeamIndex:
         self._roster = roster
         self._names = defaultdict(TeamNames, {part: TeamNames(teams) for part, teams in roster.teams.items()})
         self._placed = {(key, part) for part in roster.teams for key in roster.teams_in(part)}
-        self._authors = {team_spelling(each.names[0]): each for each in roster.students.values() if each.is_team}
+        self._authors = {team_spelling(entry.names[0]): entry for entry in roster.students.values() if entry.is_team}
 
     def named(self, part: str, name: str) -> Team:
         """Returns the team called `name` in `part`, and adds it if it is new."""
         same = alike(name), team_spelling(name, is_canvas=True)  # a database of format 2 has only the file's spelling
-        team = next((each for each in self._names[part].like(name, is_canvas=True) if alike(each.name) in same), None)
+        team = next((team for team in self._names[part].like(name, is_canvas=True) if alike(team.name) in same), None)
         if team is None:
             self._roster.teams.setdefault(part, []).append(team := Team(name))
             self._names[part].add(team)
@@ -69,10 +69,10 @@ class TeamIndex:
         """
         if (team := self._names[part].of_file(names, file) or self._names[part].of_file([file], file)) is not None:
             return team
-        for other in sorted(self._roster.teams, key=lambda each: (each < part, each), reverse=True):
+        for other in sorted(self._roster.teams, key=lambda p: (p < part, p), reverse=True):
             earlier = self._names[other].of_file(names, file)
             members = [] if earlier is None else [self._roster.students[key] for key in earlier.members]
-            if earlier is None or any(earlier.is_called(name, file) for each in members for name in each.names):
+            if earlier is None or any(earlier.is_called(name, file) for member in members for name in member.names):
                 continue
             team = self.named(part, earlier.name)
             if earlier.is_shared:

@@ -38,7 +38,7 @@ def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
 
     table = best_reading(read_tables(path, "--teams", is_header, "name,team"), matcher)
     table.check_once(path, {*WHO, *TEAM})
-    matcher.notes += table.ignored(path, lambda it: it in (*WHO, *TEAM) or EXPORTED.fullmatch(it) is not None)
+    matcher.notes += table.ignored(path, lambda name: name in (*WHO, *TEAM) or EXPORTED.fullmatch(name) is not None)
     return table.rows
 
 
@@ -48,12 +48,12 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
     Call it before the rows are matched, because Canvas names a team's file with the ID of one member.
     """
     names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
-    people = {alike(it) for each in map(identity_in, rows) for it in (*each.names, *(id[1] for id in each.ids))}
+    people = {alike(text) for who in map(identity_in, rows) for text in (*who.names, *(id[1] for id in who.ids))}
     teams = TeamNames(Team(name) for name in sorted(names) if alike(name) not in people)
     if names:
         name_old_teams(facts, teams, map(identity_in, rows))
     index = TeamIndex(facts.roster)
-    for student in [each for each in facts.roster.students.values() if names and not each.is_team]:
+    for student in [student for student in facts.roster.students.values() if names and not student.is_team]:
         claimed = set()
         for part, work in list(facts.work.get(student.key, {}).items()):
             name = student.name if student.is_named else work.original or student.name
@@ -61,7 +61,7 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
             if team is None:
                 continue
             keeps_key = not student.is_listed and all(
-                it == name or team.is_called(it, work.handed_in) for it in student.names
+                known == name or team.is_called(known, work.handed_in) for known in student.names
             )
             author = index.author_of(team, name, student if keeps_key else None)
             index.named(part, team.name).author = author.key
@@ -74,13 +74,13 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
                 facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
             claimed.add(name)
             student.names = [
-                each for each in student.names if each != name and not team.is_called(each, work.handed_in)
+                known for known in student.names if known != name and not team.is_called(known, work.handed_in)
             ]
-            student.files = [each for each in student.files if not team.is_called(owner_of(each).student, each)]
+            student.files = [file for file in student.files if not team.is_called(owner_of(file).student, file)]
         if student.key not in facts.work and not student.is_listed and student.name not in student.names:
             facts.roster.remove(student)
         elif not student.is_team and student.name in claimed:
-            own = (each.original for each in facts.work.get(student.key, {}).values())
+            own = (entry.original for entry in facts.work.get(student.key, {}).values())
             left = (*own, *student.names[::-1], *(value for _, value in student.ids), student.name)
             student.name, student.is_named = next(filter(None, left)), False
 
@@ -108,14 +108,14 @@ def set_teams(
     facts, index, kept = matcher.facts, TeamIndex(matcher.facts.roster), []
     for part in matcher.parts if listed else ():
         before = facts.roster.teams_in(part)
-        fixed = {it.name for it in before.values() if replaces == "none" or (it.is_shared and replaces != "all")}
+        fixed = {team.name for team in before.values() if replaces == "none" or (team.is_shared and replaces != "all")}
         teams = {name: index.named(part, name) for name in dict.fromkeys(listed.values()) if name}
         named = {team.name for team in teams.values()} - fixed
         for key in dict.fromkeys((*listed, *(key for key, team in before.items() if team.name in named))):
             old, new = before.get(key), teams.get(listed.get(key, ""))
             if old is new:
                 continue
-            who, was, now = facts.roster.students[key].name, *(it.name if it else "no team" for it in (old, new))
+            who, was, now = facts.roster.students[key].name, *(team.name if team else "no team" for team in (old, new))
             if any(team and team.name in fixed for team in (old, new)):
                 kept.append(plain(f"{who} is listed in {now}, but was in {was} when {part} was graded"))
                 continue

@@ -43,9 +43,9 @@ class CourseFile(msgspec.Struct):
 
     def find(self, out: Path) -> Path | None:
         """Returns the current path of the course file, or None if there was no file or it is gone."""
-        paths = [out.resolve() / each for each in self.places]
-        paths += [folder / each.name for each in paths[:1] for folder in (out.resolve().parent, Path())]
-        return next((each.resolve() for each in paths if each.is_file()), None)
+        paths = [out.resolve() / place for place in self.places]
+        paths += [folder / path.name for path in paths[:1] for folder in (out.resolve().parent, Path())]
+        return next((path.resolve() for path in paths if path.is_file()), None)
 
     def after(self, path: Path | None, out: Path, graded: Collection[str]) -> CourseFile:
         """Returns the updated record after the parts `graded` have been graded with the course file at `path`."""
@@ -77,24 +77,26 @@ def with_todays_rules(
         return whole, []
     today = load_course(path, parts=parts).as_begun(stored.as_json())
     rules = {rule.test: rule for rule in today.tests}
-    tests = tuple(replace(rules.get(each.test, each), runs=each.runs, all_runs=each.all_runs) for each in whole.tests)
+    tests = tuple(replace(rules.get(rule.test, rule), runs=rule.runs, all_runs=rule.all_runs) for rule in whole.tests)
     # A course may change the date at the top of its file for each assignment. That must not move earlier due dates.
     common = [part for part in governed if {**today.due, **graded.due}.get(part) == today.common_due]
     is_one = len({stored.due.get(part) for part in common}) == 1
     is_moved = is_one and {*named, *graded.parts} <= {*stored.parts}
     due = {**whole.due, **{part: at for part, at in today.due.items() if part not in common or is_moved}}
-    said = [
+    warnings = [
         f"{part} stays due at {due[part]}; to move it, write due under [part.{part}] in {path}"
         for part in parts
         if is_one and part in due and due[part] != today.due.get(part, due[part])
     ]
     too_few = {
-        each.part: None
-        for each in whole.tests
-        if (now := rules.get(each.test, each)).policy not in ("all", each.policy) and each.runs < now.runs
+        rule.part: None
+        for rule in whole.tests
+        if (now := rules.get(rule.test, rule)).policy not in ("all", rule.policy) and rule.runs < now.runs
     }
-    said += (f"{part} has a new policy, but fewer runs than {path} now asks for; grade it again" for part in too_few)
+    warnings += (
+        f"{part} has a new policy, but fewer runs than {path} now asks for; grade it again" for part in too_few
+    )
     late = {**whole.late_before, **dict.fromkeys(parts, today.late)}
     slip_days = whole.slip_days if today.slip_days is None and {*whole.parts} - {*governed} else today.slip_days
     zone = today.timezone or whole.timezone
-    return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), said
+    return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), warnings
