@@ -90,7 +90,6 @@ def extension_in(
 
 
 def has_no_submission(row: SheetRow) -> bool:
-    """Whether this row from Moodle, Gradescope or Canvas states that nothing was handed in."""
     return (
         moodle.has_no_submission(row) or gradescope.has_no_submission(row) or row.cells.get(canvas.SECONDS_LATE) == ""
     )

@@ -169,7 +169,6 @@ def _class_in(folder: Path) -> Path:
 
 
 def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines) -> Iterator[Taken]:
-    """Reads the submissions in a class's folder."""
     folder = _class_in(path)
     owners = _owners([entry.name for entry in _entries(folder)], folder.resolve().name, lambda: FolderSource(folder))
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry) or entry.name in owners]
@@ -266,7 +265,6 @@ def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bo
 
 
 def _why_loose(name: str) -> str:
-    """Returns the reason for refusing the file `name`, which is not a readable archive."""
     if name.lower().endswith(".py"):
         return f"{name} is a single file; hand in an archive or a folder with the whole package, such as raft/"
     if name.lower().endswith(_BUNDLE):

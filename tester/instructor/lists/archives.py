@@ -23,7 +23,6 @@ _TARS: dict[tuple[str, ...], Callable[[bytes], bytes]] = {
 
 
 def zipped(files: Mapping[str, bytes]) -> bytes:
-    """Returns a zip archive of `files`, which maps each path to its content."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w") as archive:
         for path, content in sorted(files.items()):

@@ -205,7 +205,6 @@ def fill(
 
 
 def _steps(table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool) -> list[str]:
-    """Returns the upload steps for the course system that exported `table`, or [] for any other list."""
     is_late = any(score.deduction for score in scores)
     if moodle.is_worksheet(table.columns):
         return moodle.steps(table, has_reports=has_reports, has_deductions=is_late)

@@ -188,7 +188,6 @@ def signed(points: Decimal) -> str:
 
 
 def pending_sentence(score: SubmissionScore) -> str:
-    """Returns a sentence with the number of unresolved tests and the bounds of the total."""
     low, high = score.bounds
     count = len(score.unresolved)
     tests = "1 test is unresolved" if count == 1 else f"{count} tests are unresolved"

@@ -12,7 +12,6 @@ _WIDTH, _HEIGHT = 100, 12
 
 
 def bar(share: float) -> Markup:
-    """Draws a bar for a fraction between 0 and 1."""
     return _strip(_rect("fill", 0, share * _WIDTH, 2, 8))
 
 

@@ -122,7 +122,6 @@ class Upload:
         return SubmissionScore(tuple(scored for scored in parts if scored.part in keys or not scored.is_graded))
 
     def set_scale(self, scale: Scale) -> None:
-        """Records how the points are uploaded, for tables and reports."""
         self._facts.set_scale(scale)
 
     def store(self) -> None:

@@ -1,7 +1,4 @@
-"""Everything that is stored about a term, except its runs.
-
-Points are always derived, never computed from stored ones.
-"""
+"""The stored facts of a term, apart from its runs. Each command derives the points from these facts anew."""
 
 from __future__ import annotations
 

@@ -42,7 +42,6 @@ class Student(Struct, omit_defaults=True, eq=False):
     is_trial: bool = False
 
     def folder(self, handle: str) -> str:
-        """Returns the name of the folder with the student's reports."""
         return self.key if handle == self.old_title else safe_name(handle)
 
     def learn(self, identity: Identity, parts: Iterable[str]) -> None:
@@ -84,7 +83,6 @@ class Roster(Struct):
     """The keys of removed students. They are never reused."""
 
     def enrol(self, name: str) -> Student:
-        """Adds a student with a new key."""
         keys = itertools.chain([safe_name(name)], (f"{safe_name(name)}-{number}" for number in itertools.count(2)))
         key = next(key for key in keys if key not in self.students and key not in self.retired)
         return self.students.setdefault(key, Student(key, readable(name)))
