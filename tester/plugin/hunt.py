@@ -84,8 +84,8 @@ class HuntUnderPytest:
         strategy = Seeds(targets, seed) if most is None else Placements(targets, seed, most)
         suspects = Suspects(watches=request.watches)
         hunt = Hunt(list(targets), strategy, request.seconds, request.skips_unwritten, suspects=suspects)
-        parts = sorted({each.part for each in targets} - {""})
-        where = _parts(parts) if all(each.part for each in targets) else _many(len(targets), "test")
+        parts = sorted({target.part for target in targets} - {""})
+        where = _parts(parts) if all(target.part for target in targets) else _many(len(targets), "test")
         if len(targets) == 1:
             where = self._name(targets[0])
         what = "hunting" if most is None else f"placing up to {_many(most, 'fault')}"
@@ -105,7 +105,7 @@ class HuntUnderPytest:
             raise pytest.UsageError(str(error)) from None
         except HarnessError as error:
             pytest.exit(str(error), returncode=pytest.ExitCode.INTERNAL_ERROR)
-        self._tell_what_is_left_out(hunt)
+        self._list_left_out(hunt)
         if isinstance(strategy, Placements):
             for target in hunt.targets:
                 if strategy.passed[target]:
@@ -121,7 +121,7 @@ class HuntUnderPytest:
         elif not hunt.passed:
             raise pytest.UsageError("nothing was checked: no run came to its end in time; give the hunt more --seconds")
         else:
-            self._tell_that_nothing_is_found(hunt)
+            self._report_no_failure(hunt)
         self._list_suspects(hunt)
         self._list_races(hunt)
         return True
@@ -176,7 +176,7 @@ class HuntUnderPytest:
 
     # -------------------------------------------------------------- the results
 
-    def _tell_what_is_left_out(self, hunt: Hunt) -> None:
+    def _list_left_out(self, hunt: Hunt) -> None:
         if hunt.unwritten:
             _say(f"left out, since not implemented yet: {_parts(hunt.unwritten)}")
         for trial in hunt.endless:
@@ -205,11 +205,11 @@ class HuntUnderPytest:
                 _say(f"      no failure in {_many(found.aimed, 'run')} with threads stalled there")
             _say(f"      to see it again: {self._command(hunt, found.first, '--race', suffix=f'-race-{number}')}")
 
-    def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
+    def _report_no_failure(self, hunt: Hunt) -> None:
         found = f"{_many(len(hunt.races.found), 'race')} but no failure" if hunt.races.found else "nothing"
         _say(f"{found} found in {_effort(hunt)}")
         if not isinstance(hunt.strategy, Placements):
-            missed = never_ran(self._options, hunt.branches, {each.part for each in hunt.targets})
+            missed = never_ran(self._options, hunt.branches, {target.part for target in hunt.targets})
             _say("\n".join(never_ran_lines(missed)))
         elif hunt.strategy.is_finished:
             _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")

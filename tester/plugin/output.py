@@ -28,7 +28,9 @@ def reported_output(config: pytest.Config, run: Run) -> str:
     """Returns the hosts' output for the report of a passed run, or "" if pytest would not show it or has already."""
     if not _is_reported(config) or _is_live(config):
         return ""
-    return "".join(f"{_line(each)}\n" for cluster in run.clusters for each in cluster.journal if type(each) is Printed)
+    return "".join(
+        f"{_line(event)}\n" for cluster in run.clusters for event in cluster.journal if type(event) is Printed
+    )
 
 
 def _is_live(config: pytest.Config) -> bool:

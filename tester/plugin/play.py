@@ -35,7 +35,7 @@ def pytest_runtestloop(session: pytest.Session) -> None:
     arguments = _arguments(name, run, int(cluster), config)
     title = f"{name}, seed {run.seed}"
     opening = Opening(
-        title, lambda its: inside_a_test(its, lambda: test.attempt(its), int(cluster)), arguments, int(cluster)
+        title, lambda opened: inside_a_test(opened, lambda: test.attempt(opened), int(cluster)), arguments, int(cluster)
     )
     try:
         played = Session(run, opening)

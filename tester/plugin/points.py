@@ -33,7 +33,7 @@ def summary(reports: Mapping[str, Sequence[Any]], clock: str) -> Iterator[str]:
     """
     statuses: dict[tuple[str, str, int], set[Status]] = {}
     runs, seconds = 0, 0.0
-    for report in (each for found in reports.values() for each in found if isinstance(each, pytest.TestReport)):
+    for report in (entry for found in reports.values() for entry in found if isinstance(entry, pytest.TestReport)):
         properties: dict[str, Any] = dict(report.user_properties)
         if report.when == "call" and "virtual_seconds" in properties:
             runs += 1
@@ -44,7 +44,7 @@ def summary(reports: Mapping[str, Sequence[Any]], clock: str) -> Iterator[str]:
         if "points" in properties and applies and (report.when == "call" or report.failed):
             test = (properties["part"], report.nodeid.partition("[")[0], int(properties["points"]))
             statuses.setdefault(test, set()).add(status)
-    passed = {test: all(counts_as(each, its) is Status.PASSED for each in its) for test, its in statuses.items()}
+    passed = {test: all(counts_as(result, seen) is Status.PASSED for result in seen) for test, seen in statuses.items()}
     for part in PARTS:
         tests = {test: ok for test, ok in passed.items() if test[0] == part}
         if tests:

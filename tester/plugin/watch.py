@@ -30,7 +30,7 @@ from tester.plugin.options import SETTINGS
 
 __all__ = ["Watch"]
 
-_LOOK_EVERY_S = 0.03
+_POLL_INTERVAL_S = 0.03
 
 
 class _Saved(Exception):
@@ -53,8 +53,8 @@ class Watch:
         if session.testsfailed or not items or self._config.option.collectonly:
             return None
         self._failed = next(((item, seed) for item in items if (seed := seed_of(item)) is not None), None)
-        self._learn_folders(self._config.stash[SETTINGS].options)
-        threading.Thread(target=self._look, name="watch", daemon=True).start()
+        self._watch_folders(self._config.stash[SETTINGS].options)
+        threading.Thread(target=self._poll, name="watch", daemon=True).start()
         try:
             while True:
                 self._is_saved.clear()
@@ -72,7 +72,7 @@ class Watch:
         for rounds, item, seed in self._runs(items):
             test = PytestTest.of(item)
             with attempt(test, new_run(self._config, seed)) as made:
-                self._learn_folders(made.run.options)
+                self._watch_folders(made.run.options)
                 if self._is_saved.is_set():
                     return
                 if made.error is not None:  # at once, before the run is repeated for its report
@@ -96,16 +96,16 @@ class Watch:
         for rounds, seed in enumerate(self._seeds, 1):
             yield from ((rounds, item, seed) for item in items)
 
-    def _learn_folders(self, options: Any) -> None:
+    def _watch_folders(self, options: Any) -> None:
         """Adds the folders of the code under test to the watched ones. With `own_cluster`, only a run knows them."""
         try:
             self._folders = self._folders | {Path(file).parent for file in options.bundle().files}
         except (UsageError, OSError):  # a file is being saved
             return
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         seen: dict[Path, object] = {}
-        while not self._is_over.wait(_LOOK_EVERY_S):
+        while not self._is_over.wait(_POLL_INTERVAL_S):
             now = {folder: _state_of(folder) for folder in self._folders}
             if any(seen.get(folder, state) != state for folder, state in now.items()):
                 self._is_saved.set()

@@ -146,7 +146,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
 
 
 def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:
-    part = next(each for each in found.parts if each.part == name)
+    part = next(scored for scored in found.parts if scored.part == name)
     title = f"part {part.part}, {TITLES[part.part]}: {shown(part.points)} of {shown(part.of)} points"
     say(out, title, "bold")
     if all(test.absent for test in part.tests):

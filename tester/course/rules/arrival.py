@@ -38,7 +38,7 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
         date, so `due_then` is set to it instead.
         """
         if due is not None and self.own_due is not None:
-            due = min((it for it in former if it < due and abs(it - self.own_due) <= _ROUNDING_S), default=due)
+            due = min((old for old in former if old < due and abs(old - self.own_due) <= _ROUNDING_S), default=due)
         return msgspec.structs.replace(self, due_then=due)
 
     def deadline(self, due: float | None) -> float | None:

@@ -268,7 +268,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
         _check_name(table, key, PARTS, "part", " (a part of your own needs title and packages)")
     handed_out = sorted({*graded_parts(), *map(part_of, course_files(LABS))})  # a file without tests is an error
     named = top.names("parts", PARTS, [part for part in handed_out if part not in ELECTIVE] or handed_out or [*PARTS])
-    rules = _Rules(DEFAULT_RUNS, "all", None, "visible").with_those_of(top)
+    rules = _Rules(DEFAULT_RUNS, "all", None, "visible").overridden_by(top)
     zone = top.zone("timezone")
     due = top.date("due", zone)
     late, slip_days = _late(top.table("late"))
@@ -283,7 +283,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
     for test in itertools.chain(*tests.values()):
         if known.setdefault(test.name, test.file) != test.file:
             raise UsageError(f"{known[test.name]} and {test.file} both have a {test.name}; rename one of the two")
-    absent = {name: its for name, its in withheld_tests().items() if name not in known}
+    absent = {name: entry for name, entry in withheld_tests().items() if name not in known}
     known |= dict.fromkeys(absent, "")
     for key, table in by_test.items():
         if len(handed_out) == len(PARTS):  # else the test may come with another part
@@ -294,14 +294,14 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
     used: set[str] = set()
     for part in PARTS:
         table = by_part.get(part, CourseTable({}, where))
-        of_part = rules.with_those_of(table)
+        of_part = rules.overridden_by(table)
         date = table.date("due", zone) or due
         table.done(*KEYS)
-        its_tests = [(test.name, test.points, test.is_secret) for test in tests.get(part, ())]
-        its_tests += [(test, worth, True) for test, (its_part, worth) in absent.items() if its_part == part]
-        for test_name, worth, is_secret in its_tests:
+        part_tests = [(test.name, test.points, test.is_secret) for test in tests.get(part, ())]
+        part_tests += [(test, worth, True) for test, (owner, worth) in absent.items() if owner == part]
+        for test_name, worth, is_secret in part_tests:
             table = by_test.get(test_name, CourseTable({}, where))
-            of_test = of_part.with_those_of(table)
+            of_test = of_part.overridden_by(table)
             points = table.number("points", worth, 0, _MOST_POINTS)
             table.done()
             rule = TestRule(
@@ -352,7 +352,7 @@ class _Rules:
     policy_at: str = ""
     threshold_at: str = ""
 
-    def with_those_of(self, table: CourseTable) -> _Rules:
+    def overridden_by(self, table: CourseTable) -> _Rules:
         policy = table.word("policy", self.policy, POLICIES)
         return _Rules(
             runs=table.whole_or_word("runs", self.runs, 1, _MOST_RUNS, table_names()),

@@ -56,9 +56,9 @@ class CourseTable:
         value = self._get(key, default)
         if not isinstance(value, list) or not value:
             raise self.wrong(key, f"is {value!r}, not a list of some of {', '.join(known)}")
-        for each in value:
-            if not isinstance(each, str) or each not in known:
-                raise self.wrong(key, f"names {each!r}, not one of {', '.join(known)}")
+        for name in value:
+            if not isinstance(name, str) or name not in known:
+                raise self.wrong(key, f"names {name!r}, not one of {', '.join(known)}")
         return value
 
     def whole(self, key: str, default: int, least: int, most: int) -> int:
@@ -94,7 +94,7 @@ class CourseTable:
             known = sorted(zoneinfo.available_timezones())
             if not known:
                 raise self.wrong(key, "needs the database of time zones: pip install tzdata") from None
-            near = "".join(f"; did you mean {each}?" for each in difflib.get_close_matches(name, known, 1))
+            near = "".join(f"; did you mean {match}?" for match in difflib.get_close_matches(name, known, 1))
             raise self.wrong(key, f"is {name!r}, not a time zone such as America/New_York{near}") from None
 
     def date(self, key: str, zone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:

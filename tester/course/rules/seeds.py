@@ -76,8 +76,8 @@ class HiddenSeeds:
         return f"hidden {slow.hex()}"
 
     def seed(self, student: str, test: str, run: int) -> int:
-        said = f"{student}\0{test}\0{run}".encode()
-        return int.from_bytes(hmac.digest(self._secret, said, "sha256")[:8], "big") >> 1
+        message = f"{student}\0{test}\0{run}".encode()
+        return int.from_bytes(hmac.digest(self._secret, message, "sha256")[:8], "big") >> 1
 
 
 Seeds = PublicSeeds | HiddenSeeds

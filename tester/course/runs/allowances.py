@@ -63,9 +63,11 @@ def with_slip_days(
         submissions: all submissions of this student.
     """
     found, left = dict(exceptions), course.slip_days or 0
-    handed_in = {part: each for each in submissions for part in each.parts}
+    handed_in = {part: submission for submission in submissions for part in submission.parts}
     spent: dict[object, int] = {}
-    for part in sorted(handed_in, key=lambda it: (course.due[it].timestamp() if it in course.due else math.inf, it)):
+    for part in sorted(
+        handed_in, key=lambda part: (course.due[part].timestamp() if part in course.due else math.inf, part)
+    ):
         allowed = found.get(part, Allowance())
         days = allowed.days_beyond(handed_in[part].days_late)
         if allowed.points is not None or not course.late_of(part).taken(Fraction(1), days):

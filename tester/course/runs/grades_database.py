@@ -93,7 +93,7 @@ class Store:
         self._lock = _lock(out)
         try:
             self._db = _connect(self.path)
-            self._bring_up_to_date()
+            self._create_or_migrate()
         except sqlite3.OperationalError as error:
             self._lock.close()
             raise _unwritable(self.path, error) from None
@@ -104,7 +104,7 @@ class Store:
             self._lock.close()
             raise
 
-    def _bring_up_to_date(self) -> None:
+    def _create_or_migrate(self) -> None:
         """Creates the tables. A file in the earlier format is first backed up, then migrated in one transaction."""
         found = self.fact("format") if self._db.execute("PRAGMA table_info(facts)").fetchall() else ""
         if found == str(_FORMAT):
@@ -192,9 +192,9 @@ class Store:
             UsageError: the stored outcomes used other seeds, or the file cannot be written.
         """
         before = self.fact("seeds")
-        if before and not _goes_on(before, seeds):
+        if before and not _can_continue(before, seeds):
             raise UsageError(
-                f"{self.path} holds a grading under {_kind(before, seeds)}: use the same seeds, "
+                f"{self.path} holds a grading under {_describe_seeds(before, seeds)}: use the same seeds, "
                 "or name another folder with --out"
             )
         with self.transaction():
@@ -202,12 +202,12 @@ class Store:
                 self.set_fact(name, value)
             self.set_fact("settings", json.dumps(dict(settings or {}), sort_keys=True))
             submissions, plan = list(submissions), list(plan)  # making the plan may read the earlier one
-            for each in submissions:
-                self._insert(each, () if is_recorded else parts)
-                if isinstance(each, Submission):
-                    files = zlib.compress(msgspec.msgpack.encode(dict(each.files)), _LEVEL)
-                    self._db.execute("INSERT OR IGNORE INTO trees VALUES (?, ?)", (each.digest, files))
-                    planned = [(each.digest, part) for part in parts]
+            for entry in submissions:
+                self._insert(entry, () if is_recorded else parts)
+                if isinstance(entry, Submission):
+                    files = zlib.compress(msgspec.msgpack.encode(dict(entry.files)), _LEVEL)
+                    self._db.execute("INSERT OR IGNORE INTO trees VALUES (?, ?)", (entry.digest, files))
+                    planned = [(entry.digest, part) for part in parts]
                     self._db.executemany("DELETE FROM plan WHERE digest = ? AND part = ?", planned)
             unused = "NOT EXISTS (SELECT 1 FROM submissions WHERE"
             self._db.execute(f"DELETE FROM plan WHERE {unused} digest = plan.digest AND part = plan.part)")
@@ -223,11 +223,11 @@ class Store:
         """Replaces the whole record of who handed in which work for which parts. Only `begin` stores the files."""
         with self.transaction():
             self._db.execute("DELETE FROM submissions")
-            for each in work:
-                self._insert(each, each.parts)
+            for entry in work:
+                self._insert(entry, entry.parts)
 
-    def _insert(self, each: Submission | Refusal, parts: Iterable[str]) -> None:
-        rows = [(each.name, part, *_row_of(each)) for part in parts]
+    def _insert(self, entry: Submission | Refusal, parts: Iterable[str]) -> None:
+        rows = [(entry.name, part, *_row_of(entry)) for part in parts]
         self._db.executemany("INSERT OR REPLACE INTO submissions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", rows)
 
     def submissions(self) -> list[Submission]:
@@ -418,22 +418,22 @@ def _verdict(text: str, details: str) -> Verdict | None:
     return read_old_verdict(text) if text else None
 
 
-def _row_of(each: Submission | Refusal) -> tuple[Any, ...]:
-    arrival = msgspec.json.encode(each.arrival).decode()
-    if isinstance(each, Refusal):
-        return each.original, each.content or None, each.reason, "[]", "[]", each.days_late, each.handed_in, arrival
-    notes, left_out = json.dumps(each.notes), json.dumps(each.left_out)
-    return each.original, each.digest, None, notes, left_out, each.days_late, each.handed_in, arrival
+def _row_of(work: Submission | Refusal) -> tuple[Any, ...]:
+    arrival = msgspec.json.encode(work.arrival).decode()
+    if isinstance(work, Refusal):
+        return work.original, work.content or None, work.reason, "[]", "[]", work.days_late, work.handed_in, arrival
+    notes, left_out = json.dumps(work.notes), json.dumps(work.left_out)
+    return work.original, work.digest, None, notes, left_out, work.days_late, work.handed_in, arrival
 
 
-def _kind(before: str, now: str) -> str:
+def _describe_seeds(before: str, now: str) -> str:
     is_like = before.split()[0] == now.split()[0]
     if before.startswith("hidden "):
         return "another secret" if is_like else "a secret"
     return "other public seeds" if is_like else "public seeds"
 
 
-def _goes_on(before: str, now: str) -> bool:
+def _can_continue(before: str, now: str) -> bool:
     """Whether a grading under the seeds `before` can continue under `now`. Public seeds may be added or removed."""
     if before.startswith("public ") and now.startswith("public "):
         first, second = before.split(), now.split()

@@ -47,19 +47,19 @@ class GradingProgress:
         self._failed[job.digest] += outcome.status in (Status.FAILED, Status.HARNESS)
         if outcome.status is Status.HARNESS:
             warn(self._err, f"{', '.join(self._names[job.digest])}, {job.test}, seed {job.seed}: {outcome.verdict}")
-        self._one_less(job.digest)
+        self._count_down(job.digest)
 
     def needless(self, job: Job) -> None:
         """Counts a job that is left out, since it cannot change the points."""
         self._total -= 1
-        self._one_less(job.digest)
+        self._count_down(job.digest)
 
     def doubt(self, job: Job) -> None:
         """Counts a job that will be tried again."""
         self._doubts += 1
         self._show()
 
-    def _one_less(self, digest: str) -> None:
+    def _count_down(self, digest: str) -> None:
         self._left[digest] -= 1
         if self._left[digest] == 0:
             self._finished_submissions += 1

@@ -93,7 +93,9 @@ def do_jobs(
         for job in todo:
             if job not in needed[job.digest]:
                 on_needless(job)
-            elif job.test in may_end_early and any((job.digest, job.test) == (it.digest, it.test) for it in doubtful):
+            elif job.test in may_end_early and any(
+                (job.digest, job.test) == (other.digest, other.test) for other in doubtful
+            ):
                 waiting.append(job)
             else:
                 yield job

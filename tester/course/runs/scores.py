@@ -144,7 +144,7 @@ class TestScore:
             low, high = self.interval
             parts.append(f"passes {len(self.passed)} of {self.counted}, 95 % interval {percent(low)}–{percent(high)} %")
         if self.unresolved:
-            parts.append(f"unresolved: {self._open()}; {self._pending()}")
+            parts.append(f"unresolved: {self._why_unresolved()}; {self._pending()}")
         return "; ".join(parts)
 
     def _why_final(self) -> str:
@@ -154,7 +154,7 @@ class TestScore:
         why = "the servers do not start" if self.never_starts else f"{others} cannot change the points"
         return f"passes {len(self.passed)} of {self.counted}; final: {why}"
 
-    def _open(self) -> str:
+    def _why_unresolved(self) -> str:
         runs = self.rule.runs
         reasons = []
         if self.broken:
@@ -356,7 +356,7 @@ class SubmissionScore:
         first: dict[tuple[str, str], tuple[str, str]] = {}
         for test in sorted(self.tests, key=lambda test: test.rule.is_secret):
             for outcome in test.passed:
-                for warning in (each for each in outcome.warnings if each.kind not in first):
+                for warning in (verdict for verdict in outcome.warnings if verdict.kind not in first):
                     command = "" if test.rule.is_secret else outcome.job.replay_command(solution)
                     first[warning.kind] = f"{test.rule.test} passed with a warning: {warning}", command
         return list(first.values())
@@ -408,10 +408,10 @@ class SubmissionScore:
                 key = submission.digest, submission.days_late, part.late, allowed.extension, allowed.slip_days
                 parts.setdefault(key, []).append(part)
         found = []
-        for (_, days, _, extension, slip_days), its in parts.items():
-            earned = _sum(part.points for part in its)
-            deduction = _sum(part.deduction_from(part.points) for part in its)
-            found.append(Late(tuple(part.part for part in its), days, earned, deduction, extension, slip_days))
+        for (_, days, _, extension, slip_days), group in parts.items():
+            earned = _sum(part.points for part in group)
+            deduction = _sum(part.deduction_from(part.points) for part in group)
+            found.append(Late(tuple(part.part for part in group), days, earned, deduction, extension, slip_days))
         return tuple(found)
 
     @property

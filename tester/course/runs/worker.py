@@ -63,7 +63,7 @@ def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -
     return replace(answer, cpu_s=round(cpu_s, 3), wall_s=round(time.monotonic() - wall_began, 3))
 
 
-def _cpu_below() -> float:
+def _cpu_of_children() -> float:
     """Returns the CPU seconds of all descendant processes, including their ended children. It reads all of /proc."""
     seconds = 0.0
     for process in psutil.Process().children(recursive=True):
@@ -107,7 +107,7 @@ class _Watch:
         self._run = run
         self._limit_s = limit_s
         self._ended = threading.Event()
-        self._thread = threading.Thread(target=self._look, name="watch", daemon=True)
+        self._thread = threading.Thread(target=self._measure, name="watch", daemon=True)
         self.busy: float | None = None
         self._stacks: list[str] = []
 
@@ -126,16 +126,18 @@ class _Watch:
         self._ended.set()
         self._thread.join()
 
-    def _look(self) -> None:
+    def _measure(self) -> None:
         if self._ended.wait(self._limit_s / 2):
             return
-        at, used = time.monotonic(), _cpu_below()
+        at, used = time.monotonic(), _cpu_of_children()
         if self._ended.wait(max(0.0, self._limit_s / 2 - 0.5)):
             return
         if used:
-            self.busy = round((_cpu_below() - used) / (time.monotonic() - at), 2)
+            self.busy = round((_cpu_of_children() - used) / (time.monotonic() - at), 2)
             machines = [cluster.machines for cluster in self._run.clusters]
-            self._stacks = [stack for its in machines if isinstance(its, ProcessMachines) for stack in its.stacks()]
+            self._stacks = [
+                stack for group in machines if isinstance(group, ProcessMachines) for stack in group.stacks()
+            ]
 
 
 # ------------------------------------------------------------------ the process

@@ -56,9 +56,9 @@ CLASS_SIZE = 10
 MOST_RATIO = 200
 """The largest allowed ratio of unpacked to packed size, after the first `_FREE` bytes."""
 _FREE = 16 << 20
-_CAREFULLY = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
+_SAFE_OPEN_FLAGS = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
 _LZMA_MEMORY = 128 << 20
-_MOST_PAST_ITS_END = 100
+_MOST_READS_AT_END = 100
 
 ARCHIVES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".tar.bz2", ".tbz2", ".tbz")
 """The file name suffixes of supported archives."""
@@ -121,7 +121,7 @@ class FolderSource:
         self._folder, self._ignored = folder, ignored
 
     def members(self) -> Iterator[Member]:
-        for entry in (each for each in _entries(self._folder) if each.name != self._ignored):
+        for entry in (child for child in _entries(self._folder) if child.name != self._ignored):
             yield Member(entry.name, _kind(entry))
             if _kind(entry) is not FileType.FOLDER:
                 continue
@@ -163,7 +163,7 @@ class FolderSource:
 
     def _content(self, path: str, most: int) -> bytes:
         try:
-            descriptor = os.open(self._folder / path, os.O_RDONLY | _CAREFULLY)
+            descriptor = os.open(self._folder / path, os.O_RDONLY | _SAFE_OPEN_FLAGS)
             with open(descriptor, "rb") as file:
                 if not stat.S_ISREG(os.fstat(descriptor).st_mode):
                     raise Refused(f"{path} is not a file")
@@ -396,7 +396,7 @@ class _Unpacked(io.RawIOBase):
         self._unpacker = self._fresh()
         self._taken = self._given = 0
         self._waiting = b""
-        self._past_its_end = 0
+        self._reads_at_end = 0
 
     def _fresh(self) -> Any:
         match self._kind:
@@ -418,8 +418,8 @@ class _Unpacked(io.RawIOBase):
         while missing > 0 and (part := self._some(min(missing, 1 << 16))):
             parts.append(part)
             missing -= len(part)
-        self._past_its_end += not parts
-        if self._past_its_end > _MOST_PAST_ITS_END:  # tarfile trusts the sizes in headers, and would continue for days
+        self._reads_at_end += not parts
+        if self._reads_at_end > _MOST_READS_AT_END:  # tarfile trusts the sizes in headers, and would continue for days
             raise Refused("the archive is cut short")
         return b"".join(parts)
 

@@ -20,7 +20,7 @@ from tester.course.submission.folders_and_archives import MOST_FILE, MOST_MEMBER
 __all__ = ["GitSource", "git_folder"]
 
 _MOST_LISTING = 32 << 20
-_PATIENCE_S = 60.0
+_TIMEOUT_S = 60.0
 _ENVIRONMENT = {
     "PATH": os.environ.get("PATH", os.defpath),
     "LC_ALL": "C",
@@ -140,7 +140,7 @@ class GitSource:
                 process.kill()
                 raise Refused(f"git {arguments[0]} prints more than {most} bytes")
             try:
-                code = process.wait(timeout=_PATIENCE_S)
+                code = process.wait(timeout=_TIMEOUT_S)
             except subprocess.TimeoutExpired:
                 process.kill()
                 raise Refused("git takes too long to read it") from None

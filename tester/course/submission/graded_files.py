@@ -75,7 +75,7 @@ def files_of(source: SubmissionSource, parts: Collection[str] = ()) -> tuple[dic
     except Refused as refusal:
         # A problem in the folder of an elective part must not cost the points of the other parts.
         there, elective = {_package_of(member) for member in members}, {*ELECTIVE.values()}
-        spare = [each for each in PACKAGES if each in there and (each in elective or (needed and each not in needed))]
+        spare = [name for name in PACKAGES if name in there and (name in elective or (needed and name not in needed))]
         for packages in (some for count in range(len(spare)) for some in itertools.combinations(spare, count + 1)):
             rest = [member for member in members if _package_of(member) not in packages]
             with contextlib.suppress(Refused):
@@ -136,7 +136,7 @@ def _files_among(
     for path, reason in faults.items():
         if not (needed and files) or module_of(path) in used:
             raise reason
-    unused = [f"not taken, and not imported by the graded parts: {one_line(str(each))}" for each in faults.values()]
+    unused = [f"not taken, and not imported by the graded parts: {one_line(str(error))}" for error in faults.values()]
     notes = [*unused[:_MOST_NOTES], *_notes(left_out, root)]
     return files, _shortened([*left_out, *(root + path for path in faults)]), notes
 
@@ -148,12 +148,12 @@ def _helpers(
 
     Returns a dict from each file's path below `root` to its path in `source`.
     """
-    imports = (each for text in sources if len(text) <= MOST_FILE for each in outline_of(text).imports)
-    names = {each.module.partition(".")[0] for each in imports if not each.level} - {*PACKAGES}
+    imports = (node for text in sources if len(text) <= MOST_FILE for node in outline_of(text).imports)
+    names = {node.module.partition(".")[0] for node in imports if not node.level} - {*PACKAGES}
     names = {name for name in names if may_be_a_helper(name)}
     members = dict(written)
     if isinstance(source, FolderSource):
-        members |= {each.path: each for name in sorted(names) for each in checked(source.helper_package(root + name))}
+        members |= {file.path: file for name in sorted(names) for file in checked(source.helper_package(root + name))}
     below = {path.removeprefix(root): member for path, member in members.items() if path.startswith(root)}
     return {
         path: member.path
@@ -217,7 +217,7 @@ def _root_of(members: Sequence[Member]) -> str:
                 raise Refused(f"the folder {part!a} must be called {_alike(part)}")
             if part in PACKAGES and (is_code or place > 1):
                 if place < 2:
-                    found.setdefault("".join(f"{each}/" for each in parts[:place]), set()).add(part)
+                    found.setdefault("".join(f"{folder}/" for folder in parts[:place]), set()).add(part)
                 else:
                     deeper = f"{part}/ is in {'/'.join(parts[:place])}/: hand in that folder"
                 break
@@ -325,7 +325,7 @@ def _notes(left_out: Sequence[str], root: str) -> list[str]:
         notes.append(f"{one_line(archives[0])} is an archive and was not opened")
     strange = [
         path for path in left_out
-        if path.startswith(tuple(f"{root}{each}/" for each in PACKAGES)) and path.lower().endswith(".py")
+        if path.startswith(tuple(f"{root}{package}/" for package in PACKAGES)) and path.lower().endswith(".py")
         and not is_passed_over(path.split("/"))
     ]  # fmt: skip
     if strange:

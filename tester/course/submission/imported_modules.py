@@ -29,6 +29,6 @@ def imported_modules(packages: Iterable[str], files: Mapping[str, bytes]) -> set
             waiting.append(name.rpartition(".")[0])
             for path in paths.get(name, ()):
                 waiting += (
-                    each.full_name(name, path.endswith("/__init__.py")) for each in outline_of(files[path]).imports
+                    node.full_name(name, path.endswith("/__init__.py")) for node in outline_of(files[path]).imports
                 )
     return found

@@ -56,10 +56,10 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
     with forking():
         pid = os.fork()
     if pid == 0:
-        _do(function, reader, writer, cpu_s, memory)
+        _run_child(function, reader, writer, cpu_s, memory)
     os.close(writer)
     try:
-        data = _all_of(reader, time.monotonic() + wall_s)
+        data = _read_to_end(reader, time.monotonic() + wall_s)
     finally:
         os.close(reader)
         with contextlib.suppress(ProcessLookupError):
@@ -93,7 +93,7 @@ def forking() -> Iterator[None]:
             gc.enable()
 
 
-def _do(function: Callable[[], Any], reader: int, writer: int, cpu_s: int, memory: int) -> None:
+def _run_child(function: Callable[[], Any], reader: int, writer: int, cpu_s: int, memory: int) -> None:
     """Runs in the child process: sets the limits, calls `function`, writes its result to `writer`, and exits."""
     try:
         os.close(reader)
@@ -103,16 +103,16 @@ def _do(function: Callable[[], Any], reader: int, writer: int, cpu_s: int, memor
         _limit(resource.RLIMIT_FSIZE, _MOST_RESULT)
         _limit(resource.RLIMIT_CORE, 0)
         try:
-            said = ("result", function())
+            reply = ("result", function())
         except MemoryError:
             os._exit(1)
         except Refused as error:
-            said = ("refused", one_line(str(error)))
+            reply = ("refused", one_line(str(error)))
         except UsageError as error:
-            said = ("usage", str(error))
+            reply = ("usage", str(error))
         except Exception:
-            said = ("error", f"a submission could not be read:\n{traceback.format_exc()}")
-        data = msgspec.msgpack.encode(said)
+            reply = ("error", f"a submission could not be read:\n{traceback.format_exc()}")
+        data = msgspec.msgpack.encode(reply)
         with open(writer, "wb") as file:
             file.write(data)
     finally:
@@ -127,7 +127,7 @@ def _limit(which: int, value: int) -> None:
         resource.setrlimit(which, (value, value))
 
 
-def _all_of(reader: int, deadline: float) -> bytes:
+def _read_to_end(reader: int, deadline: float) -> bytes:
     """Reads the pipe to its end. Returns b"" if `deadline` passes first, or if there is too much data."""
     parts: list[bytes] = []
     size = 0

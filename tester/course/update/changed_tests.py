@@ -26,8 +26,8 @@ def changed_tests(before: bytes, after: bytes) -> str:
     renamed = {name: gone.pop(code) for name, code in new.items() if name not in old and code in gone}
     added = [name for name in new if name not in old and name not in renamed]
     changed = [name for name in new if name in old and old[name] != new[name]]
-    said = [f"{earlier} is now {name}" for name, earlier in renamed.items()]
-    return "; ".join([*said, *_some("removed", [*gone.values()]), *_some("changed", changed), *_some("new", added)])
+    renames = [f"{earlier} is now {name}" for name, earlier in renamed.items()]
+    return "; ".join([*renames, *_some("removed", [*gone.values()]), *_some("changed", changed), *_some("new", added)])
 
 
 def _some(what: str, tests: list[str]) -> Iterator[str]:

@@ -39,7 +39,7 @@ def _members_of_classes(own: Mapping[str, bytes]) -> dict[str, set[str]]:
     except (SyntaxError, ValueError):
         return {}
     classes = [node for node in nodes if isinstance(node, ast.ClassDef) and not node.bases]
-    return {node.name: {name for each in node.body for name in _defined_by(each)} for node in classes}
+    return {node.name: {name for member in node.body for name in _defined_by(member)} for node in classes}
 
 
 def _defined_by(node: ast.AST) -> Iterator[str]:
@@ -56,8 +56,8 @@ def _defined_by(node: ast.AST) -> Iterator[str]:
 
 def _todo(node: ast.AST) -> str:
     """Returns the message of the NotImplementedError in a stub that students complete, or "" if there is none."""
-    for each in ast.walk(node):
-        match each:
+    for inner in ast.walk(node):
+        match inner:
             case ast.Call(func=ast.Name(id="NotImplementedError"), args=[ast.Constant(value=str(text))]):
                 return text
     return ""

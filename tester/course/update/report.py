@@ -44,7 +44,7 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
         lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
         yield from _paragraph(f"tests may need what the release's skeletons have and your {folder}/ does not:", lines)
     added = {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}
-    if any(not each.startswith("raftlab @") for each in added):
+    if any(not requirement.startswith("raftlab @") for requirement in added):
         yield f"the lab needs more packages now: {INSTALL}"
 
 
@@ -85,8 +85,8 @@ def _listed(what: str, files: Iterable[str], remarks: Mapping[str, str] | None =
 def _tests(tree: StudentTree, changes: TreeChanges) -> dict[str, str]:
     """Returns a remark for each test file whose graded tests change, by path."""
     changed = {file: tree.files[file] for file in changes.written if file.startswith("tests/") and file in tree.files}
-    said = {file: changed_tests(before, changes.written[file]) for file, before in changed.items()}
-    return {file: f": {text}" for file, text in said.items() if text}
+    remarks = {file: changed_tests(before, changes.written[file]) for file, before in changed.items()}
+    return {file: f": {text}" for file, text in remarks.items() if text}
 
 
 def _below(folder: str, files: Mapping[str, bytes]) -> dict[str, bytes]:

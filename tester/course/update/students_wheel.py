@@ -92,7 +92,7 @@ def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
             f"Version: {version}",
             f"Summary: {project['description']}",
             f"Requires-Python: {project['requires-python']}",
-            *(f"Requires-Dist: {each}" for each in project["dependencies"]),
+            *(f"Requires-Dist: {requirement}" for requirement in project["dependencies"]),
         ]
         groups = {"console_scripts": project["scripts"], **project["entry-points"]}
     except (KeyError, ValueError) as error:

@@ -56,7 +56,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     release = _with_own_parts(release, tree)
     _check_version(folder, tree.files, release.files)
     changes = decide(release, tree.base, {**whole_tree(tree.files), **tree.files}, restore=restore)
-    lines = [*report(tree, release, changes), *_course(folder, changes)]
+    lines = [*report(tree, release, changes), *_course_warnings(folder, changes)]
     if not dry_run:
         apply(tree, release, changes)
     for line in lines:
@@ -79,7 +79,7 @@ def _with_own_parts(release: Release, tree: StudentTree) -> Release:
     """Adjusts a `release` that has no course, so that the parts which the tree's course has added stay unchanged."""
     if COURSE in release.files or COURSE not in tree.base:
         return release
-    packages = [each for each in tree.student if each not in release.student]
+    packages = [package for package in tree.student if package not in release.student]
     parts = {"", *map(part_of, release.files)}
     own = [file for file in tree.base if file.partition("/")[0] in packages or part_of(file) not in parts]
     listing = {"Makefile", "README.md", SKELETON} if own else set()  # they list the parts and packages
@@ -96,7 +96,7 @@ def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping
         )
 
 
-def _course(folder: Path, changes: TreeChanges) -> Iterator[str]:
+def _course_warnings(folder: Path, changes: TreeChanges) -> Iterator[str]:
     """Yields a warning if the tree's course.toml does not load with this lab, for example after a test was renamed."""
     if (folder / COURSE).is_file() and COURSE not in changes.written:
         try:
