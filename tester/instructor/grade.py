@@ -353,8 +353,8 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     """
     added = course.added_since(earlier)
     if added:
-        text = f"left out, since this grading began before there were these tests: {', '.join(added)}; "
-        warn(err, f"{text}to grade by them too, use another --out")
+        text = f"these tests were added after this grading began, so they are left out: {', '.join(added)}; "
+        warn(err, f"{text}to include them, use another --out")
     return course.as_begun(earlier)
 
 

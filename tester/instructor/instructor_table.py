@@ -75,7 +75,7 @@ class InstructorTable:
         self._common = _values(table)
         for key in _OF_PART:
             if self._common.get(key) and _PART not in self._common[key]:
-                how = f"write {_PART} for the part's name in it, or move it to a table such as [{INSTRUCTOR}.2A]"
+                how = f"use the placeholder {_PART} in its value, or move it to a table such as [{INSTRUCTOR}.2A]"
                 raise table.wrong(key, f"would be the same for all parts; {how}")
         for key in _OF_TERM:
             if _PART in str(self._common.get(key)) or any(key in values for values in self._of_part.values()):
@@ -133,5 +133,5 @@ def _checked(table: CourseTable, key: str) -> object:
         return table.number(key, None, 0, _MOST, above=True) if key == "of" else table.number(key, None, 1, _MOST)
     text = table.text(key, "")
     if key in _PATHS and "{" in text.replace(_PART, ""):
-        raise table.wrong(key, f"is {text!r}, but only {_PART} can stand in braces")
+        raise table.wrong(key, f"is {text!r}, but only {_PART} is allowed as a placeholder")
     return text

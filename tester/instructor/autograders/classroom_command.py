@@ -15,7 +15,7 @@ __all__ = ["register"]
 
 _TREE = typer.Argument(metavar="DIR", help="The students' tree that tester release wrote.", show_default=False)
 _RUNS = typer.Option(min=1, help="Runs of each test for each push.")
-_SO_FAR = "After so long, the points so far are reported."
+_SO_FAR = "After this time, the points so far are reported."
 _MINUTES = typer.Option(min=1, max=355, help=_SO_FAR)
 _FORCE = typer.Option("--force", help="Replace a file that is there.")
 
@@ -43,7 +43,7 @@ def github_command(
     """
     path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the repository that students copy")
-    typer.echo("students who have a lab get it with git pull, or with tester update from this tree")
+    typer.echo("students who already have a lab get the workflow with git pull, or with tester update from this tree")
     _warn_of_others(tree, path)
 
 

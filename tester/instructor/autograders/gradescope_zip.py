@@ -98,7 +98,7 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
     """
     if settings.minutes < LEAST_MINUTES:
         raise UsageError(
-            f"--minutes {settings.minutes} is too little; Gradescope allows up to {MOST_MINUTES}, and 10 by default"
+            f"--minutes {settings.minutes} is too little; use {LEAST_MINUTES} to {MOST_MINUTES} (the default is 10)"
         )
     if settings.minutes > MOST_MINUTES:
         raise UsageError(

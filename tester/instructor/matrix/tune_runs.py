@@ -107,7 +107,7 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
     """
     check_arguments(request.part or [], Options.schedule, request.out)
     if request.out is not None and request.out.exists():
-        raise UsageError(f"{request.out} exists, and a course may be graded by its numbers; choose a new name")
+        raise UsageError(f"{request.out} exists, and a course may depend on its run counts; choose a new name")
     chosen = chosen_mutants(request.folder or reference_root() / mutants.FOLDER, [], request.part or [])
     campaign = _Campaign(err, [mutant for mutant in chosen if not mutant.survives], request.workers)
     least = {
@@ -162,7 +162,7 @@ class _Campaign:
         results = self._run(plans)
         rates = [plan.rates(results.known(plan.subject)) for plan in plans]
         if not any(rates):
-            raise UsageError(f"none of the {len(plans)} mutants that are not held out is caught; add mutants")
+            raise UsageError(f"the tests catch none of the {len(plans)} mutants used for tuning; add mutants")
         return rates
 
     def cpu_times(self) -> dict[str, float]:

@@ -93,7 +93,7 @@ def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
                 given[path] = text.encode()
         if not any(path.startswith(f"{package}/") for path in skeletons):
             raise UsageError(
-                f"students would get all of {folder / package}; put what they are to write between the lines "
+                f"students would get all of {folder / package}; put the code that they must write between the lines "
                 "# BEGIN SOLUTION and # END SOLUTION"
             )
     secret = {line: path for line, path in secret.items() if not any(line in text for text in skeletons.values())}
@@ -133,6 +133,6 @@ def without_solution(file: Path) -> tuple[str, list[str]]:
     except SyntaxError as error:
         raise UsageError(
             f"{file} is not Python without its solution ({error.msg}); where a whole body is left out, "
-            "say what to write, as in: # BEGIN SOLUTION 7A: count the votes"
+            "give its mark a text, as in: # BEGIN SOLUTION 7A: count the votes"
         ) from None
     return f"{text.rstrip()}\n" if hidden else text, hidden

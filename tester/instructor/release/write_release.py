@@ -61,7 +61,7 @@ def write_release(
         use_course(course)
         path = _checked_wheel(root, _released_files(out)).write(wheel)
         renew = f"tester update {quoted(out)}" + (f" --course {quoted(course)}" if course else "")
-        say(console, f"{out} is an earlier release, and was packed as it is; corrections get there with: {renew}")
+        say(console, f"{out} is an earlier release, and was packed as it is; to correct it, run: {renew}")
         _print_wheel_summary(console, path)
         return 0
     earlier = _files_to_replace(out, force=force)
@@ -153,7 +153,7 @@ def _files_to_replace(out: Path, *, force: bool) -> list[str]:
         raise UsageError(f"{out} is not empty; name another folder, or replace an earlier release there with --force")
     marker = marker_in(out)
     if marker is None:
-        raise UsageError(f"{out} is not an earlier release, since it has no {MARKER}; --force replaces nothing else")
+        raise UsageError(f"{out} is not an earlier release, since it has no {MARKER}; --force only replaces releases")
     files = sorted({*marker.files, MARKER})
     changed = [file for file, digest in sorted(marker.files.items()) if _is_changed(out / file, digest)]
     if changed:

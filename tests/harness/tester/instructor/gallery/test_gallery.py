@@ -92,7 +92,7 @@ def test_nothing_of_this_machine_is_on_a_page():
     [
         (["gallery", "no-such"], "no mistake no-such in the gallery; there are double-vote, "),
         (["gallery", "--search", "--check"], "use only one of the two"),
-        (["plant", "no-such", "x"], f"there is no mutant no-such; {ROOT / 'tests' / 'mutants'} has them all"),
+        (["plant", "no-such", "x"], f"there is no mutant no-such; all mutants are in {ROOT / 'tests' / 'mutants'}"),
         (["plant", "double-votes", "x"], "did you mean double-vote"),
         (["plant", "double-vote", __file__], f"cannot write into {__file__}: "),
     ],
