@@ -123,7 +123,7 @@ def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
         path,
         "--submitted",
         _header_in(path),
-        "name,days_late or name,timestamp, or be that of a course system in English",
+        "name,days_late or name,timestamp, or those of a course system's export in English",
     ):
         yield _late_list(path, table, course)
 
@@ -166,7 +166,7 @@ def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
         if canvas.is_gradebook(has) and ("student" in has or {"lastname", "firstname"} <= has):
             raise UsageError(
                 f"{path} is the gradebook of Canvas, which does not say when work was handed in: write a list with the "
-                "columns name,days_late, or save what Canvas's API says of the assignment's submissions"
+                "columns name,days_late, or save the assignment's submissions from Canvas's API"
             )
         if has.intersection(_DAYS) and has.intersection(_TIMES):
             raise UsageError(f"{path} has both days_late and timestamp, which may differ: remove one of these columns")

@@ -139,7 +139,7 @@ def list_bytes(path: Path, option: str) -> bytes:
     with on_os_error(f"{option} {path} cannot be read"), path.open("rb") as file:
         data = file.read(_MOST_BYTES + 1)
     if len(data) > _MOST_BYTES:
-        raise UsageError(f"{option} {path} has more than {_MOST_BYTES >> 20} MiB, so it is no list of students")
+        raise UsageError(f"{option} {path} has more than {_MOST_BYTES >> 20} MiB, too large for a list of students")
     return data
 
 
@@ -171,7 +171,7 @@ def _rows(path: Path, columns: Sequence[str], lines: _Lines) -> Iterator[SheetRo
             continue
         where = f"{path}, line {number}"
         if any(cells[len(columns) :]):
-            hint = "a comma in a number or a name needs quotes around both"
+            hint = "put quotes around any number or name that contains a comma"
             raise UsageError(f"{where}: there are {len(line)} cells, but {len(columns)} columns; {hint}")
         written = (*line[: len(columns)], *[""] * (len(columns) - len(line)))
         named = _Cells({column: unescaped(cell) for column, cell in zip(columns, cells, strict=False) if column})

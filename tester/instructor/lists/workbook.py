@@ -47,9 +47,7 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     try:
         import openpyxl
     except ImportError:
-        raise UsageError(
-            f"{path} is an Excel workbook; {how}, or install what reads it: pip install openpyxl"
-        ) from None
+        raise UsageError(f"{path} is an Excel workbook; {how}, or run: pip install openpyxl") from None
     rows: dict[int, dict[int, str]] = {}
     merged: list[Any] = []
     try:

@@ -58,7 +58,7 @@ def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
     return [
         plain(f"no name is known from earlier gradings, so {min(names)} and {min(earlier)} count as two students")
         + "; if these are the same students, grade each part again with --only, and either with --names or from a "
-        + f"folder that is called as its repositories begin: {plain(assignment) or 'ASSIGNMENT'}-submissions"
+        + f"folder named after the common prefix of its repositories: {plain(assignment) or 'ASSIGNMENT'}-submissions"
     ]
 
 

@@ -182,7 +182,7 @@ def fill(
         if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
             notes += _team_warnings(row, score, student.name if student else "")
     if missing_as_zero and missing and any(pair not in listed for pair in upload.graded()):
-        notes.append("some submissions are in no line, so check that none of them is of a student who gets 0")
+        notes.append("some submissions match no line of the list; check that none belongs to a student who gets 0")
     notes += [
         f"{grades / file} was changed by hand; these changes are not in the points"
         for file in ("class.csv", "class.xlsx", "class.json")

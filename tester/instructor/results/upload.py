@@ -79,7 +79,9 @@ class Upload:
         claim_work(facts, of_teams or rows)
         students = matcher.record([*map(identity_in, rows)], enrols=True)
         if teams is None:
-            self.notes += [f"{text}, which counts" for text in set_teams(matcher, rows, students, replaces="none")]
+            self.notes += [
+                f"{text}; the graded team counts" for text in set_teams(matcher, rows, students, replaces="none")
+            ]
         else:
             self._set_teams(teams, of_teams)
         facts.check_uncontested()

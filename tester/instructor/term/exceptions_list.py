@@ -108,9 +108,7 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
                         )
                         continue
                     if not row.cells.get(EXTENSION):
-                        notes.append(
-                            f"{row.where}: {who} has handed in nothing for {part}, and gets these points alone"
-                        )
+                        notes.append(f"{row.where}: {who} has handed in nothing for {part}, and gets only these points")
                 allowed, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
                 allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, course, stored)
     return found, notes
@@ -119,7 +117,7 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
 def _parts_in(row: SheetRow, course: Course) -> list[str]:
     parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
     if not parts or not set(parts) <= {*PARTS, *course.parts}:
-        raise UsageError(f"{row.where}: the part is {plain(row.first(_PART))!r}, not some of {', '.join(PARTS)}")
+        raise UsageError(f"{row.where}: the part is {plain(row.first(_PART))!r}, not one or more of {', '.join(PARTS)}")
     return list(dict.fromkeys(parts))
 
 

@@ -196,7 +196,11 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
     # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
     names = [plain(entry.original) for entry in timed if due and (entry.arrival.deadline(due) or due) < due - 3660]
     text = f"the course system counts the lateness of {some(names)} from an earlier date than due in course.toml"
-    return [f"{text}; if the later date holds, set it there too, and export the list again"] if names else []
+    return (
+        [f"{text}; if the later date is right, set it in the course system too, and export the list again"]
+        if names
+        else []
+    )
 
 
 def _without_zone(course: Course, names: Sequence[str]) -> list[str]:

@@ -272,7 +272,9 @@ class Matcher:
             if student is None or student.ids or student.is_named or row.name not in new.intersection(student.names):
                 continue
             if len(files := {work.handed_in for work in self.facts.work.get(student.key, {}).values()} - {""}) > 1:
-                clash = f"two students are called {row.name}, so {' and '.join(sorted(files))} may not be by the same"
+                clash = (
+                    f"two students are called {row.name}, so {' and '.join(sorted(files))} may have different authors"
+                )
                 how = "with --names FILE, a list with the columns name,student and a line for each of these files"
                 raise UsageError(plain(f"{row.where}: {clash}; settle it {how}"))
 

@@ -81,7 +81,7 @@ def read_class(
             taken = take_all(request.submissions, parts=course.parts, until=lambda name: later.get(name, due) + grace)
     if beside := passed_over(request.submissions):
         text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
-        warn(err, f"{text}but not a hidden one, nor a grading")
+        warn(err, f"{text}unless it is hidden or holds the results of a grading")
     download, warnings = record_download(facts, taken, request, course, outcomes)
     warnings += apply_exceptions(facts, request.course, term)
     titles = facts.roster.titles()
@@ -135,7 +135,7 @@ def record_download(
     students = facts.roster.students
     met = {who.name for key, who in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
     if unmet := [plain(name) for name in dict.fromkeys(names.values()) if readable(name) not in met]:
-        text = f"names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines"
+        text = f"names {some(unmet, _MOST_NAMES)}, but their lines match no submission"
         warnings.append(f"{request.names_file} {text}")
     if not any(team.author in download for team in teams):
         warnings += all_new(download.keys(), earlier)

@@ -129,7 +129,7 @@ def test_a_time_with_an_offset_is_read(tmp_path, time):
         ("name,days_late,Days late\njdoe,1,\n", "has several columns called 'days_late'"),
         ("name,days_late\n,1\n", "line 2: somebody is late, but the line has no name"),
         ("name,days_late\njdoe,1\njdoe,2\n", "line 3: jdoe occurs twice, and is 1 and 2 days late"),
-        ("name,days_late\njdoe,1,5\n", "there are 3 cells, but 2 columns; a comma in a number or a name needs quotes"),
+        ("name,days_late\njdoe,1,5\n", "there are 3 cells, but 2 columns; put quotes around any number or name"),
         ("name;days_late\njdoe;01. Mai\n", "line 2: '01. Mai' is not a number of days"),
         (
             "Student,ID,SIS User ID,SIS Login ID,Section,Lab (4711)\n",
