@@ -80,8 +80,8 @@ def scenario(
     """
     if list_them:
         width = max(map(len, SCENARIOS))
-        for each in SCENARIOS.values():
-            print(f"{each.name:{width}}  {each.shows}")
+        for listed in SCENARIOS.values():
+            print(f"{listed.name:{width}}  {listed.shows}")
         raise typer.Exit(HELD)
     with one_line_errors(failure_code=UNDECIDED, failure_prefix="the run failed: "):
         if name is None or name not in SCENARIOS:

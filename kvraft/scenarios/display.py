@@ -22,7 +22,7 @@ __all__ = ["View", "print_outcome", "print_plan"]
 
 REFRESH_SECONDS = 0.25
 PLAIN_SECONDS = 2.0
-TELL_SECONDS = 0.5
+REPORT_SECONDS = 0.5
 """How long the clients may take to report a second of load after it has ended."""
 
 MOST_STEPS = 20
@@ -55,8 +55,8 @@ class View:
         self._console, self._run = console, run
         self._live = Live(console=console, auto_refresh=False, transient=True) if console.is_terminal else None
         self._due = 0.0
-        self._told: set[int] = set()
-        self._told_ends: set[int] = set()
+        self._printed: set[int] = set()
+        self._printed_ends: set[int] = set()
 
     def __enter__(self) -> View:
         if self._live is not None:
@@ -70,7 +70,7 @@ class View:
     def __call__(self) -> None:
         now = time.monotonic()
         if self._live is None:
-            self._tell_events()
+            self._print_events()
         if now < self._due or not hasattr(self._run, "nodes"):
             return
         if self._live is not None:
@@ -82,14 +82,14 @@ class View:
 
     # -------------------------------------------------------------- lines
 
-    def _tell_events(self) -> None:
-        for each in tuple(self._run.progress.happened):
-            if id(each) not in self._told:
-                self._told.add(id(each))
-                self._console.print(f"{each.began:6.1f} s  begins: {each.text}", soft_wrap=True)
-            if each.ended and id(each) not in self._told_ends:
-                self._told_ends.add(id(each))
-                self._console.print(f"{each.ended:6.1f} s  is over: {each.text}", soft_wrap=True)
+    def _print_events(self) -> None:
+        for fault in tuple(self._run.progress.happened):
+            if id(fault) not in self._printed:
+                self._printed.add(id(fault))
+                self._console.print(f"{fault.began:6.1f} s  begins: {fault.text}", soft_wrap=True)
+            if fault.ended and id(fault) not in self._printed_ends:
+                self._printed_ends.add(id(fault))
+                self._console.print(f"{fault.ended:6.1f} s  is over: {fault.text}", soft_wrap=True)
 
     def _line(self) -> str:
         run = self._run
@@ -98,8 +98,8 @@ class View:
             state = seen.role if seen.state == "up" else seen.state
             parts.append(f"{number}: {state} {f'term {seen.term} ' if seen.state == 'up' else ''}".strip())
         rate, errors = self._numbers()
-        what = f"{self._phase_words()}; {', '.join(parts)}; {rate:.0f} op/s, {errors} failed"
-        return f"{run.progress.elapsed:6.1f} s  {what}"
+        summary = f"{self._phase_text()}; {', '.join(parts)}; {rate:.0f} op/s, {errors} failed"
+        return f"{run.progress.elapsed:6.1f} s  {summary}"
 
     # -------------------------------------------------------------- the live view
 
@@ -110,10 +110,10 @@ class View:
         if run.progress.began_at:
             left = max(run.options.seconds - elapsed, 0)
             head.append(f"{min(elapsed, run.options.seconds):.0f} s, {left:.0f} s left  ")
-        head.append(self._phase_words(), style="cyan")
+        head.append(self._phase_text(), style="cyan")
         rate, errors = self._numbers()
-        told = self._told_seconds()
-        bars = bar_chart([run.recording.second(number).done for number in range(max(told - 60, 0), told)])
+        reported = self._reported_seconds()
+        bars = bar_chart([run.recording.second(number).done for number in range(max(reported - 60, 0), reported)])
         return Group(
             head,
             self._table(),
@@ -125,28 +125,28 @@ class View:
     def _table(self) -> Table:
         table = new_table("node", "state", "term", "commit", "lag", "log kB", "fault", left=("state", "fault"))
         seen = self._run.nodes.seen
-        newest = max((each.commit for each in seen), default=0)
-        for number, each in enumerate(seen):
-            if each.state in ("down", "starting"):
-                table.add_row(str(number), each.state, "", "", "", "", ", ".join(each.trouble), style="red")
+        newest = max((node.commit for node in seen), default=0)
+        for number, node in enumerate(seen):
+            if node.state in ("down", "starting"):
+                table.add_row(str(number), node.state, "", "", "", "", ", ".join(node.trouble), style="red")
                 continue
             table.add_row(
                 str(number),
-                each.role if each.state == "up" else f"{each.role}, {each.state}",
-                str(each.term),
-                str(each.commit),
-                str(newest - each.applied),
-                f"{each.log_bytes / 1e3:.0f}",
-                Text(", ".join(each.trouble), style="red"),
-                style="yellow" if each.state == "paused" else ROLE_STYLES.get(each.role, ""),
+                node.role if node.state == "up" else f"{node.role}, {node.state}",
+                str(node.term),
+                str(node.commit),
+                str(newest - node.applied),
+                f"{node.log_bytes / 1e3:.0f}",
+                Text(", ".join(node.trouble), style="red"),
+                style="yellow" if node.state == "paused" else ROLE_STYLES.get(node.role, ""),
             )
         return table
 
     def _faults(self, elapsed: float) -> list[Text]:
         run = self._run
         lines = [
-            Text(f"now    {each.text}, {elapsed - each.began:.1f} s", style="red")
-            for each in tuple(run.progress.active)
+            Text(f"now    {fault.text}, {elapsed - fault.began:.1f} s", style="red")
+            for fault in tuple(run.progress.active)
         ]
         future = [step for step in run.plan if step.at > elapsed]
         if future:
@@ -155,7 +155,7 @@ class View:
             return [Text(f"first  {describe(run.plan[0])}", style="dim")]
         return lines or [Text("next   no more faults", style="dim")]
 
-    def _phase_words(self) -> str:
+    def _phase_text(self) -> str:
         progress = self._run.progress
         if progress.phase.startswith("checking") and progress.checked[1] > 1:
             return f"{progress.phase}: {progress.checked[0]} of {progress.checked[1]} parts"
@@ -164,14 +164,14 @@ class View:
     def _numbers(self) -> tuple[float, int]:
         """Returns the answers per second over the last two seconds, and the number of failed operations so far."""
         recording = self._run.recording
-        told = self._told_seconds()
-        recent = [recording.second(number).done for number in range(max(told - 2, 0), told)]
+        reported = self._reported_seconds()
+        recent = [recording.second(number).done for number in range(max(reported - 2, 0), reported)]
         failed = recording.outcomes["UNAVAILABLE"] + recording.outcomes["REFUSED"]
         return (sum(recent) / len(recent) if recent else 0.0), failed
 
-    def _told_seconds(self) -> int:
+    def _reported_seconds(self) -> int:
         """Returns the number of whole seconds of load that the clients have had time to report."""
-        return max(int(min(self._run.progress.elapsed, self._run.options.seconds) - TELL_SECONDS), 0)
+        return max(int(min(self._run.progress.elapsed, self._run.options.seconds) - REPORT_SECONDS), 0)
 
 
 def _links(faults: dict[tuple[str, str], Conditions], nodes: int) -> str:
@@ -179,7 +179,7 @@ def _links(faults: dict[tuple[str, str], Conditions], nodes: int) -> str:
         return "all well"
     kinds: Counter[str] = Counter()
     for (source, target), conditions in tuple(faults.items()):
-        for name, what in (
+        for name, label in (
             ("hold", "held back"),
             ("refuse", "refused"),
             ("garbage", "garbled"),
@@ -187,9 +187,9 @@ def _links(faults: dict[tuple[str, str], Conditions], nodes: int) -> str:
             ("jitter", "delayed"),
         ):
             if getattr(conditions, name):
-                kinds[what + (" (clients)" if CLIENTS in (source, target) else "")] += 1
-    ways = nodes * (nodes - 1)
-    return ", ".join(f"{count} {what}" for what, count in sorted(kinds.items())) + f", of {ways} ways between nodes"
+                kinds[label + (" (clients)" if CLIENTS in (source, target) else "")] += 1
+    links = nodes * (nodes - 1)
+    return ", ".join(f"{count} {label}" for label, count in sorted(kinds.items())) + f", of {links} ways between nodes"
 
 
 # -------------------------------------------------------------- the end
@@ -199,14 +199,14 @@ def print_outcome(console: Console, outcome: Outcome) -> None:
     """Prints the verdict, and then the facts behind it."""
     held = outcome.held
     if held:
-        words = "HELD: every property held"
+        headline = "HELD: every property held"
     elif outcome.broken:
         broken = "; ".join(promise.name for promise in outcome.promises if promise.kept is False)
-        words = "BROKEN: " + broken.replace("no acknowledged write lost", "an acknowledged write was lost")
+        headline = "BROKEN: " + broken.replace("no acknowledged write lost", "an acknowledged write was lost")
     else:
-        words = "UNDECIDED: " + "; ".join(promise.name for promise in outcome.promises if promise.kept is None)
+        headline = "UNDECIDED: " + "; ".join(promise.name for promise in outcome.promises if promise.kept is None)
     console.print(
-        Text(words, style="bold green" if held else "bold red" if outcome.broken else "bold yellow"), soft_wrap=True
+        Text(headline, style="bold green" if held else "bold red" if outcome.broken else "bold yellow"), soft_wrap=True
     )
     for promise in outcome.promises:
         mark, style = {True: ("yes", "green"), False: ("NO ", "bold red"), None: ("?  ", "yellow")}[promise.kept]
@@ -215,26 +215,26 @@ def print_outcome(console: Console, outcome: Outcome) -> None:
         console.print(_table_of(outcome.happened, outcome.election))
         if len(outcome.happened) > MOST_STEPS:
             console.print(f"these are the {MOST_STEPS} of {len(outcome.happened)} faults with the longest gaps")
-    for what, how_much in outcome.figures():
-        console.print(f"{what}: {how_much}", soft_wrap=True)
+    for label, value in outcome.figures():
+        console.print(f"{label}: {value}", soft_wrap=True)
     for note in outcome.notes:
         console.print(note, soft_wrap=True)
 
 
 def _table_of(happened: Sequence[Happened], election: float) -> Table:
     table = new_table("at", "for", "fault", "gap", "recovered", "timeouts", left=["fault"])
-    worst = sorted(happened, key=lambda each: (each.is_late, each.gap), reverse=True)[:MOST_STEPS]
-    for each in sorted(worst, key=lambda each: each.began):
+    worst = sorted(happened, key=lambda fault: (fault.is_late, fault.gap), reverse=True)[:MOST_STEPS]
+    for fault in sorted(worst, key=lambda fault: fault.began):
         table.add_row(
-            f"{each.began:.1f} s",
-            f"{each.ended - each.began:.1f} s",
-            Text(each.text),
-            f"{each.gap:.2f} s",
-            each.recovery_text,
-            "" if each.recovery is None else f"{each.recovery / election:.1f}",
-            style="bold red" if each.is_late else "",
+            f"{fault.began:.1f} s",
+            f"{fault.ended - fault.began:.1f} s",
+            Text(fault.text),
+            f"{fault.gap:.2f} s",
+            fault.recovery_text,
+            "" if fault.recovery is None else f"{fault.recovery / election:.1f}",
+            style="bold red" if fault.is_late else "",
         )
-    if any(each.from_end for each in worst):
+    if any(fault.from_end for fault in worst):
         table.caption = "* after the end of the fault, and of those that overlapped it"
         table.caption_justify = "left"
     return table

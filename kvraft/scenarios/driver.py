@@ -210,7 +210,7 @@ class Run:
                 listen,
                 self.network,
                 program,
-                on_event=self._heard,
+                on_event=self._on_report,
                 fronts=self.scenario.needs_fronts,
             )
             stack.callback(self.nodes.close)
@@ -283,35 +283,35 @@ class Run:
         for step in self.plan:
             if self._over.wait(max(self.progress.began_at + step.at - time.monotonic(), 0)):
                 break
-            thread = threading.Thread(target=self._one, args=(step,), name=step.fault)
+            thread = threading.Thread(target=self._run_step, args=(step,), name=step.fault)
             thread.start()
             threads.append(thread)
         for thread in threads:
             thread.join()
 
-    def _one(self, step: Step) -> None:
+    def _run_step(self, step: Step) -> None:
         """Runs one fault from beginning to end. A survivable fault first waits until it is safe to begin."""
         # While another node is still starting, this fault might leave no majority. Delayed faults also wait for each
         # other, unless the plan has them overlap.
         if step.survivable:
             with self._turn:
-                while self.nodes.are_starting() or self._is_behind(step):
+                while self.nodes.are_starting() or self._must_wait(step):
                     if self._over.wait(0.02):
                         return
                 self._under_way.append(step)
         try:
-            self._harm(step)
+            self._inject(step)
         finally:
             if step.survivable:
                 self._under_way.remove(step)
 
-    def _is_behind(self, step: Step) -> bool:
+    def _must_wait(self, step: Step) -> bool:
         """Whether a running fault conflicts with `step`, because the plan does not have the two overlap."""
         return any(
             other.at + other.seconds <= step.at or step.at + step.seconds <= other.at for other in self._under_way[:]
         )
 
-    def _harm(self, step: Step) -> None:
+    def _inject(self, step: Step) -> None:
         choice = random.Random(step.draw)
         fault = FAULTS[step.fault]
         targets = targets_of(self, step, choice)
@@ -395,10 +395,10 @@ class Run:
         self, checked: Checked, settled: Promise, nothing_lost: Promise, until: float, counts: Counts
     ) -> Outcome:
         options, recording = self.options, self.recording
-        happened = sorted(self.progress.happened, key=lambda each: each.began)
+        happened = sorted(self.progress.happened, key=lambda fault: fault.began)
         limit = options.recover_within * options.election[1] + CLIENT_SECONDS
         judge_recoveries(happened, recording, until, limit)
-        fault_free = [recording.between(*each) for each in calm_seconds(happened, until, options.election[1])]
+        fault_free = [recording.between(*period) for period in calm_seconds(happened, until, options.election[1])]
         fault_free_times = merged(times for _, times in fault_free)
         whole_length, whole_times = recording.between(0, until)
         if self.scenario.must_install and not self._installed:
@@ -407,8 +407,8 @@ class Run:
             self._notes.append("without --upgrade-from the nodes ran this release from the beginning")
         if self._installed:
             self._notes.append(f"nodes brought up to date by a snapshot: {self._installed}")
-        sent = sum(each["bytes"] for way, each in counts.ways.items() if "clients" not in way)
-        connections = sum(each["connections"] for each in counts.ways.values())
+        sent = sum(link["bytes"] for name, link in counts.links.items() if "clients" not in name)
+        connections = sum(link["connections"] for link in counts.links.values())
         late = [(at - self.progress.began_at, seconds) for at, seconds in counts.late]
         if late:
             total, most = sum(seconds for _, seconds in late), max(seconds for _, seconds in late)
@@ -436,15 +436,15 @@ class Run:
             whole_times=merged(second.times for second in recording.seconds),
             series=[
                 (
-                    each.done,
-                    each.failed,
-                    round(each.times.percentile(50), 5),
-                    round(each.times.percentile(99), 5),
-                    round(each.times.largest, 5),
+                    stats.done,
+                    stats.failed,
+                    round(stats.times.percentile(50), 5),
+                    round(stats.times.percentile(99), 5),
+                    round(stats.times.largest, 5),
                     round(recording.gap(number, number + 1), 3),
                 )
                 for number in range(max(int(until), 1))
-                for each in [recording.second(number)]
+                for stats in [recording.second(number)]
             ],
             roles=[(round(at - self.progress.began_at, 3), *rest) for at, *rest in self._roles],  # type: ignore[misc]
             notes=self._notes,
@@ -465,11 +465,11 @@ class Run:
         was_stopped: bool,
     ) -> list[Promise]:
         deaths = self.nodes.deaths
-        words = f"{checked.operations:,} operations on {checked.keys:,} keys, decided in {checked.seconds:.1f} s"
+        detail = f"{checked.operations:,} operations on {checked.keys:,} keys, decided in {checked.seconds:.1f} s"
         if checked.explanation:
-            words = f"{checked.explanation} ({words})"
+            detail = f"{checked.explanation} ({detail})"
         return [
-            Promise("linearizable", {"ok": True, "illegal": False}.get(checked.result), words),
+            Promise("linearizable", {"ok": True, "illegal": False}.get(checked.result), detail),
             nothing_lost,
             promise_of_recovery(
                 happened,
@@ -483,7 +483,7 @@ class Run:
             Promise(
                 "no node gave up",
                 not deaths,
-                "; ".join(f"node {n} ended with exit code {code}: {words}" for n, code, words in deaths[:3])
+                "; ".join(f"node {n} ended with exit code {code}: {last_line}" for n, code, last_line in deaths[:3])
                 if deaths
                 else "each node ended only when it was told to",
             ),
@@ -491,14 +491,14 @@ class Run:
 
     # -------------------------------------------------------------- helpers
 
-    def _heard(self, node: int, what: dict[str, Any]) -> None:
+    def _on_report(self, node: int, report: dict[str, Any]) -> None:
         with self._mu:
-            if "role" in what:
-                told = (node, what["role"], what["term"])
+            if "role" in report:
+                change = (node, report["role"], report["term"])
                 last = next((role for role in reversed(self._roles) if role[1] == node), None)
-                if last is None or last[1:] != told:
-                    self._roles.append((time.monotonic(), *told))
-            if "installed" in what:
+                if last is None or last[1:] != change:
+                    self._roles.append((time.monotonic(), *change))
+            if "installed" in report:
                 self._installed += 1
 
     def _note(self, text: str) -> None:

@@ -138,7 +138,7 @@ def _leave(world: World, targets: list[int], step: Step, choice: random.Random) 
         yield step.seconds
 
 
-def _ways(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, incoming: bool = True) -> Harm:
+def _of_links(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, incoming: bool = True) -> Harm:
     """Returns a fault that sets the condition `field` to `value` on the links between the targets and other nodes.
 
     With `cut` it also resets existing connections, for conditions that affect only new ones.
@@ -147,18 +147,18 @@ def _ways(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, i
     def run(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
         network = world.network
         names = set(map(str, targets))
-        ways = [
+        links = [
             (source, target)
             for source, target in network.between(names)
             if (outgoing and source in names) or (incoming and target in names)
         ]
-        network.change(ways, **{field: value})
+        network.change(links, **{field: value})
         if cut:
-            network.cut(ways)
+            network.cut(links)
         try:
             yield step.seconds
         finally:
-            network.change(ways, **{field: type(value)()})
+            network.change(links, **{field: type(value)()})
 
     return run
 
@@ -169,13 +169,13 @@ def _flap(world: World, targets: list[int], step: Step, choice: random.Random) -
     left = step.seconds
     try:
         while left > 0:
-            links = [(a, b) for a, b in network.all() if a < b and choice.random() < step.strength]
-            ways = [way for a, b in links for way in ((a, b), (b, a))]
-            network.change(ways, hold=True)
+            pairs = [(a, b) for a, b in network.all() if a < b and choice.random() < step.strength]
+            links = [link for a, b in pairs for link in ((a, b), (b, a))]
+            network.change(links, hold=True)
             down = min(choice.uniform(0.1, 0.8), left)
             yield down
-            network.change(ways, hold=False)
-            network.cut(way for way in ways if choice.random() < 0.3)
+            network.change(links, hold=False)
+            network.cut(link for link in links if choice.random() < 0.3)
             up = min(choice.uniform(0.1, 0.6), left - down)
             yield max(up, 0.0)
             left -= down + max(up, 0.01)
@@ -187,7 +187,7 @@ def _weather(world: World, targets: list[int], step: Step, choice: random.Random
     """Delays all links, including those of the clients, and resets one now and then."""
     network = world.network
     nodes = network.all()
-    clients = [way for end in network.ends for way in ((CLIENTS, end), (end, CLIENTS))]
+    clients = [link for end in network.ends for link in ((CLIENTS, end), (end, CLIENTS))]
     left = step.seconds
     network.change([*nodes, *clients], jitter=step.strength)
     try:
@@ -201,15 +201,15 @@ def _weather(world: World, targets: list[int], step: Step, choice: random.Random
 
 
 def _slow_link(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    ways = world.network.between(map(str, targets))
-    world.network.change(ways, delay=step.strength, jitter=step.strength, rate=200_000.0)
+    links = world.network.between(map(str, targets))
+    world.network.change(links, delay=step.strength, jitter=step.strength, rate=200_000.0)
     try:
         yield step.seconds
     finally:
-        world.network.change(ways, delay=0.0, jitter=0.0, rate=0.0)
+        world.network.change(links, delay=0.0, jitter=0.0, rate=0.0)
 
 
-def _surroundings(name: str, none: float) -> Harm:
+def _surroundings(name: str, normal: float) -> Harm:
     def run(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
         for node in targets:
             world.nodes.change(node, **{name: step.strength})
@@ -217,7 +217,7 @@ def _surroundings(name: str, none: float) -> Harm:
             yield step.seconds
         finally:
             for node in targets:
-                world.nodes.change(node, **{name: none})
+                world.nodes.change(node, **{name: normal})
 
     return run
 
@@ -259,15 +259,15 @@ FAULTS = {
     "replace": Fault("{target} is lost with its disk, and replaced by a new member", _replace, "replaced"),
     "leave": Fault("{target} is removed while it runs; then as many new members are added", _leave, "removed"),
     "pause": Fault("SIGSTOP to {target}", _of_nodes(Nodes.pause, Nodes.resume), "paused"),
-    "isolate": Fault("black holes between {target} and the others", _ways("hold", True), "isolated"),
-    "mute": Fault("what {target} sends to the others is held back", _ways("hold", True, incoming=False), "mute"),
-    "deaf": Fault("what the others send to {target} is held back", _ways("hold", True, outgoing=False), "deaf"),
-    "refuse": Fault("links of {target} are reset, and refuse new ones", _ways("refuse", True, cut=True), "refused"),
+    "isolate": Fault("black holes between {target} and the others", _of_links("hold", True), "isolated"),
+    "mute": Fault("what {target} sends to the others is held back", _of_links("hold", True, incoming=False), "mute"),
+    "deaf": Fault("what the others send to {target} is held back", _of_links("hold", True, outgoing=False), "deaf"),
+    "refuse": Fault("links of {target} are reset, and refuse new ones", _of_links("refuse", True, cut=True), "refused"),
     "garbage": Fault(
-        "links of {target} are reset, and new ones begin with garbage", _ways("garbage", True, cut=True), "garbled"
+        "links of {target} are reset, and new ones begin with garbage", _of_links("garbage", True, cut=True), "garbled"
     ),
     "half-open": Fault(
-        "the far ends of links of {target} are gone, and nobody is told", _ways("half_open", True), "half-open"
+        "the far ends of links of {target} are gone, and nobody is told", _of_links("half_open", True), "half-open"
     ),
     "flap": Fault("{percent:.0f} % of all links are black holes, now these, now others", _flap, "flapping"),
     "weather": Fault(

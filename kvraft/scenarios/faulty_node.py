@@ -44,9 +44,9 @@ class Surroundings:
         self.busy = 0.0
         """The share of the time during which the node gets no CPU."""
 
-    def change(self, **what: Any) -> None:
+    def change(self, **settings: Any) -> None:
         """Applies settings such as `disk_delay=0.05`. Raises ValueError for an unknown name or an invalid value."""
-        for name, value in what.items():
+        for name, value in settings.items():
             if name == "disk_delay":
                 self.disk.delay = float(value)
             elif name == "disk_full":
@@ -70,36 +70,36 @@ class Surroundings:
                 time.sleep(STUTTER_SECONDS * self.busy)
 
 
-class _Told(Listener):
+class _Reporter(Listener):
     """Reports role changes, snapshots and failures to the driver."""
 
     def role_changed(self, role: str, term: int, leader: int | None) -> None:
-        _tell(role=role, term=term)
+        _send_to_driver(role=role, term=term)
 
     def snapshot_installed(self, index: int, size: int) -> None:
-        _tell(installed=index, size=size)
+        _send_to_driver(installed=index, size=size)
 
     def snapshot_taken(self, index: int, size: int, seconds: float) -> None:
-        _tell(snapshot=index, size=size)
+        _send_to_driver(snapshot=index, size=size)
 
     def failed(self, error: BaseException) -> None:
-        _tell(failed=str(error))
+        _send_to_driver(failed=str(error))
 
 
 def main(text: str) -> int:
     """Runs the node that `text` describes in JSON. Returns its exit code."""
-    told = json.loads(text)
+    config = json.loads(text)
     surroundings = Surroundings()
     surroundings.clock.install()
-    surroundings.change(**told.pop("surroundings", {}))
+    surroundings.change(**config.pop("surroundings", {}))
     die_with_parent()
     threading.Thread(target=_listen, args=(surroundings,), name="driver", daemon=True).start()
-    timing = Timing(heartbeat=told.pop("heartbeat"), election=tuple(told.pop("election")))
-    dial = {int(peer) if peer.isdigit() else peer: address for peer, address in told.pop("dial").items()}
-    if "join" in told:
-        joining = join(told["id"], told.pop("join"), Path(told["data"]), told["cluster"])
-        told["peers"], told["founders"] = run(joining, loop_factory=surroundings.clock.new_event_loop)
-    settings = Settings(**{**told, "data": Path(told["data"]), "dial": dial, "timing": timing})
+    timing = Timing(heartbeat=config.pop("heartbeat"), election=tuple(config.pop("election")))
+    dial = {int(peer) if peer.isdigit() else peer: address for peer, address in config.pop("dial").items()}
+    if "join" in config:
+        joining = join(config["id"], config.pop("join"), Path(config["data"]), config["cluster"])
+        config["peers"], config["founders"] = run(joining, loop_factory=surroundings.clock.new_event_loop)
+    settings = Settings(**{**config, "data": Path(config["data"]), "dial": dial, "timing": timing})
     log_to_stderr()
     return run(_run(settings, surroundings), loop_factory=surroundings.clock.new_event_loop)
 
@@ -112,10 +112,10 @@ async def _run(settings: Settings, surroundings: Surroundings) -> int:
 
     try:
         return await serve(
-            settings, on_ready=ready, listeners=[_Told()], files=lambda place: FaultyFiles(place, surroundings.disk)
+            settings, on_ready=ready, listeners=[_Reporter()], files=lambda place: FaultyFiles(place, surroundings.disk)
         )
     except Exception as error:
-        _tell(failed=str(error))
+        _send_to_driver(failed=str(error))
         print(f"kvraft: {error}", file=sys.stderr)
         return 1
     finally:
@@ -126,7 +126,7 @@ async def _run(settings: Settings, surroundings: Surroundings) -> int:
 async def _report(node: Node) -> None:
     while True:
         raft = node.raft
-        _tell(
+        _send_to_driver(
             role=raft.role.value,
             term=raft.current_term,
             commit=raft.commit_index,
@@ -139,9 +139,9 @@ async def _report(node: Node) -> None:
         await asyncio.sleep(REPORT_SECONDS)
 
 
-def _tell(**what: Any) -> None:
+def _send_to_driver(**fields: Any) -> None:
     with contextlib.suppress(OSError):
-        os.write(1, (json.dumps(what) + "\n").encode())
+        os.write(1, (json.dumps(fields) + "\n").encode())
 
 
 def _listen(surroundings: Surroundings) -> None:

@@ -52,7 +52,7 @@ def removed(nodes: Nodes, places: list[int]) -> Iterator[None]:
 def _add(nodes: Nodes, places: list[int], instead_of: int | None = None) -> None:
     for place in places:
         address = nodes.addresses[place]
-        nodes.ids[place] = next(each.id for each in _change(nodes, instead_of, address) if each.address == address)
+        nodes.ids[place] = next(node.id for node in _change(nodes, instead_of, address) if node.address == address)
         nodes.start(place)
     _until(lambda: all(nodes.seen[place].commit and nodes.seen[place].is_voter for place in places))
 

@@ -29,11 +29,11 @@ class Counts(NamedTuple):
     """The proxy's statistics.
 
     Attributes:
-        ways: for each link, such as "0->1", the "bytes" that came through and the "connections" that were opened.
+        links: for each link, such as "0->1", the "bytes" that came through and the "connections" that were opened.
         late: the proxy's stalls, as (start in time.monotonic() seconds, duration).
     """
 
-    ways: dict[str, dict[str, int]]
+    links: dict[str, dict[str, int]]
     late: list[tuple[float, float]]
 
 
@@ -63,41 +63,41 @@ class Network:
             stdout=subprocess.PIPE,
             start_new_session=True,  # so that Ctrl-C reaches only the driver, which ends it in order
         )
-        links = [(a, b, addresses[int(b)]) for a in [*self.ends, CLIENTS] for b in self.ends if a != b]
-        ports = self._ask(links=links, seed=seed)
-        found = {(source, target): port for (source, target, _), port in zip(links, ports, strict=True)}
+        routes = [(a, b, addresses[int(b)]) for a in [*self.ends, CLIENTS] for b in self.ends if a != b]
+        ports = self._ask(links=routes, seed=seed)
+        found = {(source, target): port for (source, target, _), port in zip(routes, ports, strict=True)}
         self.dial = [{int(b): found[a, b] for b in self.ends if a != b} for a in self.ends]
         self.fronts = [found[CLIENTS, b] for b in self.ends]
         self.faults: dict[tuple[str, str], Conditions] = {}
 
-    def change(self, ways: Iterable[tuple[str, str]], **conditions: Any) -> None:
+    def change(self, links: Iterable[tuple[str, str]], **conditions: Any) -> None:
         """Sets the given fields of `Conditions` on each link, which is a pair (source, target)."""
         changes = []
         with self._mu:
-            for way in ways:
-                changed = replace(self.faults.get(way, PLAIN), **conditions)
-                changes.append((*way, changed))
+            for link in links:
+                changed = replace(self.faults.get(link, PLAIN), **conditions)
+                changes.append((*link, changed))
                 if changed == PLAIN:
-                    self.faults.pop(way, None)
+                    self.faults.pop(link, None)
                 else:
-                    self.faults[way] = changed
+                    self.faults[link] = changed
         self._ask(set=as_json(changes))
 
-    def cut(self, ways: Iterable[tuple[str, str]]) -> None:
+    def cut(self, links: Iterable[tuple[str, str]]) -> None:
         """Resets the connections that each link's source has opened to its target."""
-        self._ask(cut=list(ways))
+        self._ask(cut=list(links))
 
     def heal(self) -> None:
         """Ends all faults of the network."""
         with self._mu:
-            ways, self.faults = tuple(self.faults), {}
-        self._ask(set=as_json((*way, PLAIN) for way in ways))
+            links, self.faults = tuple(self.faults), {}
+        self._ask(set=as_json((*link, PLAIN) for link in links))
 
     def between(self, side: Iterable[str]) -> list[tuple[str, str]]:
         """Returns the links, in both directions, between the nodes in `side` and the other nodes."""
         inside = set(side)
         outside = [end for end in self.ends if end not in inside]
-        return [way for a in sorted(inside) for b in outside for way in ((a, b), (b, a))]
+        return [link for a in sorted(inside) for b in outside for link in ((a, b), (b, a))]
 
     def all(self) -> list[tuple[str, str]]:
         """Returns all links between nodes, in both directions."""
@@ -105,7 +105,7 @@ class Network:
 
     def counts(self) -> Counts:
         found = self._ask(counts=True)
-        return Counts(found["ways"], [(float(at), float(seconds)) for at, seconds in found["late"]])
+        return Counts(found["links"], [(float(at), float(seconds)) for at, seconds in found["late"]])
 
     def close(self) -> None:
         """Ends the proxy. It may be called twice."""

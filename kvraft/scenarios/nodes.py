@@ -129,7 +129,7 @@ class Nodes:
                 return
             seen = self.seen[number]
             program = self.program
-            told = {
+            config = {
                 "id": self.ids[number],
                 "peers": self.addresses,
                 "listen": self._listen[number],
@@ -144,15 +144,15 @@ class Nodes:
             }
             module, earlier = program.module, program.earlier if number in self.outdated else None
             if earlier is None:  # by address, since the numbers change
-                told["dial"] = {self.addresses[peer]: via for peer, via in self.network.dial[number].items()}
+                config["dial"] = {self.addresses[peer]: via for peer, via in self.network.dial[number].items()}
             elif (earlier / "kvraft" / "scenarios" / "node.py").exists():
                 module = "kvraft.scenarios.node"  # its name in the first release
             if self.ids[number] != number:
-                told["join"] = told.pop("peers")
+                config["join"] = config.pop("peers")
             with open(self.folder / f"node-{number}.log", "ab") as output:
                 process = self._starter.submit(
                     subprocess.Popen,
-                    [sys.executable, "-m", module, json.dumps(told)],
+                    [sys.executable, "-m", module, json.dumps(config)],
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     stderr=output,
@@ -233,11 +233,11 @@ class Nodes:
                     process.stdin.write((json.dumps(surroundings) + "\n").encode())
                     process.stdin.flush()
 
-    def trouble(self, number: int, what: str, *, over: bool = False) -> None:
+    def trouble(self, number: int, mark: str, *, over: bool = False) -> None:
         """Marks a node with the name of a fault for the display, or with `over` removes that mark."""
         with self._mu:
-            others = tuple(each for each in self.seen[number].trouble if each != what)
-            self.seen[number].trouble = others if over else (*others, what)
+            others = tuple(other for other in self.seen[number].trouble if other != mark)
+            self.seen[number].trouble = others if over else (*others, mark)
 
     def leader(self) -> int | None:
         """Returns the running node that claims to lead in the highest term, or None."""
@@ -300,7 +300,7 @@ class Nodes:
         with lines:
             for line in lines:
                 try:
-                    what = json.loads(line)
+                    report = json.loads(line)
                 except ValueError:
                     continue  # it died while it was writing the line
                 with self._mu:
@@ -310,10 +310,10 @@ class Nodes:
                     seen.heard_at = time.monotonic()
                     if seen.state == "starting":
                         seen.state = "up"
-                    for name in what.keys() & vars(seen).keys():
-                        setattr(seen, name, what[name])
+                    for name in report.keys() & vars(seen).keys():
+                        setattr(seen, name, report[name])
                 if self._on_event is not None:
-                    self._on_event(number, what)
+                    self._on_event(number, report)
         code = process.wait()
         with self._mu:
             # A process that has only just begun does not handle SIGTERM yet, and dies of it.

@@ -170,20 +170,20 @@ class Outcome:
             "promises": [asdict(promise) for promise in self.promises],
             "faults": [
                 {
-                    **each.step.as_json(),
-                    "text": each.text,
-                    "targets": each.targets,
-                    "began": round(each.began, 3),
-                    "ended": round(each.ended, 3),
-                    "gap": round(each.gap, 3),
-                    "recovery": None if each.recovery is None else round(each.recovery, 3),
+                    **fault.step.as_json(),
+                    "text": fault.text,
+                    "targets": fault.targets,
+                    "began": round(fault.began, 3),
+                    "ended": round(fault.ended, 3),
+                    "gap": round(fault.gap, 3),
+                    "recovery": None if fault.recovery is None else round(fault.recovery, 3),
                     "recovery_in_election_timeouts": None
-                    if each.recovery is None
-                    else round(each.recovery / self.election, 2),
-                    "recovery_from_end": each.from_end,
-                    "is_late": each.is_late,
+                    if fault.recovery is None
+                    else round(fault.recovery / self.election, 2),
+                    "recovery_from_end": fault.from_end,
+                    "is_late": fault.is_late,
                 }
-                for each in self.happened
+                for fault in self.happened
             ],
             "seconds": round(self.seconds, 3),
             "operations": self.operations,
@@ -204,7 +204,7 @@ class Outcome:
 def _speed(rate: float, times: Histogram) -> str:
     if not times.count:
         return "no answer to measure"
-    p50, p99, largest = (1e3 * each for each in (times.percentile(50), times.percentile(99), times.largest))
+    p50, p99, largest = (1e3 * value for value in (times.percentile(50), times.percentile(99), times.largest))
     return f"{rate:,.0f} op/s; p50 {p50:,.1f} ms, p99 {p99:,.0f} ms, longest {largest:,.0f} ms"
 
 
@@ -222,23 +222,23 @@ def judge_recoveries(happened: Sequence[Happened], recording: Recording, until: 
         until: when the load ended.
         limit: seconds that a recovery may take.
     """
-    for each in happened:
-        others = [other for other in happened if other is not each]
-        overlaps = any(other.began < each.ended and each.began < other.ended for other in others)
-        each.from_end = not each.step.survivable or overlaps
-        ready = each.harmed
-        if each.from_end:
-            ready = each.ended
+    for fault in happened:
+        others = [other for other in happened if other is not fault]
+        overlaps = any(other.began < fault.ended and fault.began < other.ended for other in others)
+        fault.from_end = not fault.step.survivable or overlaps
+        ready = fault.harmed
+        if fault.from_end:
+            ready = fault.ended
             while later := [other.ended for other in others if other.began <= ready < other.ended]:
                 ready = max(later)
-        each.gap = recording.gap(each.began, min(max(each.ended, ready), until))
+        fault.gap = recording.gap(fault.began, min(max(fault.ended, ready), until))
         answered = recording.next_answer(ready)
         took = until - ready if answered is None else answered
-        if not each.from_end:
+        if not fault.from_end:
             # A leader that was cut off still answers gets while it holds its lease. The gap begins only after that.
-            took = max(took, each.gap)
-        each.recovery = None if answered is None else took
-        each.is_late = took > limit
+            took = max(took, fault.gap)
+        fault.recovery = None if answered is None else took
+        fault.is_late = took > limit
 
 
 def promise_of_recovery(
@@ -259,12 +259,12 @@ def promise_of_recovery(
         was_stopped: whether the run was ended early, so that recoveries from the last faults may be missing.
     """
     name = "recovered in time"
-    if late := [each for each in happened if each.is_late]:
+    if late := [fault for fault in happened if fault.is_late]:
         first = late[0]
         took = "never" if first.recovery is None else f"after {first.recovery:.2f} s"
         detail = f"{first.text}, at {first.began:.1f} s: answered {took}, {limit:.1f} s are allowed"
         # If the proxy was held up as well, the delay may be the machine's fault.
-        if all(held_up_for(each, held_up, limit) > limit / 4 for each in late):
+        if all(held_up_for(fault, held_up, limit) > limit / 4 for fault in late):
             detail += "; but the machine held the proxy up meanwhile, so that this may be its fault: run it again"
             return Promise(name, None, detail)
         return Promise(name, False, detail)
@@ -272,7 +272,7 @@ def promise_of_recovery(
         return Promise(name, False, "no operation was answered at all")
     if not happened:
         return Promise(name, None, "the run ended before the first fault")
-    seen = [each.recovery for each in happened if each.recovery is not None]
+    seen = [fault.recovery for fault in happened if fault.recovery is not None]
     unseen = len(happened) - len(seen)
     if not seen or (unseen and not was_stopped):
         return Promise(
@@ -295,8 +295,8 @@ def held_up_for(happened: Happened, held_up: Sequence[tuple[float, float]], limi
 def calm_seconds(happened: Sequence[Happened], until: float, after: float) -> list[tuple[float, float]]:
     """Returns the fault-free periods between 0 and `until`. Each fault is extended by `after` seconds."""
     fault_free, at = [], 0.0
-    for each in sorted(happened, key=lambda each: each.began):
-        if each.began > at:
-            fault_free.append((at, each.began))
-        at = max(at, each.ended + after)
+    for fault in sorted(happened, key=lambda fault: fault.began):
+        if fault.began > at:
+            fault_free.append((at, fault.began))
+        at = max(at, fault.ended + after)
     return [*fault_free, (at, until)] if until > at else fault_free

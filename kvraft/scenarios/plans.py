@@ -105,7 +105,7 @@ def _in_turn(
 
     def plan(draw: Draw) -> Iterator[Step]:
         for at, seconds in draw.rhythm(pause, lasts):
-            fault, target = (draw.choice.choice(each) if len(each) > 1 else each[0] for each in (faults, targets))
+            fault, target = (draw.choice.choice(names) if len(names) > 1 else names[0] for names in (faults, targets))
             drawn = 0.0 if strength is None else draw.strength(*strength)
             yield Step(at=at, seconds=seconds, fault=fault, target=target, strength=drawn, survivable=survivable)
 

@@ -70,7 +70,7 @@ class Conditions:
 PLAIN = Conditions()
 
 
-class Way:
+class Link:
     """Everything that one end sends to another, on all connections.
 
     Attributes:
@@ -101,8 +101,8 @@ class Way:
 class _End(asyncio.Protocol):
     """One socket of a proxied connection. It forwards received bytes to `other`, under its link's conditions."""
 
-    def __init__(self, way: Way) -> None:
-        self.way = way
+    def __init__(self, link: Link) -> None:
+        self.link = link
         self.other: _End | None = None
         self.transport: Any = None
         self._waiting: deque[tuple[float, bytes]] = deque()
@@ -115,17 +115,17 @@ class _End(asyncio.Protocol):
     def connection_made(self, transport: Any) -> None:
         self.transport = transport
         transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.way.ends.add(self)
+        self.link.ends.add(self)
 
     def data_received(self, data: bytes) -> None:
         other = self.other
-        if self.way.is_plain and not self._waiting and other is not None and not other.transport.is_closing():
-            self.way.passed += len(data)
+        if self.link.is_plain and not self._waiting and other is not None and not other.transport.is_closing():
+            self.link.passed += len(data)
             other.transport.write(data)
             return
-        if self.way.conditions.half_open:
+        if self.link.conditions.half_open:
             return
-        self._free_at = self.way.due(self._loop.time(), self._free_at, len(data))
+        self._free_at = self.link.due(self._loop.time(), self._free_at, len(data))
         self._waiting.append((self._free_at, data))
         self._held += len(data)
         if self._held > MOST_HELD and not self._is_paused:
@@ -139,22 +139,22 @@ class _End(asyncio.Protocol):
             self._timer.cancel()
             self._timer = None
         other = self.other
-        if self.way.conditions.hold or other is None or other.transport is None:
+        if self.link.conditions.hold or other is None or other.transport is None:
             return
         if other.transport.is_closing():
             self._waiting.clear()
-            self.way.ends.discard(self)
+            self.link.ends.discard(self)
             return
         now = self._loop.time()
-        while self._waiting and (self._waiting[0][0] <= now or self.way.is_plain):
+        while self._waiting and (self._waiting[0][0] <= now or self.link.is_plain):
             data = self._waiting.popleft()[1]
             self._held -= len(data)
-            self.way.passed += len(data)
+            self.link.passed += len(data)
             other.transport.write(data)
         if self._waiting:
             self._timer = self._loop.call_at(self._waiting[0][0], self.flush)
         elif self._has_ended:
-            self.way.ends.discard(self)
+            self.link.ends.discard(self)
             other.transport.close()
         if self._is_paused and self._held < MOST_HELD // 2 and not self.transport.is_closing():
             self._is_paused = False
@@ -173,9 +173,9 @@ class _End(asyncio.Protocol):
         self._has_ended = True
         other = self.other
         if other is None or other.transport is None or other.transport.is_closing():
-            self.way.ends.discard(self)
-        elif error is not None and not self.way.conditions.hold:
-            self.way.ends.discard(self)
+            self.link.ends.discard(self)
+        elif error is not None and not self.link.conditions.hold:
+            self.link.ends.discard(self)
             other.reset()
         else:
             self.flush()  # the other end is closed once it has got the rest
@@ -196,7 +196,7 @@ class Proxy:
 
     def __init__(self, seed: int = 0) -> None:
         self._seed = seed
-        self._ways: dict[tuple[str, str], Way] = {}
+        self._links: dict[tuple[str, str], Link] = {}
         self._servers: list[asyncio.Server] = []
         self._tasks: set[asyncio.Task[None]] = set()
         self.late: list[tuple[float, float]] = []
@@ -211,16 +211,16 @@ class Proxy:
             if (late := loop.time() - due) > LATE_SECONDS:
                 self.late.append((due, late))
 
-    def way(self, source: str, target: str) -> Way:
+    def link(self, source: str, target: str) -> Link:
         name = source, target
-        if name not in self._ways:
-            self._ways[name] = Way(name, self._seed)
-        return self._ways[name]
+        if name not in self._links:
+            self._links[name] = Link(name, self._seed)
+        return self._links[name]
 
     async def listen(self, source: str, target: str, address: str, port: int = 0) -> str:
         """Opens a port through which `source` reaches `target` at `address`, and returns the port's address."""
         host, _, target_port = address.rpartition(":")
-        forth, back = self.way(source, target), self.way(target, source)
+        forth, back = self.link(source, target), self.link(target, source)
 
         def make() -> _End:
             return _Accepted(self, forth, back, host, int(target_port))
@@ -231,27 +231,27 @@ class Proxy:
 
     def set(self, source: str, target: str, conditions: Conditions) -> None:
         """Sets the conditions of the link from `source` to `target`. They also apply to bytes already buffered."""
-        way = self.way(source, target)
-        was_half_open = way.conditions.half_open
-        way.conditions = PLAIN if conditions == PLAIN else conditions
+        link = self.link(source, target)
+        was_half_open = link.conditions.half_open
+        link.conditions = PLAIN if conditions == PLAIN else conditions
         if conditions.half_open and not was_half_open:
-            for end in tuple(way.ends):
+            for end in tuple(link.ends):
                 if isinstance(end, _Accepted) and end.other is not None:
                     far, end.other = end.other, None
                     far.other = None
                     far.reset()
         elif was_half_open and not conditions.half_open:
-            for end in tuple(way.ends):
+            for end in tuple(link.ends):
                 if end.other is None:
                     end.reset()
-        for end in tuple(way.ends):
+        for end in tuple(link.ends):
             end.flush()
-        for event in tuple(way.opening):
+        for event in tuple(link.opening):
             event.set()
 
     def cut(self, source: str, target: str) -> None:
         """Resets the connections that `source` has opened to `target`."""
-        for end in tuple(self.way(source, target).ends):
+        for end in tuple(self.link(source, target).ends):
             if isinstance(end, _Accepted):
                 end.reset()
                 if end.other is not None:
@@ -260,8 +260,8 @@ class Proxy:
     def counts(self) -> dict[str, dict[str, int]]:
         """Returns the number of bytes forwarded and of connections opened, for each link."""
         return {
-            f"{source}->{target}": {"bytes": way.passed, "connections": way.connections}
-            for (source, target), way in self._ways.items()
+            f"{source}->{target}": {"bytes": link.passed, "connections": link.connections}
+            for (source, target), link in self._links.items()
         }
 
     def start(self, work: Any) -> None:
@@ -275,8 +275,8 @@ class Proxy:
             server.close()
         for task in tuple(self._tasks):
             task.cancel()
-        for way in self._ways.values():
-            for end in tuple(way.ends):
+        for link in self._links.values():
+            for end in tuple(link.ends):
                 end.reset()
         await asyncio.sleep(0)
 
@@ -284,14 +284,14 @@ class Proxy:
 class _Accepted(_End):
     """The socket that the proxy has accepted from the side that opened the connection."""
 
-    def __init__(self, proxy: Proxy, forth: Way, back: Way, host: str, port: int) -> None:
+    def __init__(self, proxy: Proxy, forth: Link, back: Link, host: str, port: int) -> None:
         super().__init__(forth)
         self._proxy, self._back, self._host, self._port = proxy, back, host, port
 
     def connection_made(self, transport: Any) -> None:
         super().connection_made(transport)
-        self.way.connections += 1
-        if self.way.conditions.refuse:
+        self.link.connections += 1
+        if self.link.conditions.refuse:
             self.reset()
         else:
             self._proxy.start(self._connect())
@@ -300,16 +300,16 @@ class _Accepted(_End):
         """Connects to the target, as soon as neither direction is blocked."""
         await asyncio.sleep(0.001)  # if the client has given up meanwhile, its close comes first
         opening = asyncio.Event()
-        ways = (self.way, self._back)
-        for way in ways:
-            way.opening.add(opening)
+        links = (self.link, self._back)
+        for link in links:
+            link.opening.add(opening)
         try:
-            while any(way.conditions.hold or way.conditions.half_open for way in ways):
+            while any(link.conditions.hold or link.conditions.half_open for link in links):
                 opening.clear()
                 await opening.wait()
         finally:
-            for way in ways:
-                way.opening.discard(opening)
+            for link in links:
+                link.opening.discard(opening)
         if self._has_ended:
             return
         other = _End(self._back)
@@ -321,8 +321,8 @@ class _Accepted(_End):
         if self._has_ended:
             other.reset()
             return
-        if self.way.conditions.garbage:
-            other.transport.write(self.way.choice.randbytes(self.way.choice.randrange(50, 500)))
+        if self.link.conditions.garbage:
+            other.transport.write(self.link.choice.randbytes(self.link.choice.randrange(50, 500)))
         self.other, other.other = other, self
         self.flush()
         other.flush()
@@ -331,13 +331,13 @@ class _Accepted(_End):
 # -------------------------------------------------------------- as a process
 
 
-async def _obey(folder: str | None) -> None:
+async def _serve_commands(folder: str | None) -> None:
     """Executes the JSON commands on stdin, and prints one line in answer to each."""
     loop = asyncio.get_running_loop()
     reader = asyncio.StreamReader(limit=1 << 24)
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     proxy = Proxy()
-    is_told = False
+    got_bye = False
     while line := await reader.readline():
         command = json.loads(line)
         answer: Any = None
@@ -346,9 +346,9 @@ async def _obey(folder: str | None) -> None:
             proxy.start(proxy.watch_itself())
             answer = [await proxy.listen(*link) for link in command["links"]]
         elif "counts" in command:
-            answer = {"ways": proxy.counts(), "late": proxy.late}
+            answer = {"links": proxy.counts(), "late": proxy.late}
         elif "bye" in command:
-            is_told = True
+            got_bye = True
             break
         else:
             for source, target, conditions in command.get("set", ()):
@@ -357,7 +357,7 @@ async def _obey(folder: str | None) -> None:
                 proxy.cut(source, target)
         print(json.dumps(answer), flush=True)
     await proxy.close()
-    if not is_told and folder:
+    if not got_bye and folder:
         shutil.rmtree(folder, ignore_errors=True)
 
 
@@ -367,4 +367,4 @@ def as_json(changes: Iterable[tuple[str, str, Conditions]]) -> list[list[Any]]:
 
 
 if __name__ == "__main__":
-    asyncio.run(_obey(sys.argv[1] if len(sys.argv) > 1 else None))
+    asyncio.run(_serve_commands(sys.argv[1] if len(sys.argv) > 1 else None))

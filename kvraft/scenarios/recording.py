@@ -86,8 +86,8 @@ class Recording:
         with self._mu:
             self.began_at = at
             early, self._early = self._early, []
-            for each in early:
-                self._count(*each)
+            for arguments in early:
+                self._count(*arguments)
 
     def add(self, operation: Recorded, client: int | str | None = None, *, is_counted: bool = True) -> None:
         """Records an operation that has ended.

@@ -33,7 +33,7 @@ def report_html(outcome: Outcome) -> str:
         verdict=_verdict(outcome),
         charts=_charts(outcome),
         faults=_faults(outcome),
-        footnote=footnote if any(each.from_end for each in outcome.happened) else "",
+        footnote=footnote if any(fault.from_end for fault in outcome.happened) else "",
         details=_details(outcome),
     )
     return static_page(str(outcome.settings["scenario"]), body, css=source("kvraft.scenarios", "report.css"))
@@ -44,8 +44,8 @@ def report_html(outcome: Outcome) -> str:
 
 def _verdict(outcome: Outcome) -> Markup:
     held = outcome.held
-    words, kind = ("Held", "good") if held else ("Broken", "bad") if outcome.broken else ("Undecided", "doubt")
-    heading = tag("h1", f"{words}: {outcome.settings['scenario']}", class_=kind)
+    headline, kind = ("Held", "good") if held else ("Broken", "bad") if outcome.broken else ("Undecided", "doubt")
+    heading = tag("h1", f"{headline}: {outcome.settings['scenario']}", class_=kind)
     rows = []
     for promise in outcome.promises:
         mark, kind = {True: ("kept", "good"), False: ("broken", "bad"), None: ("undecided", "doubt")}[promise.kept]
@@ -66,17 +66,17 @@ def _verdict(outcome: Outcome) -> Markup:
 
 def _faults(outcome: Outcome) -> Markup:
     rows = []
-    for number, each in enumerate(outcome.happened, 1):
-        multiple = "" if each.recovery is None else f"{each.recovery / outcome.election:.1f}"
-        when = [tag("td", text) for text in (str(number), f"{each.began:.1f} s", f"{each.ended - each.began:.1f} s")]
-        effect = [tag("td", text) for text in (f"{each.gap:.2f} s", each.recovery_text, multiple)]
-        rows.append(tag("tr", *when, tag("td", each.text, class_="text"), *effect, class_=each.is_late and "late"))
+    for number, fault in enumerate(outcome.happened, 1):
+        multiple = "" if fault.recovery is None else f"{fault.recovery / outcome.election:.1f}"
+        when = [tag("td", text) for text in (str(number), f"{fault.began:.1f} s", f"{fault.ended - fault.began:.1f} s")]
+        effect = [tag("td", text) for text in (f"{fault.gap:.2f} s", fault.recovery_text, multiple)]
+        rows.append(tag("tr", *when, tag("td", fault.text, class_="text"), *effect, class_=fault.is_late and "late"))
     return join(rows)
 
 
 def _details(outcome: Outcome) -> Markup:
     facts = [
-        *((what.replace("  ", "\N{EM SPACE}"), how_much) for what, how_much in outcome.figures()),
+        *((label.replace("  ", "\N{EM SPACE}"), figure) for label, figure in outcome.figures()),
         ("election timeout", "{:g} to {:g} s".format(*outcome.settings["election"])),
         *((("history", str(outcome.history)),) if outcome.history else ()),
     ]
@@ -134,12 +134,12 @@ def _x(at: float, seconds: float) -> float:
 def _bands(happened: Sequence[Happened], seconds: float) -> Markup:
     """Draws a background band for each period with faults. Overlapping faults share one band."""
     bands: list[tuple[float, float, bool]] = []
-    for each in sorted(happened, key=lambda each: each.began):
-        if bands and each.began < bands[-1][1]:
+    for fault in sorted(happened, key=lambda fault: fault.began):
+        if bands and fault.began < bands[-1][1]:
             began, ended, is_late = bands[-1]
-            bands[-1] = (began, max(ended, each.ended), is_late or each.is_late)
+            bands[-1] = (began, max(ended, fault.ended), is_late or fault.is_late)
         else:
-            bands.append((each.began, each.ended, each.is_late))
+            bands.append((fault.began, fault.ended, fault.is_late))
     return join(
         _bar("band late" if is_late else "band", _x(began, seconds), _x(ended, seconds), 0, CHART_HEIGHT, least=1.5)
         for began, ended, is_late in bands
@@ -192,11 +192,11 @@ def _lanes(happened: Sequence[Happened]) -> list[int]:
     """Returns a lane number for each fault, such that overlapping faults are in different lanes."""
     free: list[float] = []
     lanes = []
-    for each in happened:
-        lane = next((number for number, at in enumerate(free) if at <= each.began), len(free))
+    for fault in happened:
+        lane = next((number for number, at in enumerate(free) if at <= fault.began), len(free))
         if lane == len(free):
             free.append(0.0)
-        free[lane] = each.ended
+        free[lane] = fault.ended
         lanes.append(lane)
     return lanes
 
@@ -212,10 +212,10 @@ def _roles_top(outcome: Outcome) -> float:
 def _roles(outcome: Outcome, seconds: float) -> Markup:
     """Draws the faults, and below them a lane for each node that shows its role over time."""
     drawn = []
-    for number, (each, lane) in enumerate(zip(outcome.happened, _lanes(outcome.happened), strict=True), 1):
-        left, right = _x(each.began, seconds), _x(each.ended, seconds)
-        kind = "fault late" if each.is_late else "fault"
-        drawn.append(_bar(kind, left, right, lane * LANE + 1, LANE - 3, each.text, least=3))
+    for number, (fault, lane) in enumerate(zip(outcome.happened, _lanes(outcome.happened), strict=True), 1):
+        left, right = _x(fault.began, seconds), _x(fault.ended, seconds)
+        kind = "fault late" if fault.is_late else "fault"
+        drawn.append(_bar(kind, left, right, lane * LANE + 1, LANE - 3, fault.text, least=3))
         if right - left > 14:
             drawn.append(_text(str(number), (left + right) / 2, lane * LANE + 13, "middle", "inside fault"))
     top = _roles_top(outcome)
@@ -223,14 +223,14 @@ def _roles(outcome: Outcome, seconds: float) -> Markup:
     for node in range(nodes):
         y = top + node * LANE
         drawn.append(_text(f"node {node}", LEFT - 6, y + 13, "end"))
-        told = [(at, role, term) for at, each, role, term in outcome.roles if each == node]
-        for number, (at, role, term) in enumerate(told):
-            until = told[number + 1][0] if number + 1 < len(told) else seconds
+        changes = [(at, role, term) for at, number, role, term in outcome.roles if number == node]
+        for number, (at, role, term) in enumerate(changes):
+            until = changes[number + 1][0] if number + 1 < len(changes) else seconds
             left, right = _x(at, seconds), _x(until, seconds)
             if at > seconds or until <= 0:
                 continue
-            words = "down" if role == "down" else f"{role}, term {term}"
-            title = f"node {node}: {words}, from {max(at, 0):.2f} s"
+            state = "down" if role == "down" else f"{role}, term {term}"
+            title = f"node {node}: {state}, from {max(at, 0):.2f} s"
             drawn.append(_bar(f"role {role}", left, right, y + 1, LANE - 3, title))
             if role == "leader" and right - left > 26:
                 drawn.append(_text(str(term), left + 4, y + 13, "start", "inside leader"))

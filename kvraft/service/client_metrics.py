@@ -74,6 +74,7 @@ class ClientMetrics:
         done.add_done_callback(functools.partial(self._ended, is_put, at, version))
 
     def retried(self, is_put: bool) -> None:
+        """Counts one retry of an operation."""
         self._retries[is_put].value += 1
 
     def failed_over(self, seconds: float) -> None:

@@ -85,22 +85,22 @@ class _Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         path = self.path.partition("?")[0]
         if path != "/metrics":
-            self._say(HTTPStatus.NOT_FOUND, "text/plain", b"metrics are at /metrics\n")
+            self._respond(HTTPStatus.NOT_FOUND, "text/plain", b"metrics are at /metrics\n")
             return
         encoder, content_type = choose_encoder(self.headers.get("Accept", ""))
         try:
             body = encoder(self.registry)
         except NotReadable as error:
-            self._say(HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{error}\n".encode())
+            self._respond(HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{error}\n".encode())
         except Exception as error:
             log.exception("metrics could not be collected")
-            self._say(HTTPStatus.INTERNAL_SERVER_ERROR, "text/plain", f"{type(error).__name__}\n".encode())
+            self._respond(HTTPStatus.INTERNAL_SERVER_ERROR, "text/plain", f"{type(error).__name__}\n".encode())
         else:
-            self._say(HTTPStatus.OK, content_type, body)
+            self._respond(HTTPStatus.OK, content_type, body)
 
     do_HEAD = do_GET
 
-    def _say(self, status: HTTPStatus, content_type: str, body: bytes) -> None:
+    def _respond(self, status: HTTPStatus, content_type: str, body: bytes) -> None:
         with contextlib.suppress(OSError):
             self.send_response(status)
             self.send_header("Content-Type", content_type)

@@ -35,7 +35,7 @@ class Member(NamedTuple):
 
 def members_in(message: Any) -> list[Member]:
     """Converts a protobuf `Members` message to a list of `Member`."""
-    return [Member(each.id, each.address, each.is_voter) for each in message.members]
+    return [Member(member.id, member.address, member.is_voter) for member in message.members]
 
 
 class Administration:

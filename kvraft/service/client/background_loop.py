@@ -41,15 +41,15 @@ class Outcome(Generic[T]):
     """
 
     def __init__(self) -> None:
-        self._told: queue.SimpleQueue[tuple[BaseException | None, Any]] = queue.SimpleQueue()
+        self._results: queue.SimpleQueue[tuple[BaseException | None, Any]] = queue.SimpleQueue()
 
-    def tell(self, done: Any) -> None:
+    def deliver(self, done: Any) -> None:
         """Passes the result of the finished future `done` to the waiting thread. Called on the event loop."""
         if done.cancelled():
-            self._told.put((concurrent.futures.CancelledError(), None))
+            self._results.put((concurrent.futures.CancelledError(), None))
         else:
             error = done.exception()
-            self._told.put((error, None if error else done.result()))
+            self._results.put((error, None if error else done.result()))
 
     def wait(self, loop: BackgroundLoop, timeout: float | None = None) -> T:
         """Waits for the result from `loop` and returns it, or raises the exception.
@@ -61,7 +61,7 @@ class Outcome(Generic[T]):
         began = time.monotonic()
         while True:
             with contextlib.suppress(queue.Empty):
-                error, result = self._told.get(timeout=LONGEST_SLEEP_SECONDS)
+                error, result = self._results.get(timeout=LONGEST_SLEEP_SECONDS)
                 break
             loop.check_usable()
             if isinstance(timeout, int | float) and time.monotonic() - began > timeout + GRACE_SECONDS:
@@ -122,7 +122,7 @@ class BackgroundLoop:
         """
         self.check_usable()
         outcome = Outcome[T]()
-        self.loop.call_soon_threadsafe(lambda: self.loop.create_task(work()).add_done_callback(outcome.tell))
+        self.loop.call_soon_threadsafe(lambda: self.loop.create_task(work()).add_done_callback(outcome.deliver))
         return outcome.wait(self, timeout)
 
     def later(self, work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:

@@ -130,7 +130,7 @@ class Client:
         self._loop.check_usable()
         outcome = Outcome[Answer]()
         done: concurrent.futures.Future[Answer] = concurrent.futures.Future()
-        done.add_done_callback(outcome.tell)
+        done.add_done_callback(outcome.deliver)
         self._loop.submit(self._client.submit, (key, value, version, reads, timeout, done))
         return outcome.wait(self._loop, self._client.timeout if timeout is None else timeout)
 

@@ -17,7 +17,7 @@ from kvraft.service.client.route import PAUSE_SECONDS
 
 __all__ = ["Neighbours", "neighbours"]
 
-LOOK_SECONDS = 0.05
+TICK_SECONDS = 0.05
 
 STANDSTILL_SECONDS = 0.2
 """If this process stalls for this long, a node's silence is not held against it: its answers may be unread."""
@@ -31,7 +31,7 @@ DOWN_SECONDS = 0.2
 SECONDS_A_CLIENT = 0.002
 """About the time that a slow machine needs for one attempt of one client."""
 
-Look = Callable[[float, float], None]
+Callback = Callable[[float, float], None]
 """A timer callback. It gets the current time, and the time at which this process's last stall ended."""
 
 _of_loop: dict[asyncio.AbstractEventLoop, Neighbours] = {}
@@ -50,30 +50,30 @@ class Neighbours:
     """Coordinates the clients of one event loop."""
 
     def __init__(self) -> None:
-        self._looks: set[Look] = set()
+        self._callbacks: set[Callback] = set()
         self._timer: asyncio.TimerHandle | None = None
-        self._looked_at = self._awake_since = 0.0
+        self._ticked_at = self._awake_since = 0.0
         self._turns: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(MOST_CONNECTING))
         self._down: dict[str, tuple[float, BaseException]] = {}
 
     @property
     def queueing_seconds(self) -> float:
         """How long an answer may wait behind those of the other clients."""
-        return len(self._looks) * SECONDS_A_CLIENT
+        return len(self._callbacks) * SECONDS_A_CLIENT
 
     @property
     def longest_pause(self) -> float:
         """The longest pause between one client's retries. It grows with the number of clients, to limit CPU use."""
         return max(PAUSE_SECONDS[1], self.queueing_seconds)
 
-    def join(self, look: Look) -> None:
+    def join(self, callback: Callback) -> None:
         """Registers a callback that is called several times a second, until it is passed to `leave`."""
-        self._looks.add(look)
+        self._callbacks.add(callback)
         if self._timer is None:
             self._tick()
 
-    def leave(self, look: Look) -> None:
-        self._looks.discard(look)
+    def leave(self, callback: Callback) -> None:
+        self._callbacks.discard(callback)
 
     @contextlib.asynccontextmanager
     async def turn_to_connect(self, address: str) -> AsyncIterator[None]:
@@ -84,7 +84,7 @@ class Neighbours:
         """
         async with self._turns[address]:
             until, error = self._down.get(address, (0.0, None))
-            if error is not None and time.monotonic() < until and len(self._looks) > MOST_CONNECTING:
+            if error is not None and time.monotonic() < until and len(self._callbacks) > MOST_CONNECTING:
                 raise error.with_traceback(None)
             try:
                 yield
@@ -95,10 +95,10 @@ class Neighbours:
                 raise
 
     def _tick(self) -> None:
-        now, pause = time.monotonic(), max(LOOK_SECONDS, self.queueing_seconds / 10)
-        self._timer = asyncio.get_running_loop().call_later(pause, self._tick) if self._looks else None
-        if now - self._looked_at > STANDSTILL_SECONDS + pause - LOOK_SECONDS:
+        now, pause = time.monotonic(), max(TICK_SECONDS, self.queueing_seconds / 10)
+        self._timer = asyncio.get_running_loop().call_later(pause, self._tick) if self._callbacks else None
+        if now - self._ticked_at > STANDSTILL_SECONDS + pause - TICK_SECONDS:
             self._awake_since = now
-        self._looked_at = now
-        for look in tuple(self._looks):
-            look(now, self._awake_since)
+        self._ticked_at = now
+        for callback in tuple(self._callbacks):
+            callback(now, self._awake_since)

@@ -98,12 +98,12 @@ class _Seen:
 
     def __init__(self) -> None:
         # The version and the hash of the value, by key.
-        self._told: dict[str, tuple[int, int]] = {}
+        self._yielded: dict[str, tuple[int, int]] = {}
         self.missing: set[str] = set()
 
     def expect_again(self) -> None:
         """Marks all keys as missing. Called when a node starts to send its current values."""
-        self.missing = set(self._told)
+        self.missing = set(self._yielded)
 
     def news(self, events: list[Any], route: Route) -> list[Watched]:
         """Returns the values in `events` that were not yielded before. Passes membership events on to `route`."""
@@ -112,10 +112,10 @@ class _Seen:
             key, value, version = event.key, event.value, event.version
             if not key:
                 route.learn(event.members)
-            elif version >= (told := self._told.get(key, (0, 0)))[0]:
+            elif version >= (previous := self._yielded.get(key, (0, 0)))[0]:
                 self.missing.discard(key)
-                if told != (now := (version, hash(value))):
-                    self._told[key] = now
+                if previous != (now := (version, hash(value))):
+                    self._yielded[key] = now
                     news.append(Watched(key, value, version, event.is_change))
         return news
 
@@ -128,15 +128,15 @@ class _Seen:
             Unavailable: no leader answers.
         """
         key = min(self.missing)
-        version, told = (await client.get(key))[1], self._told[key][0]
-        if version >= told:
+        version, yielded = (await client.get(key))[1], self._yielded[key][0]
+        if version >= yielded:
             return "it lags behind what the watch has seen"
         log.warning(
             "the store was replaced by an older one: key %r had version %d and has %s; the watch follows the new store",
             key,
-            told,
+            yielded,
             version or "none",
         )
         for key in self.missing:
-            del self._told[key]
+            del self._yielded[key]
         return "the store was replaced"

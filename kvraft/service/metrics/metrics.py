@@ -94,7 +94,7 @@ class NodeMetrics(Listener):
         self._leaderless_since: float | None = None
         self.gauges = NodeGauges(node, server)
         self.registry = CollectorRegistry()
-        self.registry.register(Tallies(each for each in vars(self).values() if isinstance(each, _KINDS)))
+        self.registry.register(Tallies(value for value in vars(self).values() if isinstance(value, _KINDS)))
         self.registry.register(self.gauges)
         ProcessCollector(registry=self.registry)
         GCCollector(registry=self.registry)
@@ -195,15 +195,15 @@ class NodeMetrics(Listener):
         self._won_in = self.election_seconds.of(me)
         self._queued, self._done = self.queued_seconds.of(me), self.done_seconds.of(me)
         self._persists, self._fsyncs = self.persist_seconds.of(me), self.fsync_seconds.of(me)
-        self._batches = {each: self.batch_sizes.of(me, each) for each in BATCHES}
+        self._batches = {batch: self.batch_sizes.of(me, batch) for batch in BATCHES}
         self._appends, self._applied = self._batches["append"], self._batches["apply"]
         self._started, self._won = self.elections.of(me), self.victories.of(me)
-        self._under_way = {each: self.snapshots_under_way.of(me, each) for each in SNAPSHOTS}
-        self._taken_in = {each: self.snapshot_seconds.of(me, each) for each in SNAPSHOTS}
-        self._writes = {each: self.disk_writes.of(me, each) for each in ("log", "new_log", "snapshot")}
-        self._bytes = {each: self.disk_bytes.of(me, each) for each in ("log", "snapshot")}
+        self._under_way = {name: self.snapshots_under_way.of(me, name) for name in SNAPSHOTS}
+        self._taken_in = {name: self.snapshot_seconds.of(me, name) for name in SNAPSHOTS}
+        self._writes = {name: self.disk_writes.of(me, name) for name in ("log", "new_log", "snapshot")}
+        self._bytes = {name: self.disk_bytes.of(me, name) for name in ("log", "snapshot")}
         self._rounds = self.round_seconds.of(me)
-        self._reads = {each: self.reads.of(me, each) for each in ("index", "lease")}
+        self._reads = {mode: self.reads.of(me, mode) for mode in ("index", "lease")}
         self._answers = {(method, err): self.submit_seconds.of(method, *end) for (method, err), end in OUTCOMES.items()}
         self._calls = {
             (kind, int(peer), ok): self.rpc_seconds.of(*labels)

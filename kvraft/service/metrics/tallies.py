@@ -101,7 +101,7 @@ class Gauges(_Series[Count]):
         super().__init__(name, text, labels, Count)
 
     def family(self) -> Metric:
-        return gauge(self.name, self.text, self.labels, {values: each.value for values, each in self.children.items()})
+        return gauge(self.name, self.text, self.labels, {key: child.value for key, child in self.children.items()})
 
 
 class Histograms(_Series[Spread]):
@@ -148,8 +148,8 @@ class CountsOf:
 def gauge(name: str, text: str, labels: Sequence[str], values: Mapping[Any, float]) -> GaugeMetricFamily:
     """Returns a gauge with the given `values`, which are keyed by tuples of label values."""
     family = GaugeMetricFamily(name, text, labels=list(labels))
-    for each, value in tuple(values.items()):
-        family.add_metric(each, value)
+    for key, value in tuple(values.items()):
+        family.add_metric(key, value)
     return family
 
 
@@ -160,5 +160,5 @@ class Tallies(Collector):
         self.series = tuple(series)
 
     def collect(self) -> Iterator[Metric]:
-        for each in self.series:
-            yield each.family()
+        for series in self.series:
+            yield series.family()

@@ -76,9 +76,9 @@ def run_cluster(
     _check_ports(metrics_ports)
     if data is not None:
         data.mkdir(parents=True, exist_ok=True)
-        there = [path for path in data.glob("node-*") if path.is_dir()]
-        if there and len(there) != nodes:
-            raise UsageError(f"{data} holds a cluster of {len(there)} nodes, not of {nodes}")
+        existing = [path for path in data.glob("node-*") if path.is_dir()]
+        if existing and len(existing) != nodes:
+            raise UsageError(f"{data} holds a cluster of {len(existing)} nodes, not of {nodes}")
         for number in range(nodes):  # create them now, since the cluster may be stopped before all nodes have started
             (data / f"node-{number}").mkdir(mode=0o700, exist_ok=True)
     stop = threading.Event()
@@ -119,10 +119,10 @@ def node_ports(count: int) -> Iterator[list[int]]:
     """Yields `count` free local ports. On Linux they stay reserved during the block, even while a node is down."""
     with contextlib.ExitStack() as stack:
         sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for each in sockets:
-            each.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            each.bind(("127.0.0.1", 0))
-        ports = [each.getsockname()[1] for each in sockets]
+        for probe in sockets:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            probe.bind(("127.0.0.1", 0))
+        ports = [probe.getsockname()[1] for probe in sockets]
         if sys.platform != "linux":
             stack.close()  # on other systems, a node cannot listen on a port that is still bound here
         yield ports

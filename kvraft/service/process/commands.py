@@ -44,7 +44,7 @@ class _TakesText(typer.core.TyperCommand):
     """A command whose arguments are arbitrary text. It takes -5 as a value, and suggests `--` for an unknown -x."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        options = {name: each for each in self.get_params(ctx) for name in (*each.opts, *each.secondary_opts)}
+        options = {name: param for param in self.get_params(ctx) for name in (*param.opts, *param.secondary_opts)}
         words = itertools.takewhile(lambda word: word != "--", args)
         for word in words:
             if not re.match(r"-(?![\d.]*$)", word):
@@ -346,8 +346,8 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
             numbers = {row.address: row.id for row in survey.rows}
             for node, error in survey.errors.items():
                 print(json.dumps({"address": node, "id": numbers.get(node), "error": str(error)}))
-            for node, each in survey.answers.items():
-                print(json.dumps({"address": node, **MessageToDict(each, always_print_fields_with_no_presence=True)}))
+            for node, answer in survey.answers.items():
+                print(json.dumps({"address": node, **MessageToDict(answer, always_print_fields_with_no_presence=True)}))
         else:
             console().print(status_table(survey))
             for node, error in survey.errors.items():

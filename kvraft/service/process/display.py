@@ -50,25 +50,25 @@ def status_table(survey: Survey, rates: Mapping[str, float] | None = None) -> Ta
     """Returns a table with a row for each node. `rates` maps addresses to operations per second."""
     titles = ("node", "address", "role", "term", "commit", "applied", "lag", "log MB", "keys", "op/s")
     table = new_table(*titles, left=("address", "role"))
-    newest = max((each.commit_index for each in survey.answers.values()), default=0)
+    newest = max((status.commit_index for status in survey.answers.values()), default=0)
     roles = {member.id: "" if member.is_voter else "learner" for member in survey.members.members}
-    for number, address, each in survey.rows:
-        if each is None:
+    for number, address, status in survey.rows:
+        if status is None:
             silent = "answers only the leader" if number in survey.with_leader else "does not answer"
             table.add_row("?" if number is None else str(number), address, silent, style="red")
             continue
         table.add_row(
-            str(each.id),
+            str(status.id),
             address,
-            roles.get(each.id, "no member") or each.role,
-            str(each.term),
-            str(each.commit_index),
-            str(each.applied_index),
-            str(newest - each.applied_index),
-            f"{each.log_bytes / 1e6:.1f}",
-            str(each.keys),
+            roles.get(status.id, "no member") or status.role,
+            str(status.term),
+            str(status.commit_index),
+            str(status.applied_index),
+            str(newest - status.applied_index),
+            f"{status.log_bytes / 1e6:.1f}",
+            str(status.keys),
             f"{rates.get(address, 0):.0f}" if rates is not None else "",
-            style=ROLE_STYLES.get(each.role, ""),
+            style=ROLE_STYLES.get(status.role, ""),
         )
     return table
 
@@ -76,8 +76,8 @@ def status_table(survey: Survey, rates: Mapping[str, float] | None = None) -> Ta
 def status_lines(survey: Survey, rates: Mapping[str, float]) -> str:
     """Returns a one-line summary of `status_table`, for logs."""
     parts = [
-        f"{number}: down" if each is None else f"{number}: {each.role} term {each.term} applied {each.applied_index}"
-        for number, _, each in survey.rows
+        f"{number}: down" if node is None else f"{number}: {node.role} term {node.term} applied {node.applied_index}"
+        for number, _, node in survey.rows
         if number is not None
     ]
     return f"{'; '.join(parts) or survey.problem}; {sum(rates.values()):.0f} op/s"

@@ -22,15 +22,15 @@ def one_line_errors(*, failure_code: int = FAILED, failure_prefix: str = "") -> 
     try:
         yield
     except NotYet as error:
-        _complain(str(error), failure_code)
+        _exit_with(str(error), failure_code)
     except (UsageError, ValueError) as error:
-        _complain(str(error), MISUSE)
+        _exit_with(str(error), MISUSE)
     except (Unavailable, Refused, HarnessError, OSError) as error:
-        _complain(f"{failure_prefix}{error}", failure_code)
+        _exit_with(f"{failure_prefix}{error}", failure_code)
     except KeyboardInterrupt:
         raise SystemExit(INTERRUPTED) from None
 
 
-def _complain(text: str, code: int) -> None:
+def _exit_with(text: str, code: int) -> None:
     print(f"kvraft: {text}", file=sys.stderr)
     raise SystemExit(code) from None

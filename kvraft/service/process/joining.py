@@ -45,7 +45,7 @@ async def join(
             found = await _members(client)
         except Refused as error:
             raise _JoinRefused(f"--join is refused: {error}") from None
-    member = next((each for each in found.members if each.id == id), None)
+    member = next((node for node in found.members if node.id == id), None)
     if found.cluster != cluster:
         raise UsageError(f"--join leads to cluster {found.cluster!r}, and --cluster says {cluster!r}")
     if member is None:

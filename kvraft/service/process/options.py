@@ -97,7 +97,7 @@ def with_fields(
             command(**options)
 
         own = inspect.signature(command, eval_str=True).parameters
-        listed = [each.replace(kind=each.KEYWORD_ONLY) for each in own.values() if each.name != parameter]
+        listed = [param.replace(kind=param.KEYWORD_ONLY) for param in own.values() if param.name != parameter]
         place = len(listed) if listed_last else list(own).index(parameter)
         listed[place:place] = added
         run.__signature__ = inspect.Signature(listed)  # type: ignore[attr-defined]  # typer reads it

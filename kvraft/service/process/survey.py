@@ -121,8 +121,8 @@ class Survey:
         if self.leader is None:
             return "no node that answers leads" if self.answers else "no node answers"
         voters = {member.id for member in self.members.members if member.is_voter}
-        if 2 * len(there := voters & self.with_leader) <= len(voters):
-            return f"the leader has no majority: {len(there)} of {len(voters)} voters"
+        if 2 * len(present := voters & self.with_leader) <= len(voters):
+            return f"the leader has no majority: {len(present)} of {len(voters)} voters"
         return f"the leader does not serve: {problem}" if (problem := self.leader.status.problem) else ""
 
 

@@ -628,7 +628,7 @@ def test_no_node_is_taken_away_while_another_is_not_back(tmp_path):
     run._over.set()  # otherwise it would wait
     for state, count in (("starting", 0), ("up", 1)):
         run.nodes.seen[1].state = state
-        run._one(Step(at=0.0, seconds=0.0, fault="kill", target="0"))
+        run._run_step(Step(at=0.0, seconds=0.0, fault="kill", target="0"))
         assert len(run.progress.happened) == count
     run.nodes.close()
 
