@@ -23,7 +23,7 @@ class Store:
         self._entries: dict[str, tuple[str, int]] = {}
 
     def get(self, args: GetArgs) -> GetReply:
-        """The key's value and version."""
+        """Returns the key's value and version, or Err.NO_KEY."""
         if args.key not in self._entries:
             return GetReply("", 0, Err.NO_KEY)
         value, version = self._entries[args.key]
@@ -40,7 +40,7 @@ class Store:
     # -------------------------------------------------------------- as a state machine of RSM
 
     def do_op(self, req: object) -> GetReply | PutReply:
-        """Does one operation.
+        """Applies one get or put, and returns its reply.
 
         Raises:
             UsageError: `req` is neither a get nor a put.
@@ -52,7 +52,7 @@ class Store:
         raise UsageError(f"the store cannot do {req!r}; give it a GetArgs or a PutArgs")
 
     def snapshot(self) -> bytes:
-        """The whole state."""
+        """Returns the whole state, encoded for `restore`."""
         return encode(self._entries)
 
     def restore(self, data: bytes) -> None:

@@ -7,15 +7,15 @@
     node/         Node: batches operations, applies what is committed, answers gets, takes snapshots
     net/          gRPC: links to the peers, and the server for peers and clients
     client/       Client for threads, AsyncClient for an event loop
-    metrics/      what a node shows Prometheus
+    metrics/      the Prometheus metrics of a node
     process/      kvraft serve, cluster, get, put, watch, status: processes, signals, exit codes
 
-    kvraft.proto          the messages of clients and nodes; kvraft_pb2*.py are made from it
-    client_metrics.py     what a client shows Prometheus
+    kvraft.proto          the messages of clients and nodes; kvraft_pb2*.py are generated from it
+    client_metrics.py     the Prometheus metrics of a client
     metrics_endpoint.py   the metrics over HTTP
 
-The docstring of each package says what is in its files. The rules of Raft are those that students read: `EventRaft` is
-a `ProductionRaft`, which is a `Raft`. A `Node` runs without gRPC, on any `Transport`.
+The docstring of each package lists its files. The service runs the same Raft code that students read: `EventRaft`
+extends `ProductionRaft`, which extends `Raft`. A `Node` does not need gRPC, and runs on any `Transport`.
 """
 
 import importlib

@@ -1,15 +1,15 @@
 """Raft as the service runs it: the rules of `raft/` on an event loop, with its log on the disk.
 
-event_raft.py     EventRaft: what is saved, and what is sent to the peers
-progress.py       its part for each peer: what is in flight, and how much more may be
-elections.py      its parts for elections: the timer, and who leads
-read_rounds.py    its part for reads that a round of messages or the lease confirms
-catch_up.py       its part for a transfer of leadership: the successor catches up first
+event_raft.py     EventRaft: saves Raft's state, and sends its requests to the peers
+progress.py       the requests in flight to one peer, and how many more may be sent
+elections.py      the election timer, and the record of who leads
+read_rounds.py    reads that a round of messages or the lease confirms
+catch_up.py       lets the successor catch up before a transfer of leadership
 timing.py         how long nodes wait for each other
-transport.py      Sender: what carries its requests
+transport.py      Sender: the interface through which Raft sends requests
 entry_kinds.py    log entries that hold no operations of clients
-memory_log.py     the log in memory, which knows which entries are not on the disk yet
+memory_log.py     the log in memory, which tracks the entries that are not on the disk yet
 log_store.py      the disk: one fsync for many changes; snapshot files
-watched_files.py  which calls of the disk are under way, and whether the directory is still in its place
-events.py         Listener: what a node tells those who watch it
+watched_files.py  tracks file system calls under way, and detects a moved or deleted directory
+events.py         Listener: the events that a node reports to its observers
 """

@@ -3,8 +3,8 @@
     a new entry --> committed --> the successor has it soon after --> writes stop, and it takes over (thesis §3.10)
          ^------------------------ or late: another round
 
-Deviation: the thesis stops writes at once. The rounds are like those for a new server (§4.2.1). The entry is new, so
-that a successor with a hung disk does not pass even in an idle cluster.
+Deviation: the thesis stops writes at once. The rounds here are like those for a new server (§4.2.1). Each round uses a
+new entry, so that a successor with a hung disk fails the round even in an idle cluster.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from dataclasses import dataclass
 __all__ = ["CATCH_UP_SECONDS", "CatchUp"]
 
 CATCH_UP_SECONDS = 5.0
-"""A request to hand over holds for so long, or for the longest election timeout if that is longer."""
+"""A request to transfer leadership expires after this time, or after the longest election timeout if that is longer."""
 
 
 @dataclass
 class CatchUp:
-    """One round, in which `target` is to reach index `goal` before `deadline`. `target` None: any voter may."""
+    """One round, in which `target` (any voter, if None) must reach index `goal` before `deadline`."""
 
     target: int | None
     goal: int
@@ -27,7 +27,7 @@ class CatchUp:
     committed_at: float | None = None
 
     def committed(self, index: int, now: float) -> None:
-        """The leader has committed up to `index`."""
+        """Records the time at which the leader's commit `index` first reaches the goal."""
         if self.committed_at is None and index >= self.goal:
             self.committed_at = now
 
@@ -35,5 +35,5 @@ class CatchUp:
         return self.target in (None, peer) and match_index >= self.goal
 
     def lag(self, now: float) -> float:
-        """How many seconds a peer that reaches the goal now is behind the majority."""
+        """Returns the seconds since the goal was committed: the lag of a peer that reaches it only `now`."""
         return 0.0 if self.committed_at is None else now - self.committed_at

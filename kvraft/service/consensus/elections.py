@@ -1,4 +1,4 @@
-"""The parts of `EventRaft` that serve elections: their timing, and the record of who leads. None knows Raft's rules."""
+"""Helpers of `EventRaft` for elections: their timing, and the record of who leads. They hold none of Raft's rules."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ __all__ = ["ElectionTimer", "Leadership", "VoteDelay"]
 
 
 class ElectionTimer:
-    """Calls `on_timeout` when the deadline has passed. That call must set a new one.
+    """Calls `on_timeout` when the deadline has passed. The callback must set a new deadline.
 
-    If the loop was held up for more than `grace` seconds, it waits that long again: the leader's messages are unread.
+    If the timer fires more than `grace` seconds late, the event loop was blocked, and messages from the leader may
+    still be unread. The timer then waits for another `grace` seconds first.
     """
 
     def __init__(self, on_timeout: Callable[[], None], grace: float) -> None:
@@ -25,7 +26,7 @@ class ElectionTimer:
         self._was_late = self._is_stopped = False
 
     def set(self, deadline: float) -> None:
-        """Moves the deadline. A later one, as after each heartbeat, costs the loop nothing."""
+        """Moves the deadline. Postponing it, as each heartbeat does, schedules nothing new on the event loop."""
         self._deadline = deadline
         if self._handle is None or deadline < self._handle.when():
             if self._handle is not None:
@@ -33,7 +34,6 @@ class ElectionTimer:
             self._handle = self._loop.call_at(deadline, self._tick)
 
     def stop(self) -> None:
-        """Ends it for good."""
         self._is_stopped = True
 
     def _tick(self) -> None:
@@ -50,9 +50,9 @@ class ElectionTimer:
 
 
 class VoteDelay:
-    """How much longer a candidate waits for votes because disks are slow: each voter saves its vote first.
+    """Extra time for a candidate to wait for votes when disks are slow, since each voter saves its vote first.
 
-    It goes by this server's last two saves of a term or vote. The quicker one counts, so a single stall does not.
+    The estimate is the faster of this server's last two saves of a term or vote, so a single stall has no effect.
     """
 
     def __init__(self, least: float, most: float) -> None:
@@ -63,12 +63,12 @@ class VoteDelay:
         self._usual, self._latest = min(self._latest, seconds, self._most), seconds
 
     def draw(self) -> float:
-        """Random, so that candidates begin more than one save apart, and do not split the votes again (§5.2)."""
+        """Returns a random delay, so that candidates start over a save apart and do not split the vote again (§5.2)."""
         return self._usual * random.uniform(2, 6) if self._usual > self._least else 0.0
 
 
 class Leadership:
-    """Who leads, as far as this server knows. It tells listeners how long an election and a failover took."""
+    """Tracks who leads, as far as this server knows. Reports to the listeners how long elections and failovers took."""
 
     def __init__(self, listeners: Listeners) -> None:
         self._loop, self._listeners = asyncio.get_running_loop(), listeners
@@ -79,13 +79,13 @@ class Leadership:
         self._led_until = 0.0
 
     def lost(self, *, by_me: bool) -> None:
-        """The leader has stepped down, or its term is over."""
+        """Records that the leader has stepped down, or that its term is over. `by_me` means that this server led."""
         self.leader_id = None
         if by_me:
             self._led_until = time.monotonic()
 
     def sought(self) -> None:
-        """This server has given up on the leader, and may ask for votes."""
+        """Records that this server has given up on the leader, and may ask for votes."""
         self.leader_id = None
         self._asking_since = self._asking_since or time.monotonic()
 

@@ -1,4 +1,4 @@
-"""The log entries that hold no operations of clients. They need format 2 of the data directory.
+"""Log entries that hold a membership or a part of a backup. They need format 2 of the data directory.
 
 A command with operations is a MessagePack array. The others begin with a byte that MessagePack never uses.
 """
@@ -21,12 +21,11 @@ def is_administrative(command: bytes | None) -> bool:
 
 
 def membership_command(membership: Membership) -> bytes:
-    """The command that holds `membership`."""
     return MEMBERSHIP + msgspec.msgpack.encode(membership)
 
 
 def membership_in(command: bytes | None) -> Membership | None:
-    """The membership that `command` holds; None if it holds something else."""
+    """Returns the membership that `command` holds, or None if it holds something else."""
     if command is None or not command.startswith(MEMBERSHIP):
         return None
     return msgspec.msgpack.decode(command.removeprefix(MEMBERSHIP), type=Membership)

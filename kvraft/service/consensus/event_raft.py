@@ -1,7 +1,7 @@
-"""Raft on an event loop: the rules are those of `raft/`; what is new is how they wait.
+"""Raft on an event loop. The rules are those of `raft/`, but callbacks take the place of blocking threads.
 
     Raft (rules) <-- ProductionRaft (§6, §9 of the thesis) <-- EventRaft, which owns
-                                                               ElectionTimer, Leadership, ReadRounds, a Progress a peer
+                                                               ElectionTimer, Leadership, ReadRounds, each Progress
 
 In the lab each server has a dozen threads, and sends one message at a time to each peer. In one Python process threads
 cost more than the work they do. So here one event loop calls the same handlers:
@@ -14,8 +14,8 @@ cost more than the work they do. So here one event loop calls the same handlers:
 
 Three things differ from `Raft`. All follow the thesis:
 
-* A leader sends new entries while its own disk still writes them. They count for itself once they are durable
-  (§10.2.1).
+* A leader sends new entries while its own disk still writes them. Its own copy counts towards a majority only once it
+  is durable (§10.2.1).
 * While appends are in flight, next_index is ahead of what is known to match. A refusal, a lost stream or silence sets
   it back (§10.2.2, pipelining).
 * A heartbeat asks about the last entry known to match, so that the follower can answer without waiting for its disk.
@@ -55,17 +55,17 @@ __all__ = ["EventRaft", "Service"]
 log = logging.getLogger("kvraft")
 
 MOST_IN_FLIGHT = 24
-"""Most requests of all kinds in flight to one peer."""
+"""The most requests of all kinds in flight to one peer."""
 
 MOST_APPEND_BYTES = 1 << 17
-"""Most bytes of entries in one append, unless a single entry is larger. So answers keep coming on a slow link, too."""
+"""The most bytes of entries in one append, unless one entry is larger. It keeps replies frequent on a slow link."""
 
 SICK = -2
-"""The conflict_index with which a sick server accepts an append. Older nodes read that field only in a refusal."""
+"""The conflict_index in a successful reply that reports a sick disk. Older nodes read that field only in a refusal."""
 
 
 class Service(Protocol):
-    """What Raft tells the node that it is part of. None of these methods may call Raft back at once."""
+    """The callbacks through which Raft notifies its node. None of them may call back into Raft before it returns."""
 
     def role_changed(self) -> None:
         """The role, the term or the known leader has changed."""
@@ -74,10 +74,10 @@ class Service(Protocol):
         """There is something to apply: `EventRaft.next_to_apply` returns it."""
 
     def members_changed(self) -> None:
-        """Another membership is in force. It may not be committed."""
+        """A new membership has taken effect. It is not necessarily committed yet."""
 
     def needs_format_2(self) -> None:
-        """What is saved next cannot be read by a program that knows only format 1 of the data directory."""
+        """The next save cannot be read by a program that knows only format 1 of the data directory."""
 
     def fail(self, error: BaseException) -> None:
         """A rule of Raft is broken: the node must not go on."""
@@ -92,7 +92,7 @@ class EventRaft(ProductionRaft):
         store: its stable storage, just opened.
         transport: carries requests to the other servers.
         service: applies what is committed.
-        listeners: hear of elections and of every message.
+        listeners: are notified of elections and of every message.
     """
 
     log: RecordedLog
@@ -115,7 +115,7 @@ class EventRaft(ProductionRaft):
     ) -> None:
         self.loop = asyncio.get_running_loop()
         self.store, self.transport, self.service, self.timing = store, transport, service, timing or Timing()
-        self.listeners = Listeners() if listeners is None else listeners  # one without listeners is false
+        self.listeners = Listeners() if listeners is None else listeners  # not `or`: an empty Listeners is falsy
         self.election_timeout = self.timing.election
         self.election_timer = ElectionTimer(self._on_election_timeout, self.timing.heartbeat)
         self.leadership = Leadership(self.listeners)
@@ -137,7 +137,7 @@ class EventRaft(ProductionRaft):
 
     def _prepare(self) -> None:
         super()._prepare()
-        # Highest index up to which this server's log is durable as it is. Invariant: <= log.last_index.
+        # Highest index up to which the durable log equals the log in memory. Invariant: <= log.last_index.
         self.durable_index = self.log.last_index
         # log.cuts at the latest save.
         self.durable_cuts = self.log.cuts
@@ -174,7 +174,7 @@ class EventRaft(ProductionRaft):
 
     @property
     def leader_id(self) -> int | None:
-        """Who leads current_term, as far as this server knows."""
+        """The leader of current_term, or None if this server knows of none."""
         return self.leadership.leader_id
 
     @property
@@ -189,11 +189,11 @@ class EventRaft(ProductionRaft):
         return self.log.size
 
     def bytes_in_flight(self) -> int:
-        """The size of the commands that peers have been sent and have not answered."""
+        """Returns the total size of the commands in unanswered appends, to all peers."""
         return sum(progress.bytes_in_flight for progress in self.progress_of)
 
     def is_needed(self, index: int) -> bool:
-        """Whether a follower that can be reached has yet to get the entry at `index` from this leader."""
+        """Whether this server leads, and a reachable follower still needs the entry at `index`."""
         behind = (peer for peer in self.others if self.match_index[peer] < index)
         can_get_it = (self.transport.is_connected(peer) and not self.progress_of[peer].has_lost_log for peer in behind)
         return self.role is Role.LEADER and not self.killed and any(can_get_it)
@@ -244,7 +244,7 @@ class EventRaft(ProductionRaft):
         save.then(partial(self._on_durable, log.last_index, log.cuts))
 
     def _on_hard_state_durable(self, save: Save) -> None:
-        """Only now do requests for votes, or the vote, leave. So the election's time begins here."""
+        """Restarts the election timer once a vote is durable, because votes and vote requests are sent only then."""
         with self.mu:
             if save is self.hard_state_save:
                 self._vote_delay.saved(time.monotonic() - save.handed_at)
@@ -254,7 +254,7 @@ class EventRaft(ProductionRaft):
     def _on_durable(self, last_index: int, cuts: int) -> None:
         with self.mu:
             if cuts != self.log.cuts:
-                return  # what was saved has been cut since; the save of that comes
+                return  # the log was truncated after this save; a later save covers that
             self.durable_index = max(self.durable_index, min(last_index, self.log.last_index))
             if self.role is Role.LEADER and not self.killed:
                 self._advance_commit_locked()
@@ -270,7 +270,7 @@ class EventRaft(ProductionRaft):
             self.loop.call_soon(self._tell_role)
 
     def _become_candidate_locked(self) -> None:
-        if self.is_sick:  # since it asked for pre-votes
+        if self.is_sick:  # it became sick after it asked for pre-votes
             return
         self.leadership.sought()
         # Scheduled before the base class acts, which in a cluster of one wins the election at once.
@@ -281,7 +281,7 @@ class EventRaft(ProductionRaft):
     def _become_leader_locked(self) -> None:
         for progress in self.progress_of:
             progress.begin_term(time.monotonic())
-        # Before the new role is told: whoever counts failovers asks whether there was a leader before.
+        # Report the win before the new role: a listener that counts failovers checks whether there was a leader before.
         self.leadership.won(self.me, self.current_term, self.leader_heard_at)
         super()._become_leader_locked()
         self._reset_election_timer_locked()  # a candidate's deadline may be far off
@@ -311,12 +311,15 @@ class EventRaft(ProductionRaft):
     # -------------------------------------------------------------- giving up the lead
 
     def successors(self) -> list[int]:
-        """The other voters that this leader reaches, unless they are sick."""
+        """Returns the voters that could take over from this leader: those that are connected and not sick."""
         voters = (peer for peer in self.membership.voters if peer != self.me)
         return [peer for peer in voters if self.transport.is_connected(peer) and not self.progress_of[peer].is_sick]
 
     def hand_over(self) -> bool:
-        """Begins a transfer to the first voter that catches up. False: this server does not lead, or there is none."""
+        """Begins to transfer leadership to the first voter that catches up.
+
+        Returns False if this server does not lead, or has no possible successor.
+        """
         with self.mu:
             if self.role is not Role.LEADER or self.killed or not self.successors():
                 return False
@@ -333,21 +336,21 @@ class EventRaft(ProductionRaft):
         return TimeoutNowReply(self.current_term) if self.is_sick else super().timeout_now(args)
 
     def _hand_over_locked(self, target: int) -> None:
-        """Unlike in `ProductionRaft`, writes go on until `target` has caught up."""
+        """Begins a transfer to `target`. Unlike in `ProductionRaft`, writes go on until `target` has caught up."""
         if self._may_lead_locked():
             self._begin_catch_up_locked(target)
-        else:  # it has just committed its removal, so the voter that has most of the log has caught up
+        else:  # this leader has just committed its own removal, so the voter with the longest log has caught up
             super()._hand_over_locked(max(self.successors(), key=self.match_index.__getitem__, default=target))
 
     def _begin_catch_up_locked(self, target: int | None) -> None:
         deadline = time.monotonic() + max(CATCH_UP_SECONDS, self.election_timeout[1])
         if self.transfer_target is None:
             self.catch_up = CatchUp(target, self._propose_locked(None), deadline)
-        elif target != self.transfer_target:  # a new entry would cost that one its election; wait for its end
+        elif target != self.transfer_target:  # a new entry would cost the current target its election; wait for that
             self.catch_up = CatchUp(target, self.log.last_index, deadline)
 
     def _check_catch_up_locked(self, catch_up: CatchUp, peer: int, now: float) -> None:
-        """`peer` has answered. If it is the successor and keeps up, writes stop and it takes over."""
+        """Advances the catch-up after a reply from `peer`. If it is the successor and keeps up, hands over to it."""
         catch_up.committed(self.commit_index, now)
         if now > catch_up.deadline:
             self.catch_up = None
@@ -361,7 +364,7 @@ class EventRaft(ProductionRaft):
     # -------------------------------------------------------------- interface to the service
 
     def propose(self, command: bytes | None) -> tuple[int, int] | None:
-        """As `start`: (index, term) of the entry, or None from a server that does not lead or is handing over."""
+        """Appends `command` and returns its (index, term). Returns None if not the leader, or while handing over."""
         with self.mu:
             if self.role is not Role.LEADER or self.killed or self.transfer_target is not None:
                 return None
@@ -374,25 +377,25 @@ class EventRaft(ProductionRaft):
         return index
 
     def read(self, callback: Callback) -> None:
-        """Calls back with an index, as `read_index` returns it, or with None."""
+        """Confirms leadership, and calls `callback` with the read index (see `read_index`), or with None on failure."""
         with self.mu:
             self.reads.waiting.append(callback)
             self.reads.begin_locked()
 
     async def confirmed_index(self) -> int | None:
-        """As `read`, but returns the index."""
+        """Like `read`, but waits for the read index and returns it."""
         done: asyncio.Future[int | None] = self.loop.create_future()
         self.read(done.set_result)
         return await asyncio.shield(done)
 
     def lease_read(self) -> int | None:
-        """See `ProductionRaft.lease_read`. Messages sent before the machine slept give no lease after it."""
+        """Like `ProductionRaft.lease_read`, but a lease from before the machine was suspended does not count."""
         with self.mu:
             may_trust = self.reads.may_trust_lease_locked()
         return super().lease_read() if may_trust else None
 
     def replace_snapshot(self, index: int, file: SnapshotFile) -> None:
-        """As `snapshot`, but `file` also takes the place of a snapshot with the same index."""
+        """Like `snapshot`, but `file` also replaces an existing snapshot with the same index."""
         self.snapshot(index, file)  # type: ignore[arg-type]
         with self.mu:
             if index == self.log.last_included_index and self.snapshot_data is not file:
@@ -400,7 +403,7 @@ class EventRaft(ProductionRaft):
                 self._save_locked(file)
 
     def next_to_apply(self) -> list[Any] | None:
-        """What the service is to apply next, as `ApplyMsg`s; None if there is nothing yet."""
+        """Returns the `ApplyMsg`s that the service must apply next, or None if there are none yet."""
         if self.killed or not (self.snapshot_pending or self.last_applied < self.commit_index):
             return None
         if self.snapshot_pending and not self.snapshot_save.done():
@@ -414,16 +417,16 @@ class EventRaft(ProductionRaft):
         self.reads.begin_locked()  # reads may have waited for the first entry of a new leader
 
     def _own_match_locked(self) -> int:
-        """Its own entries count once they are durable (thesis §10.2.1)."""
+        """Returns the leader's own match index. Its entries count only once they are durable (thesis §10.2.1)."""
         return self.durable_index
 
     # -------------------------------------------------------------- requests of other servers
 
     def on_request(self, peer: int, payload: bytes, reply_to: Callable[[bytes], object]) -> None:
-        """`peer` has sent a request; `reply_to` is called with the reply once what it promises is durable.
+        """Handles an encoded request from `peer`. Calls `reply_to` with the reply, once what it promises is durable.
 
         Raises:
-            CodecError, KeyError: it is no request of Raft's.
+            CodecError, KeyError: the payload is not a Raft request.
         """
         args, began = decode(payload), time.monotonic()
         self.listeners.tell("request_received", peer, args, len(payload))
@@ -439,10 +442,10 @@ class EventRaft(ProductionRaft):
             self.service.fail(error)
 
     def receive(self, args: Any, reply_to: Callable[[bytes], object]) -> None:
-        """Handles a request by the method that the lab's network would call, and replies once that may be said.
+        """Passes a decoded request to its RPC handler. Calls `reply_to` once what the reply promises is durable.
 
         Raises:
-            KeyError: it is no request of Raft's.
+            KeyError: `args` is not a Raft request.
         """
         reply = getattr(self, self.methods[type(args)].partition(".")[2])(args)
         promised = self.latest_save
@@ -468,7 +471,7 @@ class EventRaft(ProductionRaft):
             self.loop.call_soon(self._flush)
 
     def _flush(self) -> None:
-        """Sends all that is due."""
+        """Sends all requests that are due, and sets a timer for the next ones."""
         self._flush_is_due = False
         if self._flush_timer is not None:
             self._flush_timer.cancel()
@@ -486,14 +489,14 @@ class EventRaft(ProductionRaft):
             self._flush_timer = self.loop.call_later(max(min(talks) - now, 0.001), self._flush)
 
     def _due_locked(self, peer: int, now: float) -> Any:
-        """What is to be sent to `peer` now, if anything."""
+        """Returns the request that is due to be sent to `peer` now, or None."""
         progress, leads = self.progress_of[peer], self.role is Role.LEADER
         if leads and len(progress.flights) >= MOST_IN_FLIGHT:
             self.next_send[peer] = now + self.timing.heartbeat
             return None
         is_successor = peer == self.transfer_target and self.match_index[peer] == self.log.last_index
         if self.next_send[peer] <= now and (is_successor or not leads):
-            request = self._request_locked(peer)  # for a vote, or the order to start an election
+            request = self._request_locked(peer)  # a request for a vote, or TimeoutNow
             self.next_send[peer] = now + self.timing.vote_retry
             return request
         first = self.next_index[peer]
@@ -506,7 +509,7 @@ class EventRaft(ProductionRaft):
                 self.next_index[peer] = first + len(entries)
                 return self._append_request_locked(first - 1, entries)
             if self.reads.round is None:
-                # It is due because of entries for which there is no room: that is no reason for a heartbeat.
+                # The peer is due only because of entries that do not fit. Do not send an early heartbeat instead.
                 self.next_send[peer] = max(self.next_send[peer], progress.asked_at + self.timing.heartbeat)
         if self.next_send[peer] > now:
             return None
@@ -515,14 +518,14 @@ class EventRaft(ProductionRaft):
         return self._append_request_locked(known if known >= self.log.last_included_index else 0, [])
 
     def _fits_window(self, progress: Progress, first: int) -> bool:
-        """Whether the append from index `first` on fits into a peer's share of `window_bytes`. A single one does."""
+        """Whether an append from index `first` fits the peer's share of `window_bytes`. A lone append always fits."""
         if not progress.flights or first <= self.log.last_included_index or not (taken := progress.bytes_in_flight):
             return True
         size = size_of(self.log.entries_up_to(first, MAX_BATCH, MOST_APPEND_BYTES))
         return (taken + size) * len(self.others) <= self.window_bytes
 
     def _append_request_locked(self, prev_log_index: int, entries: list[LogEntry]) -> AppendEntriesArgs:
-        # Index 0 has term 0 in every log, so that a server about which nothing is known can be asked about it.
+        # Index 0 has term 0 in every log, so a heartbeat can use it for a peer whose log is unknown.
         term = self.log.term_at(prev_log_index) if prev_log_index else 0
         return AppendEntriesArgs(self.current_term, self.me, prev_log_index, term, entries, self.commit_index)
 
@@ -537,7 +540,7 @@ class EventRaft(ProductionRaft):
             return
         sequence = next(self._sequences)
         progress.sent(sequence, request, now)
-        # It waits only for the term and the vote that it speaks of; entries may leave before they are durable.
+        # The request waits only for its term and vote to be durable. Entries may be sent before they are durable.
         self.hard_state_save.then(partial(self._send, peer, sequence, request))
 
     def _send(self, peer: int, sequence: int, request: Any) -> None:
@@ -546,7 +549,7 @@ class EventRaft(ProductionRaft):
         self.transport.send(peer, sequence, payload)
 
     def on_reply(self, peer: int, sequence: int, payload: bytes) -> None:
-        """`peer` has answered request `sequence`."""
+        """Handles the reply of `peer` to the request with the number `sequence`."""
         self.listeners.tell("reply_received", peer, len(payload))
         progress, now = self.progress_of[peer], time.monotonic()
         flight = progress.answered(sequence, now)
@@ -563,8 +566,8 @@ class EventRaft(ProductionRaft):
                 if not reply.success:
                     if self._has_lost_its_log_locked(peer, request):
                         return
-                    # What was sent after it will be refused too, before anything new is sent. The rule for refusals
-                    # expects that nothing was in flight.
+                    # The appends sent after this one will be refused too, before anything new is sent. Set next_index
+                    # back, because the base class handles a refusal as if nothing else were in flight.
                     progress.doubted()
                     self.next_index[peer] = request.prev_log_index + 1
                 elif request.entries:
@@ -579,13 +582,14 @@ class EventRaft(ProductionRaft):
                 self._send_now_locked(peer)  # its log may be complete now, and writes wait
 
     def _has_lost_its_log_locked(self, peer: int, request: AppendEntriesArgs) -> bool:
-        """Whether `peer` refuses what it has acknowledged in this term: its disk has been emptied or put back.
+        """Whether `peer` refuses entries that it acknowledged in this term, because its disk was emptied or rolled
+        back.
 
-        No message can mend that, and asking again at once would go on for ever.
+        No message can repair that, and immediate retries would go on for ever.
         """
         if self.role is not Role.LEADER or request.prev_log_index > self.match_index[peer]:
             return False
-        if peer in self.membership.learners:  # nothing rests on what it had, so it may begin again
+        if peer in self.membership.learners:  # no commit depends on a learner's log, so it may start again
             self.match_index[peer] = 0
             return False
         if not self.progress_of[peer].has_lost_log:
@@ -599,7 +603,7 @@ class EventRaft(ProductionRaft):
         return True
 
     def on_disconnected(self, peer: int) -> None:
-        """The stream to `peer` is gone, and with it all that was in flight."""
+        """Handles the loss of the stream to `peer`. All requests in flight to it count as lost."""
         self.listeners.tell("peer_connected", peer, False)
         progress, now = self.progress_of[peer], time.monotonic()
         for flight in progress.flights.values():
@@ -607,17 +611,17 @@ class EventRaft(ProductionRaft):
         with self.mu:
             progress.flights.clear()
             progress.doubted()
-            progress.has_lost_log = False  # it may come back with what it had
+            progress.has_lost_log = False  # the peer may come back with its log restored
             self.next_index[peer] = min(self.next_index[peer], self.match_index[peer] + 1)
 
     def on_connected(self, peer: int) -> None:
-        """There is a new stream to `peer`."""
+        """Handles a new stream to `peer`, by sending it what is due."""
         self.listeners.tell("peer_connected", peer, True)
         with self.mu:
             self._send_now_locked(peer)
 
     def on_snapshot_sent(self, peer: int, request: InstallSnapshotArgs, payload: bytes | None) -> None:
-        """`peer` has answered, or (None) has not."""
+        """Handles the reply of `peer` to a snapshot. `payload` is None if no reply came."""
         progress = self.progress_of[peer]
         seconds = time.monotonic() - progress.snapshot_sent_at
         self.listeners.tell("request_ended", peer, request, payload is not None, seconds)
@@ -626,6 +630,6 @@ class EventRaft(ProductionRaft):
             progress.state = State.PROBE
         with self.mu:
             if payload is not None:
-                self.sent_at[peer] = self.heard_at[peer]  # the snapshot was long on its way: it proves nothing newer
+                self.sent_at[peer] = self.heard_at[peer]  # a snapshot travels long: its reply proves no recent contact
                 self._handle_reply_locked(peer, request, decode(payload))
             self._send_now_locked(peer)

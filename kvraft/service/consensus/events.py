@@ -1,4 +1,4 @@
-"""The events of a node, for those who watch it: metrics, status pages, tests with faults.
+"""The events that a node reports to its observers, such as metrics, status pages and tests that inject faults.
 
     node.listeners.append(MyListener())
 
@@ -18,14 +18,12 @@ log = logging.getLogger("kvraft")
 
 
 class SaveTimes(NamedTuple):
-    """When one fsync, and the saves that it made durable, took place; in time.monotonic() seconds.
+    """The timing of one fsync and of the saves that it made durable, in time.monotonic() seconds.
 
     Attributes:
-        handed: when each save was handed to the disk's thread.
+        handed: when each save was handed to the writer thread.
         taken: when that thread began to write them.
-        acknowledged: when those who waited for them were told.
-        fsync_seconds: how long the fsync alone took.
-        begins_log: whether a new log file was begun, without the entries that a snapshot holds.
+        acknowledged: when the callbacks that waited for them had been called.
     """
 
     handed: Sequence[float]
@@ -36,19 +34,19 @@ class SaveTimes(NamedTuple):
 
 
 class Listener:
-    """Does nothing. A subclass overrides the methods of the events that it wants to hear of."""
+    """The base class for observers of a node. Its methods do nothing: override those of the events that you need."""
 
     def role_changed(self, role: str, term: int, leader: int | None) -> None:
         """The node's role ("follower", "candidate", "leader"), its term or the leader that it knows has changed."""
 
     def members_changed(self) -> None:
-        """Another membership is in force, or the one in force has been committed; see `Node.members`."""
+        """A new membership has taken effect, or the current one has been committed. See `Node.members`."""
 
     def committed(self, index: int) -> None:
         """The node knows that all entries up to `index` are committed."""
 
     def applied(self, index: int, operations: int) -> None:
-        """The store has applied entry `index`, which held so many operations."""
+        """The store has applied entry `index`. `operations` is the number of operations in it."""
 
     def election_started(self, term: int) -> None:
         """The node starts an election in `term`."""
@@ -56,18 +54,18 @@ class Listener:
     def election_won(self, term: int, seconds: float, leaderless: float) -> None:
         """The node leads in `term`.
 
-        seconds: since it began to ask for votes or pre-votes.
-        leaderless: since it last heard from a leader, or led.
+        seconds: the time since it began to ask for votes or pre-votes.
+        leaderless: the seconds since it last heard from a leader, or was the leader.
         """
 
     def batch_proposed(self, index: int, operations: int) -> None:
-        """This leader has appended entry `index`, with so many operations, to its log."""
+        """This leader has appended entry `index` to its log. `operations` is the number of operations in it."""
 
     def saved(self, saves: int, size: int, seconds: float) -> None:
         """One fsync has made `saves` saves durable, `size` bytes in all."""
 
     def save_timed(self, times: SaveTimes) -> None:
-        """The times of the saves that the last `saved` told of."""
+        """Follows each `saved` event, with the detailed timing of the same saves."""
 
     def request_sent(self, peer: int, request: Any, size: int) -> None:
         """A request of Raft (a message of raft/messages.py) is sent to `peer`. It has `size` bytes."""
@@ -76,66 +74,64 @@ class Listener:
         """A reply has come from `peer`. It has `size` bytes."""
 
     def request_ended(self, peer: int, request: Any, is_answered: bool, seconds: float) -> None:
-        """A request to `peer` has been answered, or was lost with its stream, so many seconds after it was sent.
+        """A request to `peer` has been answered, or was lost with its stream. It was sent `seconds` ago.
 
         A request for votes that is answered after the election is not reported.
         """
 
     def request_received(self, peer: int, request: Any, size: int) -> None:
-        """A request of Raft has come from `peer`. It has `size` bytes; 0: a snapshot, see `snapshot_ended`."""
+        """A request of Raft has come from `peer`, with `size` bytes. For a snapshot that is 0; see `snapshot_ended`."""
 
     def request_handled(self, peer: int, request: Any, size: int, seconds: float) -> None:
-        """The reply to a request of `peer`, `size` bytes, can be sent, so many seconds after the request came."""
+        """The reply to a request from `peer` is ready to send. It has `size` bytes, and took `seconds` to produce."""
 
     def peer_connected(self, peer: int, is_connected: bool) -> None:
         """The stream to `peer` has been opened, or is lost."""
 
     def operations_done(self, kind: str, err: str, count: int, seconds: float) -> None:
-        """`count` operations of a client, "get"s or "put"s, are answered with `err`. Each took so many seconds here."""
+        """`count` operations of `kind` "get" or "put" were answered with `err`. Each spent `seconds` in this node."""
 
     def reads_confirmed(self, mode: str, gets: int, seconds: float) -> None:
-        """So many gets may be answered: a majority confirmed the leader ("index"), or its lease did ("lease")."""
+        """Leadership was confirmed for a number of `gets`, by a majority (`mode` "index") or the lease ("lease")."""
 
     def snapshot_began(self, kind: str, peer: int | None) -> None:
         """The node begins to take a snapshot ("take"), to send one to `peer`, or to receive one from it ("install")."""
 
     def snapshot_ended(self, kind: str, peer: int | None, size: int, seconds: float) -> None:
-        """What `snapshot_began` told of has ended, successfully or not. `size` is 0 if it is not known."""
+        """The work that `snapshot_began` announced has ended, successfully or not. `size` is 0 if it is not known."""
 
     def snapshot_taken(self, index: int, size: int, seconds: float) -> None:
-        """The snapshot of the store at `index` is on the disk, in `size` bytes, and the log has been cut."""
+        """The snapshot of the store at `index` is on the disk, in `size` bytes, and the log has been compacted."""
 
     def snapshot_installed(self, index: int, size: int) -> None:
         """The leader's snapshot, up to `index`, has replaced the state of this node."""
 
     def client_connected(self, streams: int) -> None:
-        """A client's stream was opened or closed; so many are open now."""
+        """A client's stream was opened or closed. `streams` is the number that are open now."""
 
     def client_bytes(self, received: int, sent: int) -> None:
-        """Messages of so many bytes have come from a client, or are about to be sent to one."""
+        """`received` bytes have come from a client, or `sent` bytes are about to be sent to one."""
 
     def call_refused(self, caller: str, code: str) -> None:
-        """The call of a "client" or a "peer" was refused, with the gRPC status of this name."""
+        """A call was refused. `caller` is "client" or "peer", and `code` is the name of the gRPC status."""
 
     def failed(self, error: BaseException) -> None:
         """The node cannot go on, and stops."""
 
 
 class Listeners:
-    """The listeners of one node. A listener that does not override the method of an event costs that event nothing."""
+    """The listeners of one node. An event skips the listeners that do not override its method, at no cost."""
 
     def __init__(self, listeners: Iterable[Listener] = ()) -> None:
         self._listeners = list(listeners)
-        # The methods to call at each event, for the events that there have been.
+        # A cache of the methods to call for each event.
         self._hear: dict[str, list[Callable[..., None]]] = {}
 
     def append(self, listener: Listener) -> None:
-        """Adds `listener`, which hears of all events from now on."""
         self._listeners.append(listener)
         self._hear = {}
 
     def remove(self, listener: Listener) -> None:
-        """Removes `listener`. Raises: ValueError: it is not one of them."""
         self._listeners.remove(listener)
         self._hear = {}
 
@@ -146,14 +142,14 @@ class Listeners:
         return len(self._listeners)
 
     def hear(self, event: str) -> list[Callable[..., None]]:
-        """The methods that `tell` would call at `event`. If there are none, its arguments need not be worked out."""
+        """Returns the listeners' methods for `event`. If there are none, the caller need not compute the arguments."""
         methods = self._hear.get(event)
         if methods is None:
             methods = self._hear[event] = self._that_hear(event)
         return methods
 
     def tell(self, event: str, *arguments: Any) -> None:
-        """Calls the method `event` of each listener."""
+        """Calls the method named `event` on each listener, and logs any exception."""
         for method in self.hear(event):
             try:
                 method(*arguments)

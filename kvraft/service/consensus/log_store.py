@@ -1,12 +1,12 @@
-"""A node's stable storage: term, vote and log, of which each save writes only the changes, and snapshots in files.
+"""A node's stable storage: term, vote and log, which are saved incrementally, and snapshot files.
 
     save(change) ─┐                              one record, one fsync, for all pending changes
     save(change) ─┼─> pending ──> writer thread ─────────────────────────> log ──> all of them are durable, in order
     save(change) ─┘
 
 The directory holds a `labrpc.storage.durable_log`. The lab's `DiskPersister` writes the whole raft state with each
-save; here a save costs what it adds. When the log has grown past its limit, a save with a snapshot replaces it with a
-new one that holds the snapshot's place and the entries after it.
+save; here a save writes only its changes. When the log has grown past its limit, a save with a snapshot replaces it
+with a new log that holds the snapshot's index and term, and the entries after it.
 """
 
 # Annotations are evaluated here: msgspec would look up their names in sys.modules, which is not a simulated host's.
@@ -32,21 +32,21 @@ from raft.membership import Membership
 __all__ = ["FORMAT_TEXT", "Change", "Contents", "LogStore", "Save", "SnapshotFile"]
 
 LOG_LIMIT = 4 << 20
-"""Bytes of log after which a save with a snapshot begins a new log."""
+"""Once the log file is larger than this many bytes, a save with a snapshot begins a new file."""
 
 FORMAT_TEXT = b"kvraft node, format 1\n"
 
 _PIECE = 1 << 20
 _ENTRIES_A_RECORD = 20_000
 _MOST_UNSYNCED = 32 << 20
-"""Bytes of a snapshot between two fsyncs, so that a large one does not look like a hung disk."""
+"""A snapshot is synced after this many bytes, so that one long fsync does not look like a hung disk."""
 
 
 class Change(NamedTuple):
     """The changes that one save makes durable: the hard state, and how the log differs from the last save.
 
     The old entries after `last_included_index` and before `first_index` stay. `entries` follow them.
-    `membership` is that of a new snapshot, unless it is the one that the cluster began with.
+    `membership` is set only with a new snapshot, and only if it differs from the one that the cluster began with.
     """
 
     term: int
@@ -59,7 +59,7 @@ class Change(NamedTuple):
 
 
 class SnapshotFile(NamedTuple):
-    """A snapshot on the disk, complete and durable. It is in force once a save names it."""
+    """A complete, durable snapshot file. It is in force, as the node's current snapshot, once a save refers to it."""
 
     path: str
     ref: wal.SnapshotRef
@@ -68,7 +68,7 @@ class SnapshotFile(NamedTuple):
         return self.ref.length
 
     def pieces(self, size: int = _PIECE) -> Iterable[bytes]:
-        """Yields the contents, `size` bytes at a time. They may be trusted only once the last has been read.
+        """Yields the contents, `size` bytes at a time. Their checksum is verified only after the last piece.
 
         Raises:
             wal.DiskCorruption: the file is missing, or does not hold what was written.
@@ -77,7 +77,7 @@ class SnapshotFile(NamedTuple):
         return checked_snapshot(self.path, self.ref, self._read(size))
 
     def check(self) -> None:
-        """Reads the whole file. Raises: as `pieces`."""
+        """Reads the whole file to verify it. Raises the same errors as `pieces`."""
         for _ in self.pieces():
             pass
 
@@ -88,7 +88,7 @@ class SnapshotFile(NamedTuple):
 
 
 class Save:
-    """A save that may still be pending. Only the thread that the store delivers to may use it."""
+    """A future for one save, which is done once the save is durable. Only the `LogStore`'s own thread may use it."""
 
     __slots__ = ("callbacks", "handed_at", "is_done", "number")
 
@@ -99,15 +99,10 @@ class Save:
         self.callbacks: list[Callable[[], object]] = []
 
     def done(self) -> bool:
-        """Whether it is durable."""
         return self.is_done
 
     def result(self, timeout: float | None = None) -> None:
-        """For code that must not wait.
-
-        Raises:
-            TimeoutError: the save is pending.
-        """
+        """Checks, without waiting, that the save is durable. Raises TimeoutError if it is still pending."""
         if not self.is_done:
             raise TimeoutError("the save is pending; add a callback to it")
 
@@ -120,7 +115,7 @@ class Save:
 
 
 def _encode(changes: list[Change]) -> bytes:
-    """A change without a membership has no such field, so that it is in format 1."""
+    """Encodes `changes` as a log record. An absent membership is left out, so that the record stays in format 1."""
     return msgspec.msgpack.encode([change if change.membership else change[:-1] for change in changes])
 
 
@@ -128,11 +123,11 @@ _decode = msgspec.msgpack.Decoder(list[Change]).decode
 
 
 class Contents:
-    """What the records of a log add up to.
+    """The state that results from replaying the records of a log.
 
     Attributes:
         snapshot: the snapshot in force, or None.
-        dropped: bytes of a record that a crash cut short. The save had not been acknowledged.
+        dropped: the size in bytes of a last record that a crash cut short. Its save had not been acknowledged.
     """
 
     def __init__(self) -> None:
@@ -146,7 +141,7 @@ class Contents:
         self.dropped = 0
 
     def replay(self, records: list[wal.Recovered], path_of: Callable[[str], str]) -> None:
-        """Takes in all records of a log. `path_of` returns the path of a file in the log's directory."""
+        """Applies all records of a log to this state. `path_of` returns the path of a file in the log's directory."""
         for record in records:
             for change in _decode(record.raft_state):
                 self._replay(change)
@@ -168,22 +163,24 @@ class Contents:
 
 
 class LogStore(Contents):
-    """The opened directory and its writer thread. One thread uses the store; any thread may call `write_snapshot`.
+    """Saves Raft's state in a directory, on a writer thread.
+
+    Only one thread, "the store's thread", may use it. Any thread may call `write_snapshot` and `close`.
 
     Args:
         directory: created if it is missing; an empty one is a fresh start.
-        deliver: may be called from any thread. It calls its argument, a function, on the store's thread, in order.
+        deliver: schedules a function on the store's thread, in order. It may be called from any thread.
         on_failure: called on the store's thread, with the OSError, if a save fails. No save is accepted or acknowledged
             after that.
         on_commit: called on the writer thread after each fsync with (saves, bytes, seconds, times). `times` lacks the
             time of the acknowledgement.
         files: replaces the directory, for tests.
-        least_records: what `records` is known to have been.
-        calls: lists the store's calls of the file system while they are under way.
+        least_records: how many records the log is known to have had.
+        calls: tracks the store's file system calls while they are under way.
 
-    While the directory or the log is not in its place, saves wait; see `WatchedFiles`.
+    While the directory or the log is moved or deleted, saves wait; see `WatchedFiles`.
 
-    The attributes of `Contents` are those found at opening; only `snapshot` follows later saves.
+    The attributes of `Contents` keep the values found at opening. Only `snapshot` is updated by later saves.
 
     Raises:
         UsageError: another process has the directory open, it holds something else or another version, or the log has
@@ -221,7 +218,7 @@ class LogStore(Contents):
             self._release()
             raise
         self.records = self._log.records
-        """How many records were durable at opening or, after `close`, then. It never goes down in a directory."""
+        """The number of durable records, counted at opening and at `close`. It never decreases for a directory."""
 
         self._work = threading.Condition()
         # The saves that the writer has not taken yet, their changes, and the snapshot that the last of them names.
@@ -244,10 +241,10 @@ class LogStore(Contents):
     def save(
         self, change: Change, snapshot: SnapshotFile | None, rest: Sequence[tuple[int, bytes | None]] | None = None
     ) -> Save:
-        """Hands `change` to the disk. `snapshot`, unless it is None, is in force from then on.
+        """Queues `change` for the writer thread. If `snapshot` is not None, it is in force from this save on.
 
-        `rest` may be given with a snapshot: all entries of the log after it. If the log has grown too long, a new log
-        begins with them.
+        `rest` may be given with a snapshot, and holds all log entries after the snapshot. If the log file has grown too
+        long, a new file begins with them.
         """
         self._saves += 1
         save = Save(self._saves)
@@ -265,7 +262,7 @@ class LogStore(Contents):
         return save
 
     def write_first(self, name: str, write: Callable[[], object]) -> None:
-        """Has the writer call `write`, for the file `name`, before any later save. If that raises, the store fails."""
+        """Has the writer thread call `write` for the file `name`, before any later save. An error fails the store."""
         self._add_chore(lambda: self._files.in_folder(f"writing {name}", write))
 
     def probe(self, on_missing: Callable[[SnapshotFile, Exception], object]) -> None:
@@ -319,7 +316,7 @@ class LogStore(Contents):
 
     @contextlib.contextmanager
     def _directory(self) -> Iterator[None]:
-        """Held while a thread other than the writer changes names in the directory.
+        """Locks the directory, so that a thread other than the writer can create, rename or remove a file.
 
         Raises:
             OSError: the store has been closed, and the directory may belong to another one.
@@ -336,11 +333,10 @@ class LogStore(Contents):
 
     @property
     def log_bytes(self) -> int:
-        """Size of the log's file."""
         return self._log.size
 
     def close(self) -> None:
-        """Makes all saves durable and gives the directory back. Any thread may call it, also twice."""
+        """Makes all saves durable and unlocks the directory. Any thread may call it, and more than once."""
         with self._work:
             self._closed = True
             self._work.notify()
@@ -404,7 +400,7 @@ class LogStore(Contents):
         return self._log.append(payload)
 
     def _settle(self, has_old_snapshots: bool) -> None:
-        """Does what nobody waits for: confirms the last record and removes older snapshots."""
+        """Does the work that no save waits for: writes the last record's confirmation, and removes older snapshots."""
         self._log.confirm()
         if has_old_snapshots:
             self._log.remove_other_snapshots(below=self._log.snapshot.number)  # a higher one may be being written
@@ -417,7 +413,7 @@ class LogStore(Contents):
     # -------------------------------------------------------------- opening
 
     def _records(self) -> Iterator[bytes]:
-        """What a new log begins with: everything that was found, in records of a limited size."""
+        """Yields the first records of a new log file: the whole recovered state, split into records of limited size."""
         first = self.last_included_index + 1
         for start in range(0, max(len(self.entries), 1), _ENTRIES_A_RECORD):
             part = self.entries[start : start + _ENTRIES_A_RECORD]

@@ -16,7 +16,7 @@ _ENTRY_BYTES = 16
 
 
 class RecordedLog(Log):
-    """A `Log` that is saved in parts: a save holds what has changed since the one before.
+    """A `Log` that is saved incrementally: each save holds only the changes since the previous save.
 
     Attributes:
         size: about how many bytes its entries take on the disk.
@@ -34,7 +34,7 @@ class RecordedLog(Log):
     def from_saved(
         cls, last_included_index: int, last_included_term: int, entries: list[tuple[int, bytes | None]]
     ) -> RecordedLog:
-        """The log with these entries, pairs of term and command. They count as saved."""
+        """Builds a log from saved `entries`, which are (term, command) pairs. They are marked as saved."""
         log = cls(last_included_index, last_included_term)
         log._entries = [LogEntry(term, command) for term, command in entries]
         log._encoded = [command or b"" for _, command in entries]
@@ -72,13 +72,13 @@ class RecordedLog(Log):
         return found
 
     def take_unsaved(self) -> tuple[int, list[tuple[int, bytes | None]]]:
-        """The first index whose entry is not on the disk, and all entries from there on. They count as saved now."""
+        """Returns the index of the first unsaved entry and all entries from there on, and marks them as saved."""
         first = max(self._unsaved_from, self.first_index)
         self._unsaved_from = self.last_index + 1
         return first, self.saved_form(first)
 
     def saved_form(self, first: int) -> list[tuple[int, bytes | None]]:
-        """The entries from `first` on, in the form that `from_saved` takes."""
+        """Returns the entries from index `first` on, as the (term, command) pairs that `from_saved` takes."""
         return [(entry.term, entry.command) for entry in self.entries(first, len(self._entries))]
 
     def _bytes_between(self, first: int, last: int) -> int:

@@ -1,10 +1,10 @@
-"""What a server knows of its stream to one peer, and how much it may send there. Pure: no lock, no clock.
+"""Flow control for one peer: the requests in flight, and how many more may be sent. Pure: no lock, no clock.
 
     PROBE --an append with entries succeeds--> REPLICATE --a refusal, a lost stream, a new term--> PROBE
     either --the next entry is in the snapshot--> SNAPSHOT --it has arrived, or is lost--> PROBE
 
-The states are those of etcd's tracker/progress.go. Deviation: next_index, match_index and the times that the rules of
-`raft/` read stay in those rules' lists.
+The states are those of etcd's tracker/progress.go. Deviation: next_index, match_index and the timestamps that the code
+in `raft/` reads stay in that code's lists.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from raft.messages import AppendEntriesArgs, LogEntry
 __all__ = ["WINDOW", "Flight", "Progress", "State", "size_of"]
 
 WINDOW = 16
-"""Most appends in flight to one peer."""
+"""The most appends in flight to one peer."""
 
 
 def size_of(entries: Iterable[LogEntry]) -> int:
-    """The bytes of the commands in `entries`."""
+    """Returns the total size of the commands in `entries`, in bytes."""
     return sum([len(entry.command or b"") for entry in entries])
 
 
 class State(enum.IntEnum):
-    """The value is the window: entries are sent only while fewer appends with entries are in flight."""
+    """A peer's replication state. Its value is the window: how many appends with entries may be in flight."""
 
     SNAPSHOT = 0
     PROBE = 1
@@ -44,31 +44,31 @@ class Flight(NamedTuple):
 
 
 class Progress:
-    """One peer. Its stream is given up when it has owed an answer for `silence` seconds."""
+    """The replication state of one peer. Its stream times out when a reply is outstanding for `silence` seconds."""
 
     def __init__(self, silence: float, now: float) -> None:
-        # For how long it may be silent at first, and now.
+        # The initial timeout for a reply, and the current one, which doubles after each timeout.
         self._silence = self._patience = silence
-        # When the latest request, and the latest snapshot, was sent to it.
+        # When the latest request, and the latest snapshot, was sent to the peer.
         self.asked_at = self.snapshot_sent_at = 0.0
         self.begin_term(now)
 
     def begin_term(self, now: float) -> None:
-        """Forgets what a newly elected leader cannot rely on."""
+        """Resets the state that a newly elected leader cannot rely on."""
         self.state = State.PROBE
         # The requests in flight, by sequence number.
         self.flights: dict[int, Flight] = {}
-        # Since when it has owed an answer; if it owes none, when it last answered.
+        # Since when the peer has owed a reply. If it owes none, when it last replied.
         self.answered_at = now
-        # Whether it has lost what it acknowledged in this term. Then it gets nothing but heartbeats.
+        # Whether the peer has lost entries that it acknowledged in this term. Then it gets only heartbeats.
         self.has_lost_log = False
-        # Whether its latest acknowledgement said that its disk is sick.
+        # Whether the peer's latest acknowledgement reported a sick disk.
         self.is_sick = False
 
     def has_room(self) -> bool:
         """Whether entries, or a snapshot in their place, may be sent now.
 
-        Heartbeats take no room: while reads keep coming, one is always in flight.
+        Heartbeats do not count against the window, because one is always in flight while reads keep coming.
         """
         taken = len(self.flights)
         if taken >= self.state:
@@ -77,7 +77,6 @@ class Progress:
 
     @property
     def bytes_in_flight(self) -> int:
-        """The size of the commands in all unanswered appends."""
         return sum(flight.size for flight in self.flights.values())
 
     def sent(self, sequence: int, request: Any, now: float) -> None:
@@ -89,27 +88,27 @@ class Progress:
         )
 
     def answered(self, sequence: int, now: float) -> Flight | None:
-        """The request that has been answered; None if it was forgotten."""
+        """Records the reply to request `sequence`. Returns its flight, or None if it is no longer tracked."""
         flight = self.flights.pop(sequence, None)
         if flight is not None:
             self.answered_at, request = now, flight.request
-            # A heartbeat is quick on a slow link, too.
+            # Only a fast append with entries resets the timeout: a heartbeat is fast even on a slow link.
             if now - flight.sent_at < self._silence and isinstance(request, AppendEntriesArgs) and request.entries:
                 self._patience = self._silence
         return flight
 
     def matched(self) -> None:
-        """It has accepted entries."""
+        """Records that the peer has accepted entries, which ends probing."""
         if self.state is State.PROBE:
             self.state = State.REPLICATE
 
     def doubted(self) -> None:
-        """It has refused an append, or appends were lost. A snapshot goes on: it has a stream of its own."""
+        """Goes back to probing, after a refusal or lost appends. A snapshot goes on, since it has its own stream."""
         if self.state is State.REPLICATE:
             self.state = State.PROBE
 
     def gives_up(self, now: float) -> bool:
-        """Whether it has been silent for too long. If so, it may take twice as long next time."""
+        """Returns whether the peer's replies have timed out. If so, restarts the timeout at twice its length."""
         if not self.flights or now - self.answered_at <= self._patience:
             return False
         self.answered_at, self._patience = now, min(2 * self._patience, LONGEST_SILENCE)

@@ -1,8 +1,8 @@
-"""Reads without the log on an event loop (thesis §6.4): one round of messages confirms the leader to many reads.
+"""Reads that bypass the log (thesis §6.4). One round of messages confirms the leadership for many reads.
 
     read, read, read --> one message to a majority --> its answers --> all three get the index that was committed
 
-The lease is Raft's, with one addition: it does not hold after the machine has slept.
+The lease is that of `ProductionRaft`, except that it becomes invalid when the machine is suspended.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from raft.rules import majority
 __all__ = ["Callback", "ReadRounds"]
 
 SHORTEST_SLEEP = 0.005
-"""The machine's two clocks may differ by so many seconds between two looks at them, though it has not slept."""
+"""A shorter suspension, in seconds, is ignored: the two clocks that measure it can differ this much without one."""
 
 ROUND_PATIENCE = 0.01
-"""After so many seconds a round also asks the servers whose answers it did not need."""
+"""A round first asks only enough servers for a majority. After this many seconds, it also asks the others."""
 
 Callback = Callable[[int | None], object]
 
@@ -40,7 +40,7 @@ class Round(NamedTuple):
 
 
 class ReadRounds:
-    """The reads of `raft`. It reads its fields, and acts only through the `_locked` methods that it is given."""
+    """Runs the read rounds of `raft`. It reads Raft's fields, but acts only through the callbacks that it is given."""
 
     def __init__(
         self,
@@ -56,11 +56,11 @@ class ReadRounds:
         # Reads that wait for the next round, and the round under way.
         self.waiting: list[Callback] = []
         self.round: Round | None = None
-        # For how long the machine had slept at the latest look at the lease, and when it was last found to have slept.
+        # The machine's total suspended time at the last lease check, and when a suspension was last detected.
         self._slept, self._awake_since = _seconds_asleep(), 0.0
 
     def may_trust_lease_locked(self) -> bool:
-        """Whether a majority has answered since the machine last slept, when only the others' clocks went on."""
+        """Whether a majority has answered since the machine was last suspended, which stops only this node's clock."""
         asleep = _seconds_asleep()
         if asleep > self._slept + SHORTEST_SLEEP:
             self._slept, self._awake_since = asleep, time.monotonic()
@@ -109,7 +109,7 @@ class ReadRounds:
             callback(None)
 
     def _widen(self) -> None:
-        """Asks all servers that have not been asked since the round began: it takes long."""
+        """Extends a slow round to all connected servers that have not been asked since it began."""
         raft = self._raft
         with raft.mu:
             if self.round and raft.role is Role.LEADER:
@@ -118,7 +118,7 @@ class ReadRounds:
 
 
 def _seconds_asleep() -> float:
-    """For how long the machine has been suspended since it booted. Only Linux tells; elsewhere 0."""
+    """Returns how long the machine has been suspended since it booted. Returns 0 on systems other than Linux."""
     if sys.platform != "linux":
         return 0.0
     # Not time.monotonic(): a test may make that run slow, though the machine does not sleep.

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 __all__ = ["LONGEST_SILENCE", "Timing"]
 
 LONGEST_SILENCE = 60.0
-"""A peer may take at most so many seconds to answer before its stream is closed."""
+"""The upper bound, in seconds, on how long a peer may take to answer before its stream is closed."""
 
 SHORTEST_DISK_TIMEOUT = 0.1
 
@@ -17,12 +17,12 @@ class Timing:
     """Times in seconds. The defaults are for a network of one site.
 
     Attributes:
-        heartbeat: between a leader's messages to a follower when there is nothing to send.
+        heartbeat: the interval between a leader's messages to a follower when there is nothing to send.
         election: the bounds of the election timeout (§5.2).
-        vote_retry: before a peer that has not answered is asked again for its vote.
-        silence: after which a peer's stream is closed and opened anew. Each time in a row the peer may be silent for
-            twice as long, up to `LONGEST_SILENCE`: what was sent may be large, and the link slow.
-        disk_timeout: after which a call of the file system, or an entry that is not committed, makes a node sick.
+        vote_retry: the wait before a peer that has not answered is asked again for its vote.
+        silence: how long a peer may take to answer before its stream is closed and reopened. It doubles after each
+            timeout in a row, up to `LONGEST_SILENCE`, because the request may be large and the link slow.
+        disk_timeout: how long a file system call, or the commit of an entry, may take before the node counts as sick.
     """
 
     heartbeat: float = 0.05
@@ -33,7 +33,7 @@ class Timing:
 
     @property
     def text(self) -> str:
-        """The election timeout, for comparison with another node's."""
+        """The election timeout as text, which nodes send each other to check that their settings agree."""
         return f"{self.election[0]:g}-{self.election[1]:g}"
 
     def __post_init__(self) -> None:

@@ -1,4 +1,4 @@
-"""How the nodes of a cluster reach each other: what a node's Raft asks of its network."""
+"""The interface through which a node's Raft sends requests to its peers."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ class Sender(Protocol):
     """The part of a `Transport` that Raft uses: it carries requests to the peers, and brings back their replies.
 
     All methods are called on the node's event loop, and the transport calls `node.raft` there. The node's listeners
-    hear of every message, whatever the transport is: `EventRaft` tells them as it hands a request over or gets a reply.
+    are notified of every message by `EventRaft`, so a transport need not do that.
     """
 
     def is_connected(self, peer: int) -> bool:
         """Whether a request that is sent to `peer` now may arrive."""
 
     def send(self, peer: int, sequence: int, payload: bytes) -> None:
-        """Sends a request; `node.raft.on_reply` gets the reply, or `on_disconnected` is called."""
+        """Sends a request. The transport later calls `node.raft.on_reply` with the reply, or `on_disconnected`."""
 
     def send_snapshot(self, peer: int, request: InstallSnapshotArgs, snapshot: SnapshotFile) -> None:
-        """Sends a snapshot beside the other requests; `node.raft.on_snapshot_sent` gets the reply, or None."""
+        """Sends a snapshot in parallel with other requests. `node.raft.on_snapshot_sent` gets the reply, or None."""
 
     def reset(self, peer: int) -> None:
         """Closes the connection to `peer`, so that `on_disconnected` is called, and opens a new one."""

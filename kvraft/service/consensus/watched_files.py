@@ -1,7 +1,7 @@
-"""The log's directory, watched: which calls of the file system are under way, and whether it is still in its place.
+"""Watches the log's directory: tracks the file system calls under way, and detects that it was moved or deleted.
 
-An open file takes writes and fsyncs after it has been deleted, but no restart finds them. So a thread waits here while
-the path leads to another directory or log than the one that was opened, and goes on if that one is put back.
+An open file accepts writes and fsyncs after it has been deleted, but a restart would not find them. So a thread waits
+here while the path does not lead to the directory or log that was opened, and goes on if the original is put back.
 """
 
 from __future__ import annotations
@@ -21,28 +21,28 @@ __all__ = ["Call", "DiskCalls", "WatchedFiles"]
 T = TypeVar("T")
 
 RETRY_SECONDS = 0.2
-"""Between two checks for a lost directory."""
+"""The interval at which a waiting thread checks whether a lost directory is back."""
 
 _LOG = "log"
 
 
 @dataclass(eq=False, slots=True)
 class Call:
-    """Work of one thread on the disk. `is_loss`: the thread waits for a lost file, and `text` describes the loss."""
+    """A file system call under way, described by `text`. With `is_loss`, it is a wait for a lost file to come back."""
 
     text: str
     is_loss: bool = False
 
 
 class DiskCalls:
-    """The calls that have not returned. Any thread may use it; the one that finds a loss calls `on_loss`."""
+    """Tracks the file system calls under way, from any thread. A thread that finds a file lost calls `on_loss`."""
 
     def __init__(self, on_loss: Callable[[], object] = lambda: None) -> None:
         self._on_loss = on_loss
         self._calls: dict[Call, None] = {}
 
     def under_way(self) -> list[Call]:
-        """The oldest first."""
+        """Returns the calls that have not finished, the oldest first."""
         return list(self._calls.copy())
 
     def run(self, text: str, function: Callable[..., T], *arguments: Any, is_loss: bool = False) -> T:
@@ -57,7 +57,7 @@ class DiskCalls:
             del self._calls[call]
 
     async def reading(self, pieces: Iterable[bytes]) -> AsyncIterator[bytes]:
-        """Yields the pieces of a snapshot. A thread reads each, so a hung disk does not stop the event loop."""
+        """Yields the pieces of a snapshot. They are read on a thread, so a hung disk cannot block the event loop."""
         rest = iter(pieces)
         while (
             piece := await asyncio.to_thread(self.run, "reading the snapshot", lambda: next(rest, None))
@@ -66,17 +66,17 @@ class DiskCalls:
 
 
 class WatchedFiles:
-    """`files`, with each call listed in `calls`. Only a directory of `RealFiles` can be lost."""
+    """Wraps `files`, and tracks each call in `calls`. A lost directory is detected only if `files` is a `RealFiles`."""
 
     def __init__(self, files: Files, calls: DiskCalls) -> None:
         self._files, self._calls = files, calls
         self._folder, self._log = files.path(""), files.path(_LOG)
         self._has_given_up = threading.Event()
-        # What the two paths must lead to. Both are kept open, so no other file gets their inodes.
+        # The stat results of the opened directory and log. Both are kept open, so no other file gets their inodes.
         self._opened = {self._folder: self._stat(self._folder)} if isinstance(files, RealFiles) else {}
 
     def wait_for_log(self, size: int) -> None:
-        """Returns once the open log is in its place, with `size` bytes or more. Raises: OSError: after `give_up`."""
+        """Waits until the open log is at its path, with at least `size` bytes. Raises: OSError: after `give_up`."""
         self._wait_for(self._log, size)
 
     def in_folder(self, text: str, function: Callable[..., T], *arguments: Any) -> T:
@@ -90,7 +90,7 @@ class WatchedFiles:
                     raise
 
     def give_up(self) -> None:
-        """From now on a loss raises OSError, also in the threads that are waiting."""
+        """Stops waiting for lost files. From now on a loss raises OSError, also in threads that are already waiting."""
         self._has_given_up.set()
 
     def _wait_for(self, path: str, size: int = 0) -> None:
@@ -103,7 +103,7 @@ class WatchedFiles:
                 raise OSError(errno.ENOENT, loss)
 
     def _loss(self, path: str, size: int = 0) -> str:
-        """What has happened to the file that was opened at `path`; "" if it is still there."""
+        """Describes how the file that was opened at `path` was lost. Returns "" if it is still there."""
         if (opened := self._opened.get(path)) is None:
             return ""
         try:

@@ -11,7 +11,7 @@ administration.py   changes of members, backup, restore
 channels.py         options of connections, and advice when one fails
 listening.py        why an address cannot be listened on
 outages.py          logs a lasting failure to reach a peer, and its end
-warnings.py         warnings that are logged once
+warnings.py         warnings that are logged once an hour
 authentication.py   who may call
-streams.py          open streams, and the outbox of a peer's
+streams.py          tracks open streams, and queues the replies on a peer's stream
 """

@@ -19,7 +19,7 @@ __all__ = ["Administration"]
 
 
 class Administration:
-    """A part of the servicer of `kvraft.KV`: the methods have the names and arguments that gRPC gives them."""
+    """The operators' methods of the gRPC servicer for `kvraft.KV`. gRPC dictates their names and arguments."""
 
     def __init__(self, node: Node, admission: Admission) -> None:
         self.node, self.admission = node, admission
@@ -58,7 +58,7 @@ class Administration:
         return pb.AdminResponse(err=result.err, leader=result.leader, detail=result.detail)
 
     def _check(self, request: Any) -> None:
-        """Raises: UsageError: this part of a backup must not get into the log."""
+        """Raises UsageError if the part of a backup in `request` is invalid, or cannot be restored now."""
         node, part = self.node, request.part
         if not (request.attempt and len(part.keys) == len(part.values) == len(part.versions) and all(part.versions)):
             raise UsageError("a part of a backup needs an attempt, and for each key a value and a version above 0")

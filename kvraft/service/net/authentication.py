@@ -23,12 +23,12 @@ _NOT_STARTED = grpc.StatusCode.UNAVAILABLE, "the node is reading its log"
 
 
 def host_of(context: Any) -> str:
-    """The address of the caller's machine. Its port would be another at each attempt."""
+    """Returns the caller's address without the port, which changes with each connection."""
     return urllib.parse.unquote(context.peer()).partition(":")[2].rpartition(":")[0]
 
 
 class Admission:
-    """Ends the calls of those who may not call, and those that come before the node has read its log."""
+    """Authenticates callers. Aborts unauthorized calls, and calls that arrive before the node has read its log."""
 
     def __init__(self, node: Node) -> None:
         self._node, self._settings = node, node.settings
@@ -36,25 +36,24 @@ class Admission:
         self._token = None if self._settings.token is None else f"Bearer {self._settings.token}".encode()
 
     async def admit_client(self, context: Any) -> None:
-        """Returns if the caller is a client of this cluster; ends the call otherwise."""
+        """Aborts the call unless the caller is a client of this cluster."""
         await self._check("client", self._client_refusal(context), context)
 
     async def admit_operator(self, context: Any) -> None:
-        """Returns if the caller has what a node has: whoever adds a node decides who gets the log."""
+        """Aborts the call unless the caller has a node's credentials, since whoever adds a node can obtain the log."""
         await self._check("client", self._client_refusal(context) or self._certificate_refusal(context), context)
 
     async def admit_peer(self, context: Any) -> int:
-        """Returns which peer calls; ends the call if it is none."""
+        """Returns the id of the calling peer. Aborts the call if the caller is not a peer."""
         found = self._peer(context)
         await self._check("peer", None if isinstance(found, int) else found, context)
         return found  # type: ignore[return-value]
 
     def is_twin(self, peer: int, run: str | None) -> bool:
-        """See `Links.is_twin`."""
         return isinstance(links := self._node.transport, Links) and links.is_twin(peer, run)
 
     async def refuse(self, caller: str, refusal: Refusal, context: Any) -> None:
-        """Ends the call of a "client" or "peer", and tells listeners."""
+        """Aborts the call with `refusal`, and notifies the listeners. `caller` is "client" or "peer"."""
         self._node.listeners.tell("call_refused", caller, refusal[0].name)
         await context.abort(*refusal)
 
@@ -87,14 +86,14 @@ class Admission:
         return grpc.StatusCode.UNAUTHENTICATED, f"operators and nodes of this cluster show certificates: {advice}"
 
     def _peer(self, context: Any) -> Refusal | int:
-        """Which peer calls, or why the caller is none."""
+        """Returns the id of the calling peer, or the reason for refusing the caller."""
         node, settings = self._node, self._settings
         refusal = self._client_refusal(context) or self._certificate_refusal(context)
         if refusal is not None:
             return refusal
         shown = dict(context.invocation_metadata() or ())
         sender, to = str(shown.get("from", "")), str(shown.get("to", ""))
-        # A node that was added may be unknown here, and lead (thesis §4.1).
+        # A node that was added may be the leader before this node has heard of it (thesis §4.1).
         is_possible = sender.isdigit() and (int(sender) >= settings.founding_size) == ("joined" in shown)
         predecessors = [str(node) for node in range(settings.id) if settings.peers[node] == settings.peers[settings.id]]
         if shown.get("cluster") != settings.cluster:

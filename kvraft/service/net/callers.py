@@ -18,10 +18,10 @@ __all__ = ["Callers"]
 
 
 class Callers:
-    """The clients of one server.
+    """Opens budget accounts for the client calls of one server, and disconnects clients that have stalled.
 
     gRPC's asyncio server cannot cancel a call: its status waits behind the message that the caller does not read, and
-    that message stays in memory. Only the end of the connection frees it.
+    that message stays in memory. Only closing the TCP connection frees it.
     """
 
     def __init__(self, budget: Budget) -> None:
@@ -29,13 +29,13 @@ class Callers:
         self._stalled: set[tuple[str, int]] = set()
 
     def account(self, context: Any) -> Account:
-        """An account for the calling handler. It is closed when the call ends."""
+        """Opens an account for the current gRPC handler. The account is closed when the call ends."""
 
         async def write(message: Any) -> None:
             try:
                 await context.write(message)
             except GONE:
-                raise asyncio.CancelledError from None  # the caller is gone; gRPC logs a traceback at any other end
+                raise asyncio.CancelledError from None  # the caller is gone; gRPC would log any other exception
 
         handler = asyncio.current_task()
         assert handler is not None

@@ -1,4 +1,4 @@
-"""How nodes and clients connect to a node, and what to tell the operator when that fails."""
+"""gRPC options for connections to a node, and advice for the operator when a connection fails."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ MESSAGE_BYTES = 16 << 20
 """The longest message between nodes."""
 
 REMOVED = "node {} was removed from the cluster"
-"""The details of the status NOT_FOUND that ends a removed node. They are part of the protocol: never reword them."""
+"""The details of the NOT_FOUND status that makes a removed node stop. Nodes compare this text: never reword it."""
 
 PINGS = [
     ("grpc.keepalive_time_ms", 8_000),
     ("grpc.keepalive_timeout_ms", 5_000),
-    ("grpc.http2.ping_timeout_ms", 5_000),  # it decides, and is a minute by default
+    ("grpc.http2.ping_timeout_ms", 5_000),  # this is the timeout that takes effect, and its default is a minute
     ("grpc.http2.max_pings_without_data", 0),  # no limit: a watcher sends no data
     ("grpc.keepalive_permit_without_calls", 1),
 ]
@@ -36,7 +36,7 @@ _HUNG_UP = ("Socket closed", "reset by peer", "Broken pipe", "End of TCP stream"
 
 
 def channel_options(*, may_use_proxy: bool = False) -> list[tuple[str, Any]]:
-    """gRPC options for a connection that is not shared, and that notices when the other side is gone."""
+    """Returns the gRPC options for a connection that is not shared, and that notices when the other side is gone."""
     return [
         *PINGS,
         ("grpc.enable_http_proxy", int(may_use_proxy)),
@@ -51,7 +51,7 @@ def channel_options(*, may_use_proxy: bool = False) -> list[tuple[str, Any]]:
 
 
 def is_loopback(address: str) -> bool:
-    """Whether "host:port" means this machine, whatever a name server says."""
+    """Whether "host:port" refers to this machine, judging by the text alone, without a DNS lookup."""
     host = address.rpartition(":")[0].strip("[]").rstrip(".").lower()
     try:
         number = ipaddress.ip_address(host)
@@ -61,7 +61,7 @@ def is_loopback(address: str) -> bool:
 
 
 def proxy_advice(address: str) -> str:
-    """Names the variable that may send a client's connection to `address` through a proxy; "" if there is none."""
+    """Returns advice if an environment variable may send connections to `address` through a proxy, or else ""."""
     names = [name for name in ("grpc_proxy", "https_proxy", "http_proxy") if os.environ.get(name)]
     if not names or is_loopback(address):
         return ""
@@ -69,7 +69,7 @@ def proxy_advice(address: str) -> str:
 
 
 def tls_advice(detail: str, *, has_tls: bool, has_certificate: bool = False) -> str:
-    """The option that helps with the error that gRPC describes by `detail`; "" if TLS is not to blame."""
+    """Returns advice on the TLS options for the gRPC error text `detail`, or "" if TLS is not a likely cause."""
     for sign, advice in _TLS_ADVICE.items():
         if sign in detail:
             return advice

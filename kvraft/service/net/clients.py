@@ -1,4 +1,4 @@
-"""Service KV: what clients ask of a node, and the answers."""
+"""The gRPC service KV, which answers the calls of clients."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ from labrpc.errors import UsageError
 __all__ = ["Clients"]
 
 CALL_BYTES = 16 << 10
-"""About what a call costs in gRPC while it waits."""
+"""The approximate memory that gRPC uses for a call while it waits."""
 
 
 class Clients(Administration, Listener):
-    """The servicer of `kvraft.KV`: the methods have the names and arguments that gRPC gives them."""
+    """The gRPC servicer for `kvraft.KV`. gRPC dictates the names and arguments of its capitalized methods."""
 
     def __init__(self, node: Node, admission: Admission) -> None:
         super().__init__(node, admission)
@@ -48,8 +48,8 @@ class Clients(Administration, Listener):
     def on_client_port(self) -> Clients:
         """Returns the servicer for --client-listen, which shares all state with this one.
 
-        It sends clients to the other nodes' ports for clients. Otherwise they would end up on the leader's port for
-        peers, and use up its connections.
+        It redirects clients to the client ports of the other nodes. Otherwise they would end up on the leader's port
+        for peers, and use up its connections.
         """
         servicer = copy.copy(self)
         if isinstance(links := self.node.transport, Links):
@@ -57,7 +57,7 @@ class Clients(Administration, Listener):
         return servicer
 
     def end_stale_watches(self) -> None:
-        """If the node is stale, ends its watches, so that their clients turn to another node."""
+        """Ends all watches if this node lags too far behind the cluster, so that their clients try another node."""
         if self.readiness.is_stale:
             for watch in self._running_watches:
                 watch.give_up()
@@ -70,7 +70,7 @@ class Clients(Administration, Listener):
 
     @contextlib.contextmanager
     def _telling_members(self, tell: Callable[[Any], None]) -> Iterator[None]:
-        """Calls `tell` with the `Members` if they are not the founders, and whenever they change."""
+        """Passes the `Members` to a callback, now and after each change, unless they are the original members."""
 
         def send(members: Any) -> None:
             if self._translate is not None:
@@ -107,7 +107,7 @@ class Clients(Administration, Listener):
         return pb.PutResponse(err=result.err, leader=result.leader, detail=result.detail, started=result.started)
 
     async def _one(self, key: str, value: str | None, version: int, reads: str | None) -> Any:
-        """Returns the operation's `Result`; None if it is a get that was deferred."""
+        """Submits one operation, and returns its `Result`, or None for a deferred get of a long value."""
         done: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
         def finish(result: Any = None) -> None:
@@ -121,7 +121,7 @@ class Clients(Administration, Listener):
         return result
 
     async def _long_value(self, key: str, context: Any) -> Any:
-        """The `GetResponse` of a deferred get. It holds its room until gRPC has sent it."""
+        """Returns the `GetResponse` of a deferred get. Its bytes stay charged to the budget until gRPC has sent it."""
 
         def peek(most: int) -> tuple[tuple[str, int], int]:
             entry = self.node.store.entry(key)
@@ -200,7 +200,7 @@ class Clients(Administration, Listener):
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
 
     async def _admit_one_more(self, there: Streams, what: str, context: Any, *, is_final: bool) -> None:
-        """Ends the call if the limit is reached. Unless `is_final`, the client goes on looking for the leader."""
+        """Aborts the call if too many streams are open. Unless `is_final`, the client may then try another node."""
         most = self.node.settings.limits.streams
         if len(there) >= most:
             code = grpc.StatusCode.RESOURCE_EXHAUSTED if is_final else grpc.StatusCode.UNAVAILABLE

@@ -3,8 +3,8 @@
     send(peer, sequence, payload) --> outbox --writer--> Exchange stream --> the peer
     EventRaft.on_reply            <------------reader---                <--
 
-After a stream has broken, a new one is opened over a new connection, after a short pause. The old connection may hang
-in a network that drops all packets, and would notice only seconds after the end of that.
+When a stream breaks, a new one is opened after a short pause, over a new connection. If the network has been dropping
+all packets, the old connection would need seconds to notice that it works again.
 """
 
 from __future__ import annotations
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 __all__ = ["Links"]
 
 CONNECT_SECONDS = 0.5, 4.0
-"""A new stream may take so long to open, at first and at most. One whose packets are dropped is soon given up. On a
-machine that is so busy that no stream opens in time, each attempt may take twice as long as the one before.
+"""The initial and the largest timeout for opening a stream. It starts short, to retry soon when packets are dropped.
+It doubles after each timeout, for a machine that is so busy that no stream opens in time.
 """
 
 PAUSE_SECONDS = (0.02, 0.3)
@@ -47,7 +47,7 @@ STABLE_SECONDS = 1.0
 """A stream that stays open this long ends an outage. One that breaks sooner is a part of the outage."""
 
 SNAPSHOT_SECONDS = 120.0
-"""Sending a snapshot may take so long, and one second more for each `SNAPSHOT_BYTES`."""
+"""The timeout for sending a snapshot is this many seconds, plus one second for each `SNAPSHOT_BYTES`."""
 SNAPSHOT_BYTES = 1 << 20
 
 
@@ -96,11 +96,14 @@ class Links(Listener):
         return peer in self._links and self._links[peer].is_connected
 
     def is_twin(self, peer: int, run: str | None) -> bool:
-        """Whether another process than `run` answers at the address of `peer`. None: a program too old to tell."""
+        """Whether a caller that claims to be `peer` is another process than the one at the address of `peer`.
+
+        `run` is the id of the calling process. Old versions send none, and never count as twins.
+        """
         return run is not None and self.is_connected(peer) and self._links[peer].run not in (None, run)
 
     def address_for_clients(self, listed: str) -> str:
-        """Returns the --client-listen address of the member at `listed`, or `listed` if others can reach none."""
+        """Returns the --client-listen address of the member at `listed`. Falls back to `listed` if none is usable."""
         ports = {peer: link.client_listen for peer, link in self._links.items()}
         ports[self.settings.id] = self.settings.client_listen
         address = next((ports[node] for node in ports if self.node.members.address_of(node) == listed), None) or ""
@@ -132,13 +135,12 @@ class Links(Listener):
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def connect(self, address: str) -> grpc.aio.Channel:
-        """Opens a gRPC channel to a peer."""
         if self._credentials is None:
             return grpc.aio.insecure_channel(address, channel_options())
         return grpc.aio.secure_channel(address, self._credentials, channel_options())
 
     def metadata(self, peer: int) -> tuple[tuple[str, str], ...]:
-        """The metadata that says who calls whom. The peer refuses a call that came to it by a wrong address."""
+        """Returns the gRPC metadata that identifies caller and callee, so that `peer` can refuse a misdirected call."""
         settings = self.settings
         who = (("cluster", settings.cluster), ("from", str(settings.id)), ("to", str(peer)))
         # Leases are only safe if all nodes have the same election timeout.
@@ -154,7 +156,7 @@ class Link:
     def __init__(self, links: Links, raft: EventRaft, peer: int, address: str) -> None:
         self.links, self.raft, self.peer, self.address = links, raft, peer, address
         self.is_connected = False
-        # Which process answers: see `Seen.metadata`.
+        # The id of the process that answers; see `Seen.metadata`.
         self.run: str | None = None
         self.client_listen: str | None = None
         self._outbox: list[Any] = []
@@ -184,7 +186,7 @@ class Link:
         return self.task
 
     async def send_snapshot(self, request: InstallSnapshotArgs, snapshot: SnapshotFile) -> None:
-        """Sends a snapshot over a connection of its own, and gives Raft the reply, or None."""
+        """Sends a snapshot over its own connection. Passes the reply to Raft, or None if sending failed."""
         budget = self.links.node.intake.budget
         payload, pool, piece = None, budget.peers, budget.snapshot_piece(len(self.raft.others))
         held = min(len(snapshot), piece)  # one piece at a time
@@ -199,7 +201,7 @@ class Link:
                 payload = reply.payload
             self._snapshot_outage.end()
         except (grpc.RpcError, OSError, TimeoutError, asyncio.CancelledError) as error:
-            # A cancelled call raises the same as a cancelled task.
+            # A cancelled gRPC call raises the same exception as a cancelled task.
             this = asyncio.current_task()
             if this is None or this.cancelling():
                 raise
@@ -234,13 +236,13 @@ class Link:
                     self._failed(error)
                 if isinstance(error, TimeoutError):
                     self._patience = min(2 * self._patience, CONNECT_SECONDS[1])
-            except Exception:  # raised by Raft: the frame held no reply of its own
+            except Exception:  # raised by Raft: the frame held no valid reply
                 message = f"node {self.peer} answers what this node does not understand"
                 self._outage.failed_for_good(message, with_traceback=True)
                 self._disconnected()
                 pause = PAUSE_SECONDS[1]
-            # A cancelled call raises the same as a cancelled task. If this task was cancelled, gRPC or the wait_for of
-            # Python 3.11 may raise something else, or nothing. So the task itself is asked.
+            # A cancelled gRPC call raises the same exception as a cancelled task. If this task was cancelled, gRPC or
+            # the wait_for of Python 3.11 may raise something else, or nothing. So check the task itself.
             if this.cancelling():
                 return
             if self.is_connected:
@@ -264,7 +266,7 @@ class Link:
                 if "format" not in shown:  # from an outdated node, or just before a refusal
                     await asyncio.sleep(PAUSE_SECONDS[0])
             if call.done():
-                await call.read()  # raises what ended it
+                await call.read()  # raises the error that ended the call
                 raise ConnectionError("it ends the stream")
             if not self._can_read_our_log(is_outdated="format" not in shown):
                 return
@@ -307,10 +309,10 @@ class Link:
                 for frame in frames:
                     await call.write(frame)
         except (grpc.RpcError, asyncio.InvalidStateError):
-            pass  # the reader finds out too
+            pass  # the reader gets the error too
 
     def _failed(self, error: BaseException) -> None:
-        """Records why a stream has ended or was not opened, and acts on what the peer says about this node."""
+        """Records why a stream ended or did not open. Acts on a report that this node was removed or lost its log."""
         node = self.links.node
         if isinstance(error, grpc.aio.AioRpcError):
             trailers = dict(iter(error.trailing_metadata() or ()))

@@ -15,10 +15,10 @@ class NotYet(UsageError):
 
 
 def is_passing(error: BaseException, host: str, port: int) -> bool:
-    """Whether the cause of `error`, which binding to the address has raised, may pass by itself.
+    """Whether `error`, which was raised by binding to the address, may be temporary.
 
-    At boot a name may not resolve yet, and an interface may lack its address. A port that nobody listens on is held
-    only by an outgoing connection, which will end.
+    At boot a name may not resolve yet, and an interface may lack its address. If a port is in use but nobody listens on
+    it, only an outgoing connection holds it, and that will end.
     """
     if isinstance(error, socket.gaierror):
         return True
@@ -29,7 +29,7 @@ def is_passing(error: BaseException, host: str, port: int) -> bool:
 
 
 def why_not(address: str) -> UsageError:
-    """Returns the error for an `address` that gRPC could not listen on. gRPC gives no reason, so this tries again."""
+    """Returns the error for an `address` that gRPC could not listen on. Binds to it again to learn the reason."""
     host, _, port = address.rpartition(":")
     host, start = host.strip("[]"), f"cannot listen on {address}"
     if not port.isdigit():

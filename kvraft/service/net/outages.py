@@ -31,7 +31,7 @@ class Outage:
         self._logged: set[Hashable] = set()
 
     def failed(self, cause: Hashable, message: str) -> None:
-        """Records a failure that may pass, and logs `message` if the same `cause` has lasted."""
+        """Records a failure that may be temporary. Logs `message` if the same `cause` has lasted long enough."""
         now = time.monotonic()
         if len(self._first_seen) < MOST_CAUSES:
             self._first_seen.setdefault(cause, now)
@@ -43,7 +43,7 @@ class Outage:
         self._log(message, message, with_traceback)
 
     def end(self) -> None:
-        """Records that the link works. That is logged only if the failure was."""
+        """Records that the link works again. The recovery is logged only if a failure was logged."""
         if self._logged:
             log.warning("%s", self._ending)
         self._first_seen.clear()

@@ -8,7 +8,7 @@ from collections import deque
 __all__ = ["Pauses"]
 
 TICK_SECONDS = 0.02
-"""A timer is set for so long, again and again. A pause makes it late, by up to this much less than the pause."""
+"""The interval of the timer whose lateness is measured. A pause may be underestimated by up to this much."""
 
 WINDOW_SECONDS = 60.0
 
@@ -17,16 +17,16 @@ class Pauses:
     """Remembers the longest pause of the last minute, while `run` runs."""
 
     def __init__(self) -> None:
-        # (when it ended, its length). Invariant: each is later and shorter than the one before.
+        # Pauses as (end time, length). Invariant: each is later and shorter than the one before.
         self._pauses: deque[tuple[float, float]] = deque()
 
     @property
     def longest(self) -> float:
-        """In seconds."""
+        """The longest pause of the last minute, in seconds."""
         return self._pauses[0][1] if self._pauses else 0.0
 
     async def run(self) -> None:
-        """Measures until it is cancelled."""
+        """Measures pauses until the task is cancelled."""
         clock, pauses = asyncio.get_running_loop().time, self._pauses
         while True:
             due = clock() + TICK_SECONDS

@@ -1,4 +1,4 @@
-"""Service Raft: the requests and the snapshots that other nodes send to this one.
+"""The gRPC service Raft, which receives the requests and the snapshots that other nodes send to this one.
 
 Exchange         requests --> EventRaft.on_request --> replies, each once what it promises is durable
 InstallSnapshot  pieces --> a thread that writes them to the disk --> Raft
@@ -32,23 +32,26 @@ __all__ = ["Peers"]
 
 
 class Peers(Listener):
-    """The servicer of `kvraft.Raft`: the methods have the names and arguments that gRPC gives them."""
+    """The gRPC servicer for `kvraft.Raft`. gRPC dictates the names and arguments of its capitalized methods."""
 
     def __init__(self, node: Node, admission: Admission) -> None:
         self.node, self.admission = node, admission
         self.streams = Streams()
-        # By peer, and by the run of its program.
+        # The open streams, by the peer's id and the id of its process (see `Seen.metadata`).
         self._streams_of: defaultdict[tuple[int, str | None], Streams] = defaultdict(Streams)
         self._warnings = Warnings()
 
     def members_changed(self) -> None:
-        """Ends the streams of removed nodes, which then call again and are told. A leader has time to hand over."""
+        """Ends the streams of removed nodes, so that they reconnect and learn of their removal.
+
+        It waits for one election timeout first, which gives a removed leader time to hand over.
+        """
         node = self.node
         for key in [key for key in self._streams_of if node.members.committed.has_removed(key[0])]:
             node.raft.loop.call_later(node.settings.timing.election[1], self._streams_of.pop(key).end)
 
     def peer_connected(self, peer: int, is_connected: bool) -> None:
-        """Ends the streams of a copy that has called while the original was down."""
+        """Ends the streams of any copy of a peer, which could connect while the original was down."""
         for key in [key for key in self._streams_of if self.admission.is_twin(*key)]:
             self._streams_of.pop(key).end()
 
@@ -84,10 +87,10 @@ class Peers(Listener):
         budget, held = self.node.intake.budget, 0
         pool = budget.peers
         try:
-            # If the task is done while pieces are still to come, it has failed, and nobody takes them.
+            # If the task ends before the last piece, it has failed, and nobody would consume further pieces.
             while not (is_whole or installing.done()):
                 frame = await context.read()
-                if frame is grpc.aio.EOF:  # also of a connection that broke
+                if frame is grpc.aio.EOF:  # a broken connection also reads as EOF
                     await context.abort(grpc.StatusCode.DATA_LOSS, f"the snapshot is cut short after {length} bytes")
                 elif frame.payload:
                     length += len(frame.payload)
@@ -124,7 +127,7 @@ def _reply(outbox: Outbox, sequence: int, payload: bytes) -> None:
 
 
 def _until_none(pieces: queue.Queue[bytes | None]) -> Iterator[bytes]:
-    """Yields pieces up to None. Raises: ConnectionError: an empty piece has come, so the sender is gone."""
+    """Yields pieces from the queue until None. Raises ConnectionError at an empty piece, which means a lost sender."""
     while (piece := pieces.get()) is not None:
         if not piece:
             raise ConnectionError("the sender of the snapshot is gone")

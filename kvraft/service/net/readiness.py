@@ -1,4 +1,4 @@
-"""Whether a node serves, and if not, why. The health service, watches and `kvraft status` all ask here.
+"""Decides whether a node is ready to serve. The health service, watches and `kvraft status` all use the result.
 
     the leader says: committed up to N --> the store has applied N --> the next N is taken, and so on
 
@@ -20,7 +20,7 @@ from raft.messages import AppendEntriesArgs
 __all__ = ["Readiness"]
 
 STALE_SECONDS = 2.0
-"""A node may lag for so long, or for two election timeouts if that is longer: an election does not make it stale."""
+"""How long a node may lag before it is stale. At least two election timeouts are allowed, to outlast an election."""
 
 
 class Readiness(Listener):
@@ -33,12 +33,12 @@ class Readiness(Listener):
     def __init__(self, node: Node) -> None:
         self._node = node
         self.is_stale = False
-        # The highest commit index that a leader has sent, and how many of their messages have come.
+        # The highest commit index that a leader has sent, and the number of appends received from leaders.
         self._leader_commit = self._messages = 0
         # The index that the store is to reach next (None while there is no leader), and when it reached the last one.
         self._target: int | None = None
         self._reached_at = time.monotonic()
-        # Whether it has reached one since it was last without a leader.
+        # Whether the store has reached a target since the node was last without a leader.
         self._has_caught_up = False
 
     def request_received(self, peer: int, request: Any, size: int) -> None:
@@ -47,7 +47,7 @@ class Readiness(Listener):
             self._messages += 1
 
     def problem(self) -> str:
-        """Why the node does not serve; "" if it does."""
+        """Returns why the node is not ready to serve, or "" if it is. Also updates `is_stale`."""
         node = self._node
         if not node.is_started:
             self._reached_at = time.monotonic()
@@ -64,9 +64,10 @@ class Readiness(Listener):
         return "it is catching up with the log" if self.is_stale or not self._has_caught_up else ""
 
     async def catch_up(self) -> bool:
-        """Waits until the store has what the leader had committed at the call. False: the node is stale, or stops.
+        """Waits until the store has all entries that the leader had committed at the time of the call.
 
-        A leader has a majority confirm it. A follower relies on its leader's next message.
+        A leader gets that index from a read-index round, and a follower from its leader's next message. Returns False
+        if the node is stale or stopping.
         """
         node, messages = self._node, self._messages
         indexes: list[int | None] = [None]  # the index to reach, if it is known; empty while Raft is asked
@@ -96,7 +97,10 @@ class Readiness(Listener):
             self.is_stale |= is_late
 
     def _has_applied(self, index: int) -> bool:
-        """Whether the store shows entry `index`, and one of this term: before that, commit indexes may be old (§8)."""
+        """Whether the store has applied entry `index`, and also an entry of the current term.
+
+        Until an entry of its own term is committed, a leader's commit index may be out of date (§8).
+        """
         raft, store = self._node.raft, self._node.store
         return (
             max(index, raft.log.last_included_index) <= store.index <= raft.log.last_index

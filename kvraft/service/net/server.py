@@ -1,8 +1,8 @@
 """The gRPC servers of a node, with its services for clients and peers, health and reflection.
 
-KV        for clients, and for anyone with grpcurl: reflection tells what there is (clients.py)
+KV        for clients, and for anyone with grpcurl, to which reflection describes the methods (clients.py)
 Raft      for the other nodes (peers.py)
-grpc.health.v1.Health   "" serves until the node begins to stop; "kvraft.KV" while it has no problem (readiness.py)
+grpc.health.v1.Health   "" is SERVING until the node begins to stop, "kvraft.KV" while it is ready (readiness.py)
 
 `client_listen` gets a gRPC server of its own, because gRPC limits the connections of a whole server.
 """
@@ -33,10 +33,10 @@ _RAFT = pb.DESCRIPTOR.services_by_name["Raft"].full_name
 
 
 class Server:
-    """Listens for `node`.
+    """Serves `node` over gRPC, to its clients and its peers.
 
     Raises (start):
-        UsageError: the port is taken, or a certificate is bad. It is a `NotYet` if the cause may pass.
+        UsageError: the port is taken, or a certificate is bad. It is a `NotYet` if the cause may be temporary.
     """
 
     def __init__(self, node: Node) -> None:
@@ -56,7 +56,7 @@ class Server:
         server = grpc.aio.server(
             options=[
                 ("grpc.so_reuseport", 0),
-                # gRPC has one limit for both services. `Clients` enforces that for clients, which is smaller.
+                # gRPC has one limit for both services. `Clients` enforces the smaller limit for clients itself.
                 ("grpc.max_receive_message_length", max(limits.message_bytes, MESSAGE_BYTES)),
                 ("grpc.max_send_message_length", -1),
                 ("grpc.max_connection_idle_ms", int(limits.idle_seconds * 1000)),
@@ -89,7 +89,7 @@ class Server:
         self._tasks = [asyncio.create_task(self._report_readiness()), asyncio.create_task(self.pauses.run())]
 
     async def announce_stop(self) -> None:
-        """Sets all services to NOT_SERVING for good. Call it before the node drains, for load balancers."""
+        """Sets all services to NOT_SERVING for good. Call it before the node drains, to warn load balancers."""
         await self.health.enter_graceful_shutdown()
 
     async def stop(self, grace: float | None = 1.0) -> None:

@@ -1,4 +1,4 @@
-"""What all streams of a node's server need: an end in good order, and an outbox."""
+"""Helpers for the streams of a node's server: an orderly shutdown, and a queue of outgoing messages."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ import grpc.aio
 __all__ = ["GONE", "Outbox", "Streams", "greet"]
 
 GONE = grpc.RpcError, asyncio.InvalidStateError, grpc.aio.UsageError, grpc.aio.InternalError
-"""What a write raises if the other side is gone."""
+"""The exceptions that a write raises if the other side is gone."""
 
 
 async def greet(context: Any, *metadata: tuple[str, str]) -> None:
-    """Sends the initial metadata, even if the handler is cancelled meanwhile: gRPC would send it again, and fail."""
+    """Sends the initial metadata, shielded from cancellation. If interrupted, gRPC would send it again, and fail."""
     sending = asyncio.ensure_future(context.send_initial_metadata(metadata))
     try:
         await asyncio.shield(sending)
@@ -26,7 +26,7 @@ async def greet(context: Any, *metadata: tuple[str, str]) -> None:
 
 
 class Streams:
-    """The handlers of open streams. They run until the other side ends the stream, or `end` is called."""
+    """Tracks the handler tasks of open streams. Each runs until the other side ends its stream, or `end` is called."""
 
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[Any]] = set()
@@ -51,7 +51,7 @@ class Streams:
             yield
         except (asyncio.CancelledError, grpc.aio.InternalError):  # the latter: the caller was gone at a write
             if not self._is_over:
-                raise asyncio.CancelledError from None  # gRPC logs a traceback at any other end
+                raise asyncio.CancelledError from None  # gRPC would log a traceback for any other exception
             task.uncancel()
         finally:
             self._tasks.discard(task)
@@ -67,12 +67,11 @@ class Outbox:
         self._task = asyncio.get_running_loop().create_task(self._write())
 
     def put(self, message: Any) -> None:
-        """Sends `message` soon. It is lost if the stream is gone."""
+        """Queues `message`. It is lost if the stream is gone."""
         self._waiting.append(message)
         self._wake.set()
 
     def close(self) -> None:
-        """Sends nothing more."""
         self._task.cancel()
 
     async def _write(self) -> None:

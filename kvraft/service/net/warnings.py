@@ -1,4 +1,4 @@
-"""Warnings about lasting mistakes, which would fill the log if they were written at each attempt."""
+"""Rate-limits warnings about lasting problems, which would fill the log if they were written at each attempt."""
 
 from __future__ import annotations
 
@@ -14,14 +14,13 @@ MOST_TEXTS = 100
 
 
 class Warnings:
-    """Logs each text once an hour, and at most `MOST_TEXTS` different ones."""
+    """Logs each text at most once an hour, and at most `MOST_TEXTS` different texts in that hour."""
 
     def __init__(self) -> None:
         self._said: set[str] = set()
         self._since = time.monotonic()
 
     def warn(self, text: str) -> None:
-        """Logs `text`, unless it has been logged in this hour."""
         if time.monotonic() > self._since + QUIET_SECONDS:
             self._said, self._since = set(), time.monotonic()
         if text not in self._said and len(self._said) < MOST_TEXTS:

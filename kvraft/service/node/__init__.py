@@ -1,21 +1,21 @@
 """One node of the service: it batches operations, applies what is committed, answers gets and takes snapshots.
 
 node.py                Node: from an operation to a log entry, and from a committed entry to the answers
-operations.py          an operation as a client asks it, and as a log entry holds it
-admission_control.py   whether the node takes an operation, and counts of those that it took and answered
-budget.py              the bytes that may wait, and who gives way at the limit
+operations.py          a client's operation, in memory and in a log entry
+admission_control.py   decides whether the node accepts an operation, and counts accepted and answered ones
+budget.py              the memory budget for waiting data, and what happens at its limit
 pipeline.py            one client's stream of operations
 watches.py             watches and backups, a slice at a time
 batch_delay.py         how long the next log entry waits for more operations
 reads.py               gets that do not go through the log
-snapshots.py           snapshots taken, received and installed
+snapshots.py           takes, receives and installs snapshots
 service_store.py       the lab's store, with watchers and snapshots in pieces
-health.py              whether writes become durable, and what a sick node does
-table.py               its keys in order, and views of one moment
+health.py              checks that writes become durable, and reacts if they do not
+table.py               the store's keys in order, with point-in-time views
 settings.py            how a node is configured
-identity.py            the file that says whose a data directory is
-seen.py                the file by which a lost log, an emptied directory or a copy shows
-stopped_node.py        the store in the directory of a node that does not run
+identity.py            the file that records which node owns a data directory
+seen.py                the file that detects a lost log, an emptied directory or a copy
+stopped_node.py        reads the store from the directory of a stopped node
 members.py             the members' addresses, and the changes that operators ask for
 """
 

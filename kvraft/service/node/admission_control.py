@@ -1,4 +1,4 @@
-"""What a node accepts from its clients: whether it leads, its limits, and counts of what it has taken and answered."""
+"""Admission control: checks operations against the node's role and limits, and counts them."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ _ANSWERS = frozenset({pb.OK, pb.NO_KEY, pb.VERSION})
 
 
 class Intake:
-    """Admits operations, and tells listeners how they end.
+    """Admits the operations of clients, and reports their results to the listeners.
 
     Attributes:
         raft: the node's Raft; None until the node has read its log.
-        budget: counts the bytes that wait.
+        budget: the node's memory budget for waiting data.
         address_of: returns a node's address.
         is_closed: the node is stopping, and takes no more operations.
-        under_way: operations taken and not answered.
+        under_way: operations accepted and not yet answered.
         writes, reads: puts and gets answered since the start.
     """
 
@@ -41,19 +41,19 @@ class Intake:
 
     @property
     def is_leading(self) -> bool:
-        """Whether this node takes operations: it leads, as far as it knows, and is not stopping."""
+        """Whether this node accepts operations: it leads, as far as it knows, and is not stopping."""
         return self.raft is not None and self.raft.role is Role.LEADER and not self.is_closed
 
     @property
     def leader_address(self) -> str:
-        """The leader's address; "" if this node does not know it, or is the leader and stops."""
+        """The leader's address. It is "" if the leader is unknown, or if this node leads and is stopping."""
         leader = None if self.raft is None else self.raft.leader_id
         if leader is None or (leader == self.settings.id and self.is_closed):
             return ""
         return self.address_of(leader)
 
     def problem(self, key: str, value: str | None) -> str:
-        """Why `key` and `value` cannot be taken; "" if they can. `value` None: a get."""
+        """Returns why `key` or `value` is invalid, or "" if both are valid. For a get, `value` is None."""
         limits = self.settings.limits
         if not key:
             return "the key is empty"
@@ -66,17 +66,17 @@ class Intake:
 
     @property
     def excess(self) -> int:
-        """How many operations are under way beyond the limit; 0 or less: none."""
+        """How many more operations are under way than the limit allows. Within the limit, it is 0 or negative."""
         return self.under_way - self.settings.limits.operations
 
     @property
     def busy(self) -> str:
-        """What those are told who are beyond it."""
+        """The error message for an operation that exceeds the limit on operations under way."""
         return f"{self.settings.limits.operations} operations are under way; try again later"
 
     @property
     def no_room(self) -> str:
-        """What a client is told whose operation does not fit into the budget."""
+        """The error message for an operation that does not fit into the budget."""
         return f"the node's budget of {self.budget.limit} bytes (--max-waiting) has no room for it; try again later"
 
     def reserve(self, operation: Operation, size: int) -> bool:
@@ -88,11 +88,11 @@ class Intake:
         return has_room
 
     def release(self, operations: Iterable[Operation]) -> None:
-        """Gives back what `reserve` has taken."""
+        """Returns the bytes that `reserve` took for `operations` to the budget."""
         self.budget.give_back(self.budget.requests, sum(each.size for each in operations))
 
     def answered(self, kind: str, err: int, count: int, began: float) -> None:
-        """`count` operations that were taken at `began` are answered with `err`. `kind`: "get" or "put"."""
+        """Records that `count` gets or puts, accepted at the time `began`, were answered with `err`."""
         self.under_way -= count
         if err in _ANSWERS:
             if kind == "get":

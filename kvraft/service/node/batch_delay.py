@@ -1,4 +1,4 @@
-"""Decides when a log entry waits for operations that will probably come in a moment.
+"""Decides whether to delay the next log entry for operations that will probably arrive soon.
 
     answered ("a", "b", "c")  ...  asked "a"  asked "x"  asked "b"  asked "c"  -> the entry begins, with four operations
 
@@ -14,16 +14,16 @@ from collections.abc import Iterable
 __all__ = ["WAIT_SECONDS", "Company"]
 
 WAIT_SECONDS = 0.012
-"""An entry waits at most so long. A client that takes longer to ask again does not count as having asked at once."""
+"""The longest delay of an entry. A client counts as asking again "at once" if it does so within this time."""
 
 _ENOUGH = 0.9
 """An entry begins when this share of the expected clients has asked."""
 
 _OFTEN = 0.5
-"""An entry does not wait while a smaller share of the clients than this asks again at once."""
+"""Entries are delayed only if more than this share of the answered clients usually asks again at once."""
 
 _WEIGHT = 0.2
-"""How much the latest answers count in that share, which is a moving average."""
+"""The weight of the latest batch in the moving average of the share of clients that ask again at once."""
 
 
 class Company:
@@ -40,7 +40,7 @@ class Company:
         self._share = 0.0
 
     def answered(self, clients: Iterable[object], now: float) -> None:
-        """`clients` are answered at `now`, in time.monotonic() seconds."""
+        """Records that `clients` were answered at `now`, in time.monotonic() seconds."""
         if self._answered:
             self._share += _WEIGHT * (self._returned / self._answered - self._share)
         self._absent = set(clients)
@@ -49,12 +49,12 @@ class Company:
         self._until = now + WAIT_SECONDS
 
     def asked(self, client: object, now: float) -> None:
-        """`client` asks for something at `now`."""
+        """Records that `client` sent an operation at `now`."""
         if client in self._absent and now < self._until:
             self._absent.remove(client)
             self._returned += 1
 
     @property
     def is_expected(self) -> bool:
-        """Whether most of the clients that will probably ask again at once have yet to do so."""
+        """Whether the next entry should wait, because clients that will probably ask again have not yet done so."""
         return self._share > _OFTEN and self._returned < _ENOUGH * self._share * self._answered

@@ -1,4 +1,4 @@
-"""The bytes that may wait in a node. Whatever waits draws on this one budget.
+"""One memory budget for all data that waits in a node: requests, replies, messages to peers and old values.
 
     pool       holds                                       at its limit
     requests   operations, until their answers are sent    streams are not read, and puts are answered BUSY
@@ -6,8 +6,8 @@
     peers      appends in flight, pieces of snapshots      the next one is not sent, or not read
     backlog    old values for watches and backups          the reader that is furthest behind is dropped
 
-Each of the first three has a share, so that none can block another. The backlog may use what requests and replies leave
-free. A client that holds bytes and does not read is disconnected when somebody else needs them.
+Each of the first three pools has a fixed share, so that none can block another. The backlog may use what requests and
+replies leave free. A client that holds bytes and does not read is disconnected when somebody else needs them.
 """
 
 from __future__ import annotations
@@ -23,26 +23,26 @@ __all__ = ["KEY_BYTES", "Account", "Budget", "Pool", "bytes_of"]
 T = TypeVar("T")
 
 KEY_BYTES = 128
-"""About what a key costs in a backlog or a message, besides its text and its value."""
+"""The approximate overhead of one key in a backlog or a message, in addition to its text and its value."""
 
 COPIES = 3
 """A message that is being sent exists as an object, as bytes, and in gRPC's buffer."""
 
 SHARED_LENGTH = 256
-"""A value of so many characters counts once, however many backlogs hold it. Shorter ones are not worth tracking."""
+"""A value at least this long is counted once, however many backlogs hold it. Shorter values are not worth tracking."""
 
 STALL_SECONDS, SLOWEST_RATE = 1.0, 1 << 20
-"""A write has stalled after so long, plus the time that its message takes at so many bytes a second."""
+"""A write counts as stalled after STALL_SECONDS, plus the time its message takes at SLOWEST_RATE bytes a second."""
 
 PIECE_BYTES = 4 << 10, 1 << 20
 """The smallest and the largest size of the pieces in which a snapshot is sent."""
 
 SPARED_SECONDS = 60.0
-"""The oldest of several writes may take so long. Otherwise readers on slow links could keep displacing each other."""
+"""The oldest of several writes gets this much extra time. Otherwise slow readers could keep displacing each other."""
 
 
 def bytes_of(text: str) -> int:
-    """An upper bound for the size of `text`, in memory and in UTF-8. Takes constant time."""
+    """Returns an upper bound for the size of `text`, in memory and in UTF-8. Takes constant time."""
     return len(text) if text.isascii() else 4 * len(text)
 
 
@@ -56,19 +56,19 @@ class Pool:
 
     def __init__(self, limit: int) -> None:
         self.limit, self.held = limit, 0
-        # The most that one amount may be, and the most that counts as small.
+        # The largest amount that can be taken, and the largest that counts as small.
         self.largest, self.small = limit * 3 // 4, limit // 1024
         self.claims: dict[Account, _Claim] = {}
-        # Whether an amount has not fitted since the last check for stalled writes.
+        # Whether a request for bytes was refused since the last check for stalled writes.
         self.was_short = False
 
     def fits(self, size: int, own: int = 0) -> bool:
-        """Whether there is room for `size` more bytes, for a holder that has `own` already."""
+        """Whether there is room for `size` more bytes, for a holder that already has `own` bytes."""
         return self.held + size <= (self.limit if own + size <= self.small else self.largest)
 
 
 class Budget:
-    """Counts what waits in one node, up to `limit` bytes. Only the node's event loop may use it.
+    """Counts the bytes that wait in one node, up to `limit`. Only the node's event loop may use it.
 
     Attributes:
         in_flight: returns the bytes of Raft's unanswered appends, which Raft keeps within `peers.largest`.
@@ -81,26 +81,25 @@ class Budget:
         self.in_flight: Callable[[], int] = int
         self.backlog = self.dropped = 0
         self.accounts: dict[Account, None] = {}
-        # In how many backlogs each long value is, by its id. The backlogs keep the value alive.
+        # Maps the id() of each long value to how often the backlogs hold it. They keep it alive, so the id is stable.
         self.sharers: dict[int, int] = {}
         self._check: asyncio.TimerHandle | None = None
 
     def held(self) -> dict[str, int]:
-        """The bytes in each pool."""
         peers = self.peers.held + self.in_flight()
         return {"requests": self.requests.held, "replies": self.replies.held, "peers": peers, "backlog": self.backlog}
 
     def snapshot_piece(self, peers: int) -> int:
-        """Returns the size of the pieces in which a node with so many `peers` sends snapshots.
+        """Returns the size of the pieces in which snapshots are sent, given the number of peers.
 
-        Snapshots have the part of the pool that appends leave free. No snapshot waits for another one: there is room
-        for one piece to each peer, and for two from each.
+        Snapshots use the part of the pool that appends leave free. No snapshot waits for another one: there is room
+        for one outgoing and two incoming pieces per peer.
         """
         share = (self.peers.limit - self.peers.largest) // (3 * max(peers, 1))
         return min(max(share, PIECE_BYTES[0]), PIECE_BYTES[1])
 
     def may_read_ahead(self, size: int) -> bool:
-        """Whether a further piece of an incoming snapshot may be read while others wait for the disk."""
+        """Whether the next piece of an incoming snapshot may be read while earlier pieces wait for the disk."""
         return self.peers.held + size <= (self.peers.limit - self.peers.largest) // 3
 
     def take(self, pool: Pool, size: int, own: int = 0) -> bool:
@@ -115,7 +114,7 @@ class Budget:
         return True
 
     def give_back(self, pool: Pool, size: int) -> None:
-        """Frees `size` bytes. They go first to the account whose last turn is longest ago."""
+        """Frees `size` bytes, and grants them to waiting accounts, the least recently served first."""
         pool.held -= size
         if not pool.claims:
             return
@@ -131,7 +130,7 @@ class Budget:
                 is_blocked = True
 
     def trim_backlog(self) -> None:
-        """Drops the readers that are furthest behind, until the backlog fits."""
+        """Drops the backlogs of the readers that are furthest behind, until the total fits into the budget."""
         room = self.limit - self.peers.limit - self.requests.held - self.replies.held
         if self.backlog > room:
             for account in sorted(self.accounts, key=lambda account: -account.behind):
@@ -140,7 +139,7 @@ class Budget:
                     account.drop_backlog()
 
     def check_for_stalls_soon(self) -> None:
-        """Schedules the check for stalled writes in the pools that lack room."""
+        """Schedules a check that disconnects stalled clients from the pools that lack room."""
         if self._check is None:
             self._check = asyncio.get_running_loop().call_later(STALL_SECONDS / 10, self._disconnect_stalled)
 
@@ -162,18 +161,18 @@ class Budget:
 
 
 class Account(contextlib.AbstractContextManager["Account"]):
-    """What one call of a client holds of the budget, until `close`.
+    """The part of the budget that one client call holds, until `close`.
 
     Args:
         write: sends a message to the client, and returns once it has left the node.
         disconnect: ends the call soon, and frees the message that is being written.
 
     Attributes:
-        on_drop: called when the backlog is dropped. It must let go of all that was kept.
-        held: its bytes in the pools of requests and replies.
-        behind: the size of the backlog, with shared values counted in full.
-        served_at: when it last got bytes, in time.monotonic() seconds.
-        stalls_at: when the write under way counts as stalled; 0.0: there is none.
+        on_drop: called when the backlog is dropped. It must release all values that were counted with `keep`.
+        held: the account's bytes in the pools of requests and replies.
+        behind: the size of the account's backlog, with shared values counted in full.
+        served_at: when the account was last granted bytes, in time.monotonic() seconds.
+        stalls_at: when the current write counts as stalled, or 0.0 if there is no write.
     """
 
     def __init__(
@@ -184,7 +183,7 @@ class Account(contextlib.AbstractContextManager["Account"]):
         self.served_at = self.stalls_at = 0.0
         self.behind = self._unshared = 0
         self.held = {budget.requests: 0, budget.replies: 0}
-        # The size of each long value in the backlog, and how often it is there; by its id.
+        # Maps the id() of each long value in the backlog to its size and its number of occurrences.
         self._shared: dict[int, tuple[int, int]] = {}
         budget.accounts[self] = None
 
@@ -192,7 +191,7 @@ class Account(contextlib.AbstractContextManager["Account"]):
         self.close()
 
     def close(self) -> None:
-        """Gives everything back."""
+        """Returns all of the account's bytes to the budget, and cancels its waits."""
         self.budget.accounts.pop(self, None)
         self.clear_backlog()
         self.on_drop = int
@@ -202,7 +201,7 @@ class Account(contextlib.AbstractContextManager["Account"]):
             self.give_back(pool)
 
     def try_take(self, pool: Pool, size: int, *, is_first: bool = False) -> bool:
-        """Takes `size` bytes if they fit. Unless `is_first`, a large amount does not pass those that wait."""
+        """Takes `size` bytes if they fit. Unless `is_first`, a large amount is refused while other accounts wait."""
         own = self.held[pool]
         if (pool.claims and not is_first and own + size > pool.small) or not self.budget.take(pool, size, own):
             return False
@@ -217,7 +216,7 @@ class Account(contextlib.AbstractContextManager["Account"]):
             await claim.granted
 
     def give_back(self, pool: Pool, size: int | None = None) -> None:
-        """Frees `size` bytes, or all that it has in `pool`."""
+        """Frees `size` bytes of `pool`, by default all that the account holds there."""
         size = self.held[pool] if size is None else size
         self.held[pool] -= size
         self.budget.give_back(pool, size)
@@ -225,10 +224,10 @@ class Account(contextlib.AbstractContextManager["Account"]):
     # -------------------------------------------------------------- replies
 
     async def room_for(self, peek: Callable[[int], tuple[T, int]]) -> T:
-        """Waits until the next message may be built, and returns its contents. `send` must follow.
+        """Waits for room for the next message, and returns the message's contents. The caller must then call `send`.
 
-        `peek` gets the largest size allowed, and returns the contents and their size. It is called again after a wait,
-        so that a wait holds no values.
+        `peek` takes the largest size allowed, and returns the contents and their size. It is called again after each
+        wait, so that no values are held in memory while waiting.
         """
         pool = self.budget.replies
         while True:
@@ -241,11 +240,11 @@ class Account(contextlib.AbstractContextManager["Account"]):
             await self.take(pool, size)
 
     def begin_write(self) -> None:
-        """Notes that the node waits for the client from now on."""
+        """Sets the deadline after which the write that begins now counts as stalled."""
         self.stalls_at = time.monotonic() + STALL_SECONDS + self.held[self.budget.replies] / COPIES / SLOWEST_RATE
 
     async def send(self, *messages: Any) -> None:
-        """Writes the messages, and then frees the room that they had."""
+        """Writes the messages, and then frees the bytes that were reserved for them."""
         for message in messages:
             self.begin_write()
             await self._write(message)
@@ -256,7 +255,7 @@ class Account(contextlib.AbstractContextManager["Account"]):
     # -------------------------------------------------------------- the backlog
 
     def keep(self, key: str, value: str) -> None:
-        """Counts what the caller has just stored for later. That may drop this backlog, or another."""
+        """Charges a kept key and value to the backlog. If that exceeds the budget, some backlog is dropped."""
         self._count(key, value, 1)
         self.budget.trim_backlog()
 

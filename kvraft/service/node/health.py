@@ -1,10 +1,11 @@
-"""Whether a node's writes become durable, and if not, why. The log, `Readiness`, the metrics and Raft get it from here.
+"""Checks whether a node's writes become durable. If they do not, the node is "sick", for one of three reasons:
 
     a call of the file system has not returned      disk     the node does not campaign, and gives up the lead
     the directory or the log is not in its place    folder   likewise; nothing more is saved
     no majority saves entries                       commit   a leader stays, since no other could commit either
 
-Time is counted in ticks of the event loop. So a paused process or a jump of the clock counts as one tick.
+Raft, `Readiness`, the metrics and the log messages all use this result. Time is counted in ticks of the event loop,
+so a paused process or a jump of the clock counts as one tick.
 """
 
 from __future__ import annotations
@@ -32,13 +33,13 @@ LONGEST_TICK = 0.25
 TICKS_A_PROBE = 4
 
 LIMITS_TO_STEP_DOWN = 3
-"""A leader that the others cannot replace steps down only after so many times `disk_timeout`. If all disks are slow, an
-election would not help.
+"""A sick leader that no other node can replace steps down only after this multiple of `disk_timeout`. If all disks
+are slow, an election would not help.
 """
 
 
 class Sickness(NamedTuple):
-    """`reason` is one of `REASONS`; `text` is for operators."""
+    """Why a node is sick. `reason` is one of `REASONS`, and `text` is the message for operators."""
 
     reason: str
     text: str
@@ -66,8 +67,8 @@ class Health:
     """Watches the disk and the commits of `node`, from `start` to `stop`.
 
     Attributes:
-        calls: where the node's threads list their work on the disk.
-        sickness: None while the node is well.
+        calls: tracks the file system calls that the node's threads have under way.
+        sickness: why the node is sick, or None while it is healthy.
     """
 
     def __init__(self, node: WatchedNode) -> None:
@@ -80,9 +81,9 @@ class Health:
         self._ticks = 0
         # The tick at which each call under way was first seen.
         self._seen_at: dict[Call, int] = {}
-        # The commit index, and the last tick at which it had moved or had no reason to.
+        # The commit index, and the last tick at which it advanced or there was nothing to commit.
         self._commit_index = self._committed_at = 0
-        # (index, term) of the entry by which a sick leader tests the others, and the tick at which they had passed.
+        # (index, term) of the entry with which a sick leader tests its peers, and the tick when a majority had it.
         self._trial: tuple[int, int] | None = None
         self._passed_at: int | None = None
 
@@ -96,7 +97,7 @@ class Health:
             self._timer = None
 
     async def wait_for(self, work: asyncio.Future[None]) -> None:
-        """Waits for `work`, but not for a hung disk. Raises: OSError: the disk is sick; what `work` raises."""
+        """Waits for `work`, and passes on its exception. Raises OSError if the disk hangs or the directory is lost."""
         while not (await asyncio.wait([work], timeout=self._tick_seconds))[0]:
             if sickness := self._disk_sickness():
                 work.cancel()
@@ -104,7 +105,7 @@ class Health:
         work.result()
 
     async def finish(self, close: Callable[[], None]) -> None:
-        """Runs `close` on a thread, and stops. The node fails if its disk does not let that end."""
+        """Runs `close` on a thread, and stops watching. The node fails if `close` hangs or raises OSError."""
         try:
             await self.wait_for(self._loop.run_in_executor(None, close))
         except OSError as error:
@@ -172,7 +173,7 @@ class Health:
             log.info("node %d is no longer sick", me)
 
     def _give_up_lead(self, sickness: Sickness) -> None:
-        """Hands over once the others have shown that they commit without this node. Steps down if that takes long."""
+        """Transfers leadership once the peers prove that they commit without this node. Steps down after a timeout."""
         raft = self._node.raft
         hung_for = self._seconds_since(min(self._seen_at.values()))
         if sickness.reason == FOLDER or hung_for >= LIMITS_TO_STEP_DOWN * self._limit:

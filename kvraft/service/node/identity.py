@@ -21,11 +21,11 @@ __all__ = ["FORMAT", "check_identity", "claim", "joined_with", "mark_format_2", 
 FORMAT = 2
 _IDENTITY = "identity.json"
 _FIRST_START = "first-start"
-"""This file is there from before the log until after the identity. The node has said nothing to anyone yet."""
+"""This marker exists from before the log is created until the identity is written. No peer knows the node yet."""
 
 
 def read_identity(data: Path) -> dict[str, Any] | None:
-    """The identity in the directory `data`; None if it has none. Raises: UsageError: its format is unknown."""
+    """Returns the identity in `data`, or None if it has none. Raises: UsageError: its format is unknown."""
     path = data / _IDENTITY
     try:
         found = json.loads(path.read_bytes())
@@ -46,7 +46,7 @@ class _NotJson(UsageError):
 
 
 def check_identity(settings: Settings) -> int:
-    """Checks that the data directory belongs to this node, and returns its format; 0 if it is new. `claim` follows.
+    """Checks that the data directory belongs to this node. Returns its format, or 0 if it is new. Call `claim` next.
 
     Raises:
         UsageError: it belongs to another node or cluster, to a cluster of another size, or to another version of this
@@ -55,7 +55,7 @@ def check_identity(settings: Settings) -> int:
     """
     data, log = settings.data, settings.log_folder
     own = _identity(settings, _first_format(settings))
-    RealFiles(data).close()  # creates it, durably
+    RealFiles(data).close()  # creates the directory, durably
     try:
         found = read_identity(data)
     except _NotJson as error:
@@ -84,7 +84,7 @@ def check_identity(settings: Settings) -> int:
 
 
 def _check_unused(settings: Settings) -> None:
-    """Raises: UsageError: a node has used the directory, which has no identity."""
+    """Raises UsageError if the data directory, which has no identity file, shows signs of earlier use."""
     data, log = settings.data, settings.log_folder
     if (data / "log").is_file() and (data / "format").is_file():
         raise UsageError(f"{data} holds the files of a log, which belong into raft/ in a node's directory; name that")
@@ -105,12 +105,12 @@ def claim(settings: Settings, found_format: int) -> int:
 
 
 def mark_format_2(settings: Settings) -> None:
-    """Marks the directory, durably, so that a program that cannot read format 2 refuses it. Raises: OSError."""
+    """Durably marks the directory as format 2, so that older programs refuse to open it. Raises: OSError."""
     _write(settings, FORMAT)
 
 
 def joined_with(data: Path) -> tuple[list[str], int] | None:
-    """The `peers` and `founders` with which the node in `data` has joined its cluster; None: `data` is no node's.
+    """Returns the `peers` and `founders` with which the node in `data` joined, or None if `data` has no identity file.
 
     Raises:
         UsageError: it is the directory of a founder, or damaged.

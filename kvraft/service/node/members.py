@@ -23,14 +23,16 @@ MOST_MEMBERS = 15
 
 
 class Members:
-    """Knows who the members are and where, and changes that if the node leads.
+    """Looks up the members and their addresses. On the leader, it also changes the membership.
+
+    A founder is a node that the cluster began with.
 
     Args:
         is_copy: see `Seen.is_copy`.
 
     Attributes:
-        outdated: peers that can be reached, and whose program knows only format 1.
-        removed: set when this node has learnt that it is no member any more.
+        outdated: reachable peers that run an old version, which knows only format 1 of the data directory.
+        removed: set when this node learns that it was removed from the cluster.
     """
 
     def __init__(self, settings: Settings, raft: EventRaft, *, is_copy: bool = False) -> None:
@@ -45,13 +47,14 @@ class Members:
 
     @property
     def have_changed(self) -> bool:
-        """Whether the members are others than those that the cluster began with."""
+        """Whether the committed membership differs from the one that the cluster began with."""
         return self.committed != self._raft.founding
 
     def address_of(self, node: int) -> str:
-        """The address of `node`; "" if it is not known. A founder's `peers` count for more than its log.
+        """Returns the address of `node`, or "" if it is unknown. On a founder, `settings.peers` overrides the log.
 
-        In a copy the stored addresses are the original's. It neither calls them nor names them to clients.
+        If this node runs from a copied directory, the stored addresses belong to the original cluster. They are then
+        not returned, so that the node neither calls them nor sends clients there.
         """
         settings = self._settings
         if node < len(settings.peers) and not settings.has_joined:
@@ -62,7 +65,7 @@ class Members:
         return settings.address if node == settings.id else settings.dial.get(node) or settings.dial.get(stored, "")
 
     def stored_address(self, node: int) -> str:
-        """The address of `node` in the log, or else in `peers`; "" if neither has one."""
+        """Returns the address of `node` from the log, or else from `settings.peers`, or "" if neither has one."""
         lists = self._raft.membership.addresses, self._settings.peers
         return next((addresses[node] for addresses in lists if node < len(addresses) and addresses[node]), "")
 
@@ -75,7 +78,7 @@ class Members:
         return all(membership.addresses[node] not in ("", settings.peers[node]) for node in founders)
 
     def as_message(self) -> Any:
-        """The committed members as `Members` of kvraft.proto."""
+        """Returns the committed membership as a `Members` message of kvraft.proto."""
         committed = self._with_addresses(self.committed)
         return pb.Members(
             members=[
@@ -89,16 +92,16 @@ class Members:
         )
 
     async def change(self, remove: int | None, add: str) -> bool:
-        """Removes a node and adds a learner, in one entry, unless that is done already. Either may be missing.
+        """Removes node `remove` and adds a learner at `add`, in one entry. Both are optional, and safe to repeat.
 
         Returns:
-            True once that is committed and no other change is under way; False if this node does not lead any more.
+            True once the change is committed and no other is under way. False if this node no longer leads.
 
         Raises:
             UsageError, ValueError: the change is not possible, or would stop the cluster. Nothing was changed.
         """
         raft = self._raft
-        # A leader that was deposed would judge by members of the past.
+        # Confirm leadership first: a deposed leader would decide from an outdated membership.
         while await raft.confirmed_index() is not None and raft.role is Role.LEADER:
             if raft.membership == self.committed:
                 present = self._with_addresses(raft.membership)
@@ -127,12 +130,12 @@ class Members:
             await asyncio.sleep(0.01)
 
     def check_programs(self, membership: Membership) -> None:
-        """Raises: UsageError: a member's program could not read an entry of format 2."""
+        """Raises UsageError if a member runs an old version that cannot read entries of format 2."""
         if outdated := sorted(self.outdated.intersection(membership.members)):
             raise UsageError(f"node {outdated[0]} runs a version that cannot do this; upgrade all nodes first")
 
     def learn_of_removal(self, teller: int) -> None:
-        """Node `teller` knows that the removal of this node is committed."""
+        """Handles a peer's report that the removal of this node is committed: logs it once, and sets `removed`."""
         if not self.removed.is_set():
             log.warning("node %d says that this node was removed; %s may be deleted", teller, self._settings.data)
             self.removed.set()
@@ -142,7 +145,7 @@ class Members:
 
 
 def _changed(membership: Membership, remove: int | None, add: str) -> Membership:
-    """`membership` without node `remove`, and with a node at the address `add`. Raises: UsageError."""
+    """Returns `membership` without node `remove`, and with a node at the address `add`. Raises: UsageError."""
     if remove is not None and remove >= len(membership.addresses):
         raise UsageError(f"there is no node {remove}; the members are {', '.join(map(str, membership.members))}")
     changed = membership if remove is None else membership.removing(remove)

@@ -7,8 +7,8 @@ Everything runs on one event loop, except fsyncs (`LogStore`) and the encoding o
 operations that came while `settings.batches` earlier batches were under way. So the more clients there are, the fewer
 entries, messages and fsyncs an operation costs.
 
-To watch a node, use `listeners` (kvraft/service/consensus/events.py), `status()` and the attributes. To disturb it,
-give it another `Transport`, or let it dial a proxy (`Settings.dial`).
+To observe a node, use `listeners` (kvraft/service/consensus/events.py), `status()` and the attributes. To inject
+faults, give it another `Transport`, or let it dial a proxy (`Settings.dial`).
 """
 
 from __future__ import annotations
@@ -52,23 +52,23 @@ __all__ = ["Node", "Transport"]
 log = logging.getLogger("kvraft")
 
 MOST_BATCH_BYTES = 512 << 10
-"""Keys and values in one log entry have at most so many bytes, unless a single operation is larger."""
+"""The most bytes of keys and values in one log entry, unless a single operation is larger."""
 
 OPERATIONS_A_SLICE = 500
-"""After applying so many operations, the applier lets others run on the event loop."""
+"""After applying this many operations, the applier yields to other tasks on the event loop."""
 
 BYTES_AN_OPERATION = 32
-"""So many bytes of an entry count as one more operation there, because it may hold long values or part of a backup."""
+"""Long values and backups take time too, so the applier counts this many bytes of an entry as one more operation."""
 
 _VERSION = lab_version()
 _NUMBERS = {err: pb.Err.Value(err.value) for err in (Err.OK, Err.NO_KEY, Err.VERSION)}
 
 
 class Transport(Sender, Protocol):
-    """A node's connections to its peers. To reach nodes that are added later, it listens for `members_changed`."""
+    """A node's connections to its peers. To reach nodes that are added later, it must listen for `members_changed`."""
 
     def start(self, node: Node) -> None:
-        """Connects to all peers, and reconnects until `close`; calls `node.raft.on_connected` and `on_disconnected`."""
+        """Connects to all peers, and reconnects until `close`. Calls `node.raft.on_connected` and `on_disconnected`."""
 
     async def close(self) -> None:
         """Closes all connections."""
@@ -88,12 +88,12 @@ class Node:
         settings, transport, listeners: as given; `files` opens the log's directory.
         raft: its Raft; None before `start`.
         members: who belongs to the cluster; None before `start`.
-        format: that of its data directory.
-        seen: what it has seen of its log and of its peers' directories; None before `start`.
-        store: the store, as far as it has applied the log.
-        health: whether its writes become durable.
-        failed: completes with the error when the node cannot go on.
-        writes, reads, saves: puts and gets answered, and fsyncs of the log, since the start.
+        format: the format version of its data directory.
+        seen: its record of its log's length and of its peers' directories; None before `start`.
+        store: the key/value state, as far as the log has been applied.
+        health: checks whether its writes become durable.
+        failed: a future that completes with the error when the node cannot go on.
+        writes, reads, saves: the numbers of puts answered, gets answered and fsyncs of the log since the start.
 
     Raises (start):
         UsageError: the data directory is another node's, in use, or only partly there.
@@ -140,7 +140,7 @@ class Node:
         self._tasks: list[asyncio.Task[None]] = []
         self._last_role = ("follower", 0, None)
 
-    # -------------------------------------------------------------- life
+    # -------------------------------------------------------------- start and stop
 
     async def start(self) -> None:
         """Reads the node's directory, and joins the cluster."""
@@ -203,7 +203,7 @@ class Node:
             run("writing the identity", mark_format_2, settings)
 
     async def stop(self) -> None:
-        """Finishes what is under way, hands over if it leads, makes all durable and unlocks the directory."""
+        """Finishes pending operations, transfers leadership if it leads, syncs the log and unlocks the directory."""
         self.intake.is_closed = True
         if self.is_started and not self.raft.killed:
             await self._until(lambda: not self.under_way, self.settings.drain_seconds)
@@ -221,7 +221,7 @@ class Node:
         records = self.log_store.records
         self.log_store.close()
         if self.log_store.records > records:
-            with contextlib.suppress(OSError):  # the count of the start stays, which is safe
+            with contextlib.suppress(OSError):  # the count written at the start remains, which is safe
                 self.health.calls.run(f"writing {SEEN}", self.seen.log_has, self.log_store.records)
 
     async def _until(self, condition: Callable[[], bool], seconds: float) -> None:
@@ -230,7 +230,7 @@ class Node:
             await asyncio.sleep(0.01)
 
     def fail(self, error: BaseException) -> None:
-        """Stops taking part, because of `error`: the node answers nothing any more, and `failed` completes."""
+        """Takes the node out of service because of `error`. It refuses all operations, and `failed` completes."""
         if self.failed.done():
             return
         log.error("node %d stops: %s", self.settings.id, error)
@@ -257,7 +257,7 @@ class Node:
     # -------------------------------------------------------------- operations of clients
 
     def submit(self, operation: Operation) -> None:
-        """Takes an operation; its `finish` is called with the result, perhaps at once."""
+        """Submits an operation. Its `finish` callback is called with the result, possibly before this returns."""
         if operation.value is None and (operation.reads or self.settings.reads) != "log":
             self.gets.submit(Gets.one(operation))
             return
@@ -278,7 +278,7 @@ class Node:
             self._begin_batches_soon()
 
     async def is_up_to_date(self) -> bool:
-        """Waits until the store has all that was committed before the call. False: this node does not lead."""
+        """Waits until the store has all entries committed before the call. Returns False if this node does not lead."""
         index = await self.raft.confirmed_index()
         while index is not None and self.store.index < index and self.is_leading:
             await asyncio.sleep(0.005)
@@ -297,7 +297,7 @@ class Node:
         return await asyncio.shield(done)
 
     def hung_up(self, client: object) -> None:
-        """Drops the operations of `client` that are in no entry yet: nobody waits for their answers.
+        """Drops the operations of a disconnected `client` that are not in a log entry yet.
 
         The client may ask for the same again on another stream. Over a slow link, one long value would otherwise be
         sent to the followers many times.
@@ -313,10 +313,10 @@ class Node:
             self.raft.loop.call_soon(self._begin_batches)
 
     def _begin_batches(self) -> None:
-        """Proposes what waits, as one entry or as many as may be under way at once."""
+        """Proposes the waiting operations, in as many entries as they need and `settings.batches` allows."""
         self._batch_is_due = False
         if self._company_timer is not None and self._company.is_expected:
-            return  # the next operation calls again, or the timer
+            return  # the next operation, or the timer, calls this again
         while self._batch and len(self._waiting) < self.settings.batches:
             operations = self._take_batch()
             self._propose(encode_entry(operations), operations)
@@ -347,7 +347,7 @@ class Node:
         return operations
 
     def _do(self, operation: LoggedOperation) -> Any:
-        """Applies one operation to the store, and returns its `Result`; for a get of a long value, its `Entry`."""
+        """Applies one operation to the store, and returns its `Result`. A get of a long value returns its `Entry`."""
         if operation.value is None:
             entry = self.store.entry(operation.key)
             return entry if len(entry[0]) > SHORT_LENGTH else result_of(*entry)
@@ -366,12 +366,12 @@ class Node:
         operation.finish(result)
 
     def _refuse(self, operation: Operation, *, started: bool) -> None:
-        """Sends the client to the leader. `started`: the operation is in this node's log, and may yet take effect."""
+        """Answers WRONG_LEADER. `started` means that the operation is in this node's log, and may still take effect."""
         self.intake.release([operation])
         self._finish(operation, pb.Result(err=pb.WRONG_LEADER, leader=self.leader_address, started=started))
 
     def _refuse_all(self) -> None:
-        """Refuses everything that is under way: this node cannot tell any more how it ends."""
+        """Refuses all operations under way, because this node can no longer know their outcome."""
         batch, self._batch = self._batch, []
         waiting, self._waiting = self._waiting, {}
         for operation in batch:
@@ -406,7 +406,7 @@ class Node:
                 self._applied()
 
     def _apply(self, index: int, command: bytes | None) -> int:
-        """Applies one entry, answers those who wait for it, and returns how many operations it held."""
+        """Applies one entry, answers the clients that wait for it, and returns how many operations it held."""
         waiting = self._waiting.pop(index, None)
         self.store.index = index
         operations = []
@@ -417,7 +417,7 @@ class Node:
             operations = decode_entry(command)
         if self.store.is_restoring:
             results += [pb.Result(err=pb.BUSY, detail=RESTORING) for _ in operations]
-        elif waiting is None:  # nobody here wants to know the results
+        elif waiting is None:  # no client of this node waits for the results
             for each in operations:
                 if each.value is not None:
                     self.store.put(each)
@@ -449,7 +449,7 @@ class Node:
         return pb.Result(err=pb.OK)
 
     def _applied(self) -> None:
-        """The store has moved on: gets may be answered, the next entry proposed, and a snapshot taken."""
+        """After entries were applied: answers waiting gets, schedules the next batch, and takes a snapshot if due."""
         index = self.store.index
         self.gets.applied(index)
         if self.raft.role is Role.LEADER:
@@ -463,7 +463,7 @@ class Node:
     # -------------------------------------------------------------- called by EventRaft and LogStore
 
     def role_changed(self) -> None:
-        """Refuses what is under way if this node does not lead any more, and tells listeners."""
+        """Refuses all operations under way if this node no longer leads, and reports a new role to the listeners."""
         role = (self.raft.role.value, self.raft.current_term, self.raft.leader_id)
         if self.raft.role is not Role.LEADER:
             self._refuse_all()
@@ -473,19 +473,19 @@ class Node:
             self.listeners.tell("role_changed", *role)
 
     def members_changed(self) -> None:
-        """Tells listeners, among them the transport."""
+        """Notifies the listeners, among them the transport, that the membership has changed."""
         self.listeners.tell("members_changed")
 
     def needs_format_2(self) -> None:
-        """Marks the data directory, before the next save."""
+        """Upgrades the data directory to format 2, before the next save."""
         if self.format < FORMAT:
             self.format = FORMAT
-            for peer in self.members.outdated:  # it gets no new stream
+            for peer in self.members.outdated:  # they cannot read format 2, and are not reconnected
                 self.raft.loop.call_soon(self.transport.reset, peer)
             self.log_store.write_first("the identity", lambda: mark_format_2(self.settings))
 
     def commit_moved(self) -> None:
-        """Wakes the applier."""
+        """Wakes the applier, and notifies the listeners of the new commit index."""
         self._work.set()
         if self.listeners.hear("committed"):
             self.raft.loop.call_soon(self.listeners.tell, "committed", self.raft.commit_index)
@@ -505,27 +505,28 @@ class Node:
         try:
             return await self.snapshots.receive(peer, args, pieces)
         except OSError as error:
-            if not isinstance(error, ConnectionError) and not self.is_stopping:  # the disk's, not the sender's
+            if not isinstance(error, ConnectionError) and not self.is_stopping:  # the disk failed, not the sender
                 self.fail(error)
             raise
 
     def cannot_read(self, snapshot: SnapshotFile, error: Exception) -> None:
-        """Repairs `snapshot`, unless a newer one has replaced it. The node fails if that does not work."""
+        """Rewrites the unreadable `snapshot`, unless a newer one has replaced it. If that fails, the node fails."""
         if snapshot is self.raft.snapshot_data and not self.snapshots.is_repairing:
             reason = error.strerror if isinstance(error, OSError) else "it is gone, or its checksum is wrong"
             log.error("%s is damaged: %s. It is written anew from memory; check the disk", snapshot.path, reason)
             self._run(self.snapshots.repair())
 
     def meets(self, peer: int, directory: str | None) -> bool:
-        """Whether this node may talk to `peer`, which has the directory with this id: not if it had another."""
+        """Records the id of the directory of `peer`. Returns False if it had another before, and must be refused."""
         if self.seen.meet(peer, directory):
             self.log_store.write_first(SEEN, self.seen.save)
         return not self.seen.knows_otherwise(peer, directory)
 
     def learn_of_loss(self, teller: int, directory: str) -> None:
-        """Node `teller`, with the directory of this id, has met this node with another directory.
+        """Handles a peer's report that this node used to have another data directory, and so has lost its log.
 
-        Only a node that began empty stops. So no stranger can stop a node that has data.
+        `directory` is the id of the peer's own directory. The node fails only if it started empty, so that no stranger
+        can stop a node that has data.
         """
         if self._began_empty and not self.seen.knows_otherwise(teller, directory):
             self.fail(
@@ -565,7 +566,7 @@ class Node:
 
     @property
     def is_stopping(self) -> bool:
-        """Whether the node stops, or has stopped, and takes no more operations."""
+        """Whether the node is stopping or has stopped, and accepts no more operations."""
         return self.intake.is_closed
 
     @property
@@ -580,7 +581,7 @@ class Node:
 
     @property
     def under_way(self) -> int:
-        """Operations taken and not answered."""
+        """The number of operations accepted and not yet answered."""
         return self.intake.under_way
 
     @property
@@ -598,12 +599,14 @@ class Node:
         return self.intake.problem(key, value)
 
     def depths(self) -> dict[str, int]:
-        """How much waits at each place of this node, once it is started.
+        """Returns the length of each of the node's queues. The node must be started.
 
-        batch: operations that wait for a log entry. reads: gets that wait to be confirmed. apply: confirmed gets that
-        wait for the store to apply the entries that they must see.
-        committed: entries that are committed and not applied. persist: saves that the disk's thread has not taken.
-        flights: requests to peers that are not answered.
+        batch: operations that wait for a log entry.
+        reads: gets that wait to be confirmed.
+        apply: confirmed gets that wait for the store to apply the entries that they must see.
+        committed: entries that are committed and not applied.
+        persist: saves that the log's writer thread has not taken yet.
+        flights: unanswered requests to peers.
         """
         raft = self.raft
         return {
@@ -616,7 +619,7 @@ class Node:
         }
 
     def status(self) -> Any:
-        """The node's state as a `StatusResponse`."""
+        """Returns the node's state as a `StatusResponse`."""
         raft, now = self.raft, time.monotonic()
         is_leader = raft.role is Role.LEADER
         peers = [
@@ -652,8 +655,8 @@ class Node:
 
 
 def _deliver(loop: asyncio.AbstractEventLoop, function: Callable[[], object]) -> None:
-    """Has `loop` call `function`; from any thread."""
+    """Schedules `function` on `loop`. Any thread may call this."""
     try:
         loop.call_soon_threadsafe(function)
-    except RuntimeError:  # the loop is closed: nobody is left to be told
+    except RuntimeError:  # the loop is closed, so nobody waits for the call
         pass

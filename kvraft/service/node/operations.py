@@ -1,4 +1,4 @@
-"""Operations of clients: as they are asked, and as a log entry holds them."""
+"""The operations of clients, in memory and in their encoding in a log entry."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ class Operation:
 
     Args:
         finish: called once, with the result.
-        value, version: what a put sets, and the version that it expects. `value` None: a get.
-        reads: how a get is answered: index, lease or log; None: as the node was started.
-        client: tells the operations of one client from those of another.
+        value, version: the value that a put sets, and the version that it expects. For a get, `value` is None.
+        reads: the read mode of a get: index, lease or log. None selects the node's default.
+        client: identifies the client that sent the operation.
         defer: called instead of `finish` if a get finds a long value. The caller then reads it from the store itself,
             when it has room to send it.
 
@@ -44,7 +44,7 @@ class Operation:
 
 
 class LoggedOperation(msgspec.Struct, array_like=True, gc=False):
-    """An operation in a log entry. `value` None: a get."""
+    """An operation in a log entry. For a get, `value` is None."""
 
     key: str
     value: str | None
@@ -56,10 +56,10 @@ _decode = msgspec.msgpack.Decoder(list[LoggedOperation]).decode
 
 
 def encode_entry(operations: Iterable[Operation]) -> bytes:
-    """The command of a log entry that holds `operations`."""
+    """Encodes `operations` as the command of a log entry."""
     return _encode([LoggedOperation(each.key, each.value, each.version) for each in operations])
 
 
 def decode_entry(command: bytes | None) -> list[LoggedOperation]:
-    """The operations in a log entry; none in that with which a leader begins its term."""
+    """Returns the operations in the command of a log entry. A leader's no-op entry (None) has none."""
     return [] if command is None else _decode(command)

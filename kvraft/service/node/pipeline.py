@@ -1,4 +1,4 @@
-"""One client's stream of operations, within the budget.
+"""Serves one client's stream of operations, within the node's memory budget.
 
     OperationBatch --room for requests--> Node --> short answers -------------+--room for replies--> ResultBatch
                                                +-> keys with long values -----+
@@ -28,17 +28,17 @@ from labrpc.errors import UsageError
 __all__ = ["Pipeline"]
 
 MOST_UNANSWERED = 10_000
-"""The node reads no more from a stream while so many of its operations have no answer that the client has taken."""
+"""The node stops reading from a stream while more than this many of its operations have unsent answers."""
 
 OPERATION_BYTES = 512
-"""About what an operation or its short answer costs, besides its key and the value of a put."""
+"""The approximate overhead of an operation or its short answer, in addition to its key and the value of a put."""
 
 GETS_A_GROUP = 1024
-"""So many short values fit into one message."""
+"""Gets are submitted in groups of this size, so that the short values of a group fit into one message."""
 
 
 class Pipeline:
-    """Submits operations to `node`, and sends their answers through `account`, those that wait together at once.
+    """Submits one client's operations to `node`, and sends their answers in batches through `account`.
 
     Args:
         translate: returns the address at which this client is to call the leader, given the leader's own.
@@ -83,7 +83,7 @@ class Pipeline:
                 self._submit_gets(ids[first : first + GETS_A_GROUP], keys[first : first + GETS_A_GROUP], reads, cost)
 
     async def drained(self, most: int = MOST_UNANSWERED) -> None:
-        """Waits until at most so many answers are still to be sent, and the puts leave room for other clients."""
+        """Waits until at most `most` answers are unsent, and this client's puts leave room for other clients."""
         while (self._unanswered > most or self._put_length > self._pool.limit // 16) and not self._writer.done():
             self._sent.clear()
             await self._sent.wait()
@@ -94,7 +94,7 @@ class Pipeline:
         self._wake.set()
 
     def close(self) -> None:
-        """Sends nothing more."""
+        """Stops sending answers, and drops the operations that are not in a log entry yet."""
         self._writer.cancel()
         self._short.clear()
         self._long.clear()
@@ -151,7 +151,7 @@ class Pipeline:
                 if self._members is not None:
                     members, self._members = self._members, None
                     await account.send(pb.ResultBatch(members=members))
-                if self._short:  # they are paid for as requests
+                if self._short:  # their bytes are already charged to the pool of requests
                     await self._send(*self._take_short())
                 if self._long:
                     await self._send(*self._take_long(await account.room_for(self._peek_long)))
@@ -173,7 +173,7 @@ class Pipeline:
         self._sent.set()
 
     def _take_short(self) -> tuple[Any, int, int]:
-        """The next message, how many operations it answers, and the bytes that were taken for them."""
+        """Builds the next message of short answers. Returns it, its number of operations, and their reserved bytes."""
         batch, count, cost = pb.ResultBatch(), 0, 0
         while self._short and (count + self._short[0][1]) * 2 * OPERATION_BYTES <= CLIENT_MESSAGE_BYTES:
             answer, answered, each = self._short.popleft()
@@ -191,7 +191,7 @@ class Pipeline:
         return (values[:count], versions[:count]), size
 
     def _take_long(self, found: tuple[list[str], list[int]]) -> tuple[Any, int, int]:
-        """As `_take_short`, for the values and versions that `_peek_long` has found."""
+        """Builds a message from the values and versions that `_peek_long` found. Returns the same as `_take_short`."""
         batch, cost, rows = pb.ResultBatch(), 0, []
         for value, version in zip(*found, strict=True):
             number, _, in_columns, each = self._long.popleft()

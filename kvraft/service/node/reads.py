@@ -3,7 +3,7 @@
     gets of one turn of the event loop --> one round, or the lease --> confirmed at an index
                                                                --> the store has applied it --> answers
 
-After Raft's thesis, section 6.4.
+This follows section 6.4 of the Raft thesis.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ __all__ = ["READ_MODES", "SHORT_LENGTH", "Gets", "Reads", "result_of"]
 READ_MODES = {pb.INDEX: "index", pb.LEASE: "lease", pb.LOG: "log"}
 
 SHORT_LENGTH = 200
-"""Values of so many characters, on average, are copied into their answers at once."""
+"""Values up to this length, on average, are copied into their answers at once. Longer ones are deferred."""
 
 
 class Gets:
-    """Gets that came together and are answered together.
+    """A group of gets that arrived together and are answered together.
 
     Args:
-        finish: called with a `Got` for those that were answered, with a list of `Result`s for those that were refused;
-            with one after the other, if there are both.
-        reads: "index", "lease" or None: as the node was started.
-        defer: called instead with the ids and keys of those whose values are long; see `Operation`.
+        finish: called with a `Got` for the gets that were answered, and with a list of `Result`s for those that were
+            refused. It may be called more than once.
+        reads: the read mode, "index" or "lease". None selects the node's default.
+        defer: called instead of `finish` with the ids and keys of the gets whose values are long; see `Operation`.
     """
 
     __slots__ = ("began", "defer", "finish", "ids", "keys", "reads")
@@ -52,7 +52,7 @@ class Gets:
 
     @classmethod
     def one(cls, get: Operation) -> Gets:
-        """A single get, whose `finish` is called with its `Result`."""
+        """Wraps a single get in a group. The get's own `finish` is called with a `Result`."""
         gets = cls(lambda answer: get.finish(_only(answer)), [0], [get.key], get.reads)
         if defer := get.defer:
             gets.defer = lambda ids, keys: defer()
@@ -63,7 +63,7 @@ class Reads:
     """Answers gets from `store`, once `raft` has confirmed that this node still leads.
 
     Attributes:
-        unconfirmed: gets that wait for a round, or for the one under way.
+        unconfirmed: gets that wait for the current or the next read-index round.
         confirmed: gets that wait for the store to reach the index that they were confirmed at.
     """
 
@@ -76,7 +76,7 @@ class Reads:
         self._is_asking_soon = False
 
     def submit(self, gets: Gets) -> None:
-        """Takes gets; their `finish` is called with the answers, perhaps at once."""
+        """Submits gets. Their `finish` callback is called with the answers, possibly before this returns."""
         intake = self._intake
         gets.began = time.monotonic()
         intake.under_way += len(gets.ids)
@@ -106,7 +106,7 @@ class Reads:
                 self._answer(gets)
 
     def refuse_all(self) -> None:
-        """Refuses all gets but those of the round under way, which Raft ends: this node can confirm nothing more."""
+        """Refuses all waiting gets, because this node no longer leads. Raft itself ends those of the current round."""
         new, self._new = self._new, []
         confirmed, self._confirmed = self._confirmed, []
         self.unconfirmed -= _count(new)
@@ -129,7 +129,7 @@ class Reads:
             self._raft.read(lambda index: self._end("index", index, gets, time.monotonic() - began))
 
     def _end(self, mode: str, index: int | None, gets: list[Gets], seconds: float) -> None:
-        """Raft has confirmed `gets`: they may see the store from `index` on. None: it could not confirm them."""
+        """Answers `gets` once the store has reached `index`. Refuses them if Raft could not confirm them (None)."""
         count = _count(gets)
         self.unconfirmed -= count
         if index is None:
@@ -188,12 +188,12 @@ def _count(gets: list[Gets]) -> int:
 
 
 def _only(answer: Any) -> Any:
-    """The `Result` of a single get."""
+    """Returns the `Result` in the answer to a group of one get."""
     if isinstance(answer, list):
         return answer[0]
     return result_of(answer.values[0], answer.versions[0])
 
 
 def result_of(value: str, version: int) -> Any:
-    """The `Result` of a get that has found this entry."""
+    """Returns the `Result` of a get that found `value` and `version`. Version 0 means that there is no such key."""
     return pb.Result(err=pb.OK if version else pb.NO_KEY, value=value, version=version)

@@ -1,10 +1,11 @@
-"""seen.json: what a node has seen of its own log and of its peers' directories, so that a loss shows.
+"""seen.json: a node's record of its log's length and of its peers' directories, which detects lost data.
 
     seen.json    the directory's id, how many records the log had, the ids of the founders' directories
     raft/owner   the directory's id again
 
-A log cannot tell that it is an older copy, cut short, or another node's: seen.json, outside its folder, can. A node
-cannot tell an emptied directory from its first start: the peers that have met it can, because the id is new.
+The log alone does not show whether it is an older copy, cut short, or another node's. seen.json does, because it is
+outside the log's folder. A node cannot distinguish an emptied directory from its first start. Peers that have met it
+can, because the directory's id is new.
 """
 
 from __future__ import annotations
@@ -29,15 +30,15 @@ class Record(msgspec.Struct):
     directory: str
     # How many records had been written to the log at the node's last start or orderly stop.
     records: int = 0
-    # The directory that each other founder had when this node first met it.
+    # The id of the directory that each other founding member had when this node first met it.
     founders: dict[int, str] = {}
-    # Where the node listened, and the inode of its directory, at its last start that was not one of a copy.
+    # The node's address, and the inode of its directory, at its last start. The start of a copy does not update them.
     address: str = ""
     inode: int = 0
 
 
 def read_seen(data: Path) -> Record | None:
-    """The record in the directory `data`; None if it has none. Raises: UsageError: it is damaged."""
+    """Returns the record in the directory `data`, or None if there is none. Raises: UsageError: it is damaged."""
     try:
         return msgspec.json.decode((data / SEEN).read_bytes().decode("utf-8-sig"), type=Record)
     except FileNotFoundError:
@@ -49,7 +50,7 @@ def read_seen(data: Path) -> Record | None:
 
 
 def lost_its_directory(peer: int) -> str:
-    """Why nodes do not talk to `peer`, if `Seen.knows_otherwise`."""
+    """Returns the message that explains why `peer` is refused when `Seen.knows_otherwise` is true."""
     return (
         f"node {peer} has another directory than before: it has lost its log, or is of another cluster with the same "
         f"name. Give it its directory back, or see kvraft member replace --help"
@@ -57,12 +58,12 @@ def lost_its_directory(peer: int) -> str:
 
 
 class Seen:
-    """The record of one node. Nothing is written before `log_has`.
+    """Reads, checks and updates the seen.json of one node. Nothing is written before `log_has` is called.
 
     Attributes:
-        is_copy: the directory is another one than at the last start, and the node was added and listens elsewhere.
-        metadata: what the node shows to peers: the id of its "directory", and one of this "run" of its program, which
-            tells it from a process that was started from a copy.
+        is_copy: whether this is an added node whose address and directory (inode) both differ from its last start.
+        metadata: what the node sends to peers: the id of its "directory", and a random id of this "run". The run's id
+            distinguishes this process from one that was started from a copy of the directory.
 
     Raises:
         UsageError: the record is damaged, or the log is another directory's.
@@ -87,18 +88,18 @@ class Seen:
             record.address, record.inode = settings.address, inode
 
     def log_has(self, records: int) -> None:
-        """Notes that so many records of the log are durable."""
+        """Records on the disk that the log has `records` durable records."""
         if not self._owner.exists():
             replace_durably(self._owner, f"{self.record.directory}\n".encode())
         self.record.records = records
         self.save()
 
     def knows_otherwise(self, peer: int, directory: str | None) -> bool:
-        """Whether `peer` had another directory before. None: its program is too old to tell its directory."""
+        """Whether `peer` had another directory before. `directory` is None if the peer is too old to send its id."""
         return directory is not None and self.record.founders.get(peer, directory) != directory
 
     def meet(self, peer: int, directory: str | None) -> bool:
-        """Notes the directory of a founder, once. Returns whether there is something to `save`.
+        """Records the directory of a founding member when it is first met. Returns whether `save` must be called.
 
         For nodes that were added, `kvraft serve --join` does the check.
         """
@@ -108,5 +109,4 @@ class Seen:
         return True
 
     def save(self) -> None:
-        """Writes the record durably."""
         replace_durably(self._settings.data / SEEN, msgspec.json.encode(self.record) + b"\n")

@@ -1,4 +1,4 @@
-"""The lab's `Store` with watchers, backups, and snapshots that are encoded in pieces so that the node goes on."""
+"""The lab's `Store`, extended with watchers, backups, and snapshots that are encoded in pieces to avoid pauses."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ _decode = msgspec.msgpack.Decoder(dict[str, tuple[str, int]]).decode
 
 
 def piece_of(entries: dict[str, Entry]) -> bytes:
-    """A piece of a snapshot. A snapshot is any number of pieces."""
+    """Encodes `entries` as one piece of a snapshot. A snapshot is a sequence of any number of pieces."""
     return frame(_encode(entries))
 
 
 def parts_of(keys: Iterable[tuple[str, str, int]]) -> Iterator[Any]:
-    """Yields (key, value, version)s as `Part`s of a backup. There is always a last one."""
+    """Groups (key, value, version) tuples into the `Part`s of a backup. Yields at least one, and marks the last."""
     part, length = pb.Part(), 0
     for key, value, version in keys:
         size = bytes_of(key) + bytes_of(value)
@@ -67,22 +67,22 @@ async def _add(table: Table, entries: Iterable[tuple[str, Entry]]) -> None:
 
 
 class Watcher(Protocol):
-    """Hears of changes in the store. Its methods must not call `watch` or `unwatch`."""
+    """An observer of changes in the store. Its methods must not call `watch` or `unwatch`."""
 
     def changed(self, change: Change) -> None:
-        """A put has changed a key."""
+        """Called when a put has changed a key."""
 
     def replaced(self) -> None:
-        """A snapshot or a backup has replaced the whole state. Earlier views may be closed."""
+        """Called when a snapshot or a backup has replaced the whole state. Earlier views may have been closed."""
 
 
 class ServiceStore(Store):
-    """The lab's store, which also tells watchers of changes.
+    """The lab's store, which also notifies watchers of changes.
 
     Attributes:
-        index: of the log entry that is being applied, or was last.
-        loaded: how many keys have been read from snapshots, the one that is being loaded included.
-        turn: readers of views take it, so that all together read one slice in a turn of the event loop.
+        index: the index of the log entry that is being applied, or was applied last.
+        loaded: how many keys have been read from snapshots, including the snapshot that is being loaded.
+        turn: a lock for the readers of views, so that together they read one slice per turn of the event loop.
     """
 
     _entries: Table  # type: ignore[assignment]
@@ -93,9 +93,9 @@ class ServiceStore(Store):
         self.turn = asyncio.Lock()
         # While a backup is restored: the attempt, and the number of its next part.
         self._progress: Entry | None = None
-        # The progress at which the keys of the next part have been added already.
+        # The value of `_progress` for which `stage_part` has already added the keys.
         self._staged: Entry | None = None
-        # The attempt at a restore that has ended last. It only decides what a repeated part is told.
+        # The restore attempt that finished last. It only decides the reply to a part that is sent again.
         self._restored = ""
         # Watchers, by the key or by the prefix that they watch.
         self._watchers: dict[str, dict[Watcher, None]] = {}
@@ -111,27 +111,26 @@ class ServiceStore(Store):
         return reply
 
     def entry(self, key: str) -> Entry:
-        """As `look`, for one key."""
+        """Returns the value and version of `key`, or ("", 0) if there is no such key."""
         return self._entries.get(key, NOTHING)  # type: ignore[no-any-return]
 
     def look(self, keys: Iterable[str]) -> tuple[list[str], list[int]]:
-        """The values and the versions of `keys`; "" and 0 where there is no such key."""
+        """Returns the values and the versions of `keys`, with "" and 0 for a missing key."""
         found = self._entries.get_all(keys)
         return [value for value, _ in found], [version for _, version in found]
 
     # -------------------------------------------------------------- watchers
 
     def view(self, account: Account, key: str | None = None, *, is_prefix: bool = False) -> View:
-        """A `RangeView`, or without `key` a `View` of all keys. It shows nothing of an unfinished restore."""
+        """Returns a `RangeView` of `key`, or without `key` a `View` of all keys. During a restore, it is empty."""
         table = Table() if self.is_restoring else self._entries
         return View(table, account) if key is None else RangeView(table, account, key, is_prefix=is_prefix)
 
     def watch(self, key: str, is_prefix: bool, watcher: Watcher) -> None:
-        """Notifies `watcher` of each change of `key`, or (`is_prefix`) of all keys that begin with it."""
+        """Notifies `watcher` of each change of `key`. With `is_prefix`, it watches all keys that begin with `key`."""
         (self._prefixes if is_prefix else self._watchers).setdefault(key, {})[watcher] = None
 
     def unwatch(self, key: str, is_prefix: bool, watcher: Watcher) -> None:
-        """Ends what `watch` began with the same arguments."""
         registry = self._prefixes if is_prefix else self._watchers
         del registry[key][watcher]
         if not registry[key]:
@@ -158,28 +157,29 @@ class ServiceStore(Store):
 
     @property
     def is_restoring(self) -> bool:
-        """Whether the store holds the beginning of a backup, which nobody may see or change."""
+        """Whether a backup is partly restored. Until the restore is complete, clients may neither read nor write."""
         return self._progress is not None
 
     def why_not_restore(self, request: Any) -> str:
-        """Why this `RestoreRequest` is refused; "" if it is the next part, or one that has been taken before."""
+        """Returns why a `RestoreRequest` is refused, or "" if it is the next part or repeats an accepted one."""
         return "" if request.attempt == self._restored else self._obstacle(request)
 
     async def stage_part(self, request: Any) -> None:
         """Adds the keys of a committed `RestoreRequest` in slices, so that `restore_part` has little left to do.
 
-        Nobody sees them yet. A snapshot that is taken meanwhile holds some, which the entry after it adds again.
+        Clients do not see them yet. A snapshot taken meanwhile may hold some of them, and the entry after that snapshot
+        adds them again.
         """
         if self._progress == (request.attempt, request.number):
             await _add(self._entries, _entries_of(request.part))
             self._staged = self._progress
 
     def restore_part(self, request: Any) -> str:
-        """Applies a `RestoreRequest`. Returns what `why_not_restore` says of it."""
+        """Applies a `RestoreRequest`. Returns why it was refused, or "" if it was accepted."""
         if self._obstacle(request):
             return self.why_not_restore(request)
         if (self._progress or NOTHING)[0] != request.attempt:
-            self._replace(Table(), (request.attempt, 0))  # without what an interrupted attempt has left
+            self._replace(Table(), (request.attempt, 0))  # discards the keys of an interrupted attempt
         if self._progress == (request.attempt, request.number):
             part = request.part
             for key, entry in () if self._staged is self._progress else _entries_of(part):
@@ -201,7 +201,7 @@ class ServiceStore(Store):
     # -------------------------------------------------------------- snapshots, in pieces
 
     def frozen(self) -> dict[str, Entry]:
-        """A copy of all keys, made in one step. A running node uses `view` instead."""
+        """Returns a copy of all entries, made in one step. A running node uses `view` instead."""
         return dict(self._entries)
 
     def snapshot(self) -> bytes:
@@ -214,13 +214,13 @@ class ServiceStore(Store):
         self._replace(entries, None)
 
     def begin_snapshot(self) -> tuple[bytes, View]:
-        """The first bytes of a snapshot of the present state, and the view whose slices are its other pieces."""
+        """Begins a snapshot of the current state. Returns its first bytes, and a view whose slices make up the rest."""
         return b"" if self._progress is None else piece_of({_PROGRESS: self._progress}), View(self._entries)
 
     async def load(self, pieces: Iterable[bytes], index: int, calls: DiskCalls | None = None) -> None:
-        """Replaces the state by that of a snapshot, taken at `index`. Other tasks run in between.
+        """Replaces the state with a snapshot that was taken at `index`, and lets other tasks run meanwhile.
 
-        `pieces` may be cut anywhere. They are read on a thread, and each read is listed in `calls`.
+        `pieces` may be split at any byte. They are read on a thread, and each read is tracked in `calls`.
 
         Raises:
             HarnessError: the snapshot is cut short.

@@ -1,4 +1,4 @@
-"""How a node is configured, with checks."""
+"""The settings of a node, and their validation."""
 
 from __future__ import annotations
 
@@ -14,33 +14,33 @@ from labrpc.errors import UsageError
 __all__ = ["Limits", "Settings", "Tls", "check_header", "check_pem_files", "check_reads", "parse_peers", "read_token"]
 
 ADMITTED = "admitted"
-"""The key of the metadata by which a node admits a client's stream. Other metadata may come before a refusal."""
+"""The metadata key with which a node accepts a client's stream. Metadata without it may be followed by a refusal."""
 
 TAKES_MEMBERS = ("takes-members", "yes")
-"""The metadata of a client that wants to be told the members on its stream."""
+"""The metadata with which a client asks to receive the cluster's members on its stream."""
 
 MOST_OPERATION_BYTES = 8 << 20
-"""Most bytes of a key with its value that a cluster can be configured to take."""
+"""The upper bound for `key_bytes` plus `value_bytes` in a cluster's `Limits`."""
 
 CLIENT_MESSAGE_BYTES = 2 << 20
-"""Most bytes that clients put into one message, unless a single operation is larger."""
+"""The most bytes that a client puts into one message, unless a single operation is larger."""
 
 READS = ("index", "lease", "log")
 
 
 @dataclass(frozen=True)
 class Limits:
-    """What a node takes from clients.
+    """The limits that a node imposes on its clients.
 
     Attributes:
         key_bytes, value_bytes: the length of a key and of a value, in UTF-8.
         message_bytes: the length of one message of a client.
         operations: how many may be under way at once, of all clients together. More are answered BUSY.
-        streams: how many streams of clients may be open at once, and as many watches.
+        streams: how many streams of clients may be open at once. The same limit applies separately to watches.
         connections: how many connections may be open at once, on each address that the node listens on.
-        idle_seconds: after which a connection is closed on which nothing is under way.
-        watch_events: how many may wait for one watcher.
-        waiting_bytes: the node's budget for all that waits: requests, replies, watches, backups, messages to peers.
+        idle_seconds: how long a connection without calls stays open.
+        watch_events: how many events may wait for one watcher.
+        waiting_bytes: the memory budget for all waiting data: requests, replies, watches, backups, messages to peers.
     """
 
     key_bytes: int = 4 << 10
@@ -77,14 +77,14 @@ class Limits:
 
 @dataclass(frozen=True)
 class Tls:
-    """PEM files for TLS. With `authority`, whoever connects to a node must show a certificate that it has signed."""
+    """PEM files for TLS. If `authority` is given, callers must present a certificate that the authority has signed."""
 
     certificate: Path
     key: Path
     authority: Path | None = None
 
     def read(self) -> tuple[bytes, bytes, bytes | None]:
-        """The contents of (certificate, key, authority). Raises: UsageError: see `check_pem_files`."""
+        """Returns the contents of (certificate, key, authority). Raises: UsageError: see `check_pem_files`."""
         check_pem_files(self.certificate, self.key, self.authority)
         authority = self.authority.read_bytes() if self.authority else None
         return self.certificate.read_bytes(), self.key.read_bytes(), authority
@@ -103,7 +103,7 @@ class Tls:
                 )
 
     def channel_credentials(self) -> Any:
-        """The credentials with which this node calls another."""
+        """Returns the gRPC credentials with which this node calls its peers."""
         import grpc  # here, so that a node on another transport runs without it
 
         certificate, key, authority = self.read()
@@ -114,7 +114,7 @@ _EXPIRED, _WRONG_PURPOSE = 10, 26  # OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED and X
 
 
 def _verify_code(tls: Tls, *, as_client: bool) -> int:
-    """Shows the certificate in a handshake in memory, to a side that trusts it. Returns OpenSSL's objection, or 0."""
+    """Tries the certificate in an in-memory handshake that trusts it. Returns OpenSSL's verification error, or 0."""
     import ssl
 
     server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -129,14 +129,14 @@ def _verify_code(tls: Tls, *, as_client: bool) -> int:
         for side in [client.wrap_bio(back, forth), server.wrap_bio(forth, back, server_side=True)] * 3:
             with contextlib.suppress(ssl.SSLWantReadError):
                 side.do_handshake()
-    except ssl.SSLError as error:  # gRPC judges everything else, such as the strength of the key
+    except ssl.SSLError as error:  # gRPC checks everything else, such as the strength of the key
         return getattr(error, "verify_code", 0)
     return 0
 
 
 def check_pem_files(certificate: Path | None, key: Path | None, authority: Path | None) -> None:
-    """Raises: UsageError: a file cannot be read, is of another kind, or the key is not that of the certificate."""
-    import ssl  # here, because simulated hosts have none
+    """Raises UsageError if a file is unreadable or of the wrong kind, or if the key does not match the certificate."""
+    import ssl  # here, because simulated hosts have no ssl module
 
     kinds = (
         ("--tls-cert", certificate, "CERTIFICATE"),
@@ -153,7 +153,7 @@ def check_pem_files(certificate: Path | None, key: Path | None, authority: Path 
         try:
             ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(certificate, key, password="")
         except ssl.SSLError as error:
-            if error.reason in ("KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED", None):  # gRPC judges their strength
+            if error.reason in ("KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED", None):  # gRPC checks their strength
                 raise UsageError(
                     f"--tls-key {key} is not the key of --tls-cert {certificate}, has a password, or one is damaged"
                 ) from None
@@ -164,23 +164,23 @@ class Settings:
     """The configuration of one node.
 
     Attributes:
-        id: the node's number, which is its place in `peers`.
+        id: the node's number, which is its position in `peers`.
         peers: the address of each node, "host:port", in the same order on all nodes.
         data: the node's directory.
         cluster: the cluster's name. Nodes of a cluster with another name are refused.
         listen: the address to listen on, if it is not the node's own in `peers`.
         client_listen: a second address to listen on, for clients. It has its own limit of connections, and asks for
             no certificate.
-        dial: where to connect instead, by a peer's number or address: to a proxy, for instance.
-        reads: how a get is answered that does not say how: index, lease or log.
-        token: what clients, and other nodes, must show; None: nothing.
+        dial: maps a peer's number or address to the address to connect to instead, such as a proxy's.
+        reads: the read mode for gets that specify none: index, lease or log.
+        token: the secret that clients and other nodes must present, or None if none is required.
         snapshot_bytes: the size of the log at which a snapshot is taken.
-        batches: how many log entries of this leader may be under way at once. Operations that come meanwhile make the
-            next one.
-        metrics_port: the port at which Prometheus gets metrics, over HTTP and without a token; 0: none.
-        metrics_host: the address of that port.
-        drain_seconds: how long a node that stops waits for the operations under way.
-        founders: for a node that was added: how many of `peers` the cluster began with. 0: this node is a founder.
+        batches: how many log entries of this leader may be under way at once. Operations that arrive meanwhile go into
+            the next entry.
+        metrics_port: the port at which Prometheus gets metrics, over HTTP and without a token. 0 switches it off.
+        metrics_host: the address on which the metrics port listens.
+        drain_seconds: how long a node that is stopping waits for the operations under way.
+        founders: for a node that was added later, how many of `peers` the cluster began with. Otherwise 0.
     """
 
     id: int
@@ -229,7 +229,7 @@ class Settings:
         return self.listen or self.peers[self.id]
 
     def address_of(self, peer: int, listed: str = "") -> str:
-        """The address at which the node reaches `peer`, whose own is `listed`, or else the one in `peers`."""
+        """Returns the address to dial for `peer`: its override in `dial`, or else `listed`, or else that in `peers`."""
         listed = listed or self.peers[peer]
         return self.dial.get(peer) or self.dial.get(listed, listed)
 
@@ -250,19 +250,18 @@ class Settings:
 
 
 def check_header(name: str, text: str) -> None:
-    """Raises: UsageError: gRPC cannot send `text`, the value of the setting `name`, as metadata."""
+    """Raises UsageError if gRPC cannot send `text`, the value of the setting `name`, as metadata."""
     if not (text.isascii() and text.isprintable()):
         raise UsageError(f"{name} may have only printable ASCII characters, and no line end: it is sent as a header")
 
 
 def check_reads(reads: str) -> None:
-    """Raises: UsageError: `reads` is no way to answer gets."""
     if reads not in READS:
         raise UsageError(f"reads must be one of {', '.join(READS)}, not {reads!r}")
 
 
 def parse_peers(text: str) -> list[str]:
-    """The addresses in "host:port,host:port,…".
+    """Parses "host:port,host:port,…" into a list of addresses.
 
     Raises:
         UsageError: there is no address, one is not valid, or one is there twice.
@@ -287,7 +286,7 @@ def parse_peers(text: str) -> list[str]:
 
 
 def read_token(file: Path | None) -> str | None:
-    """The token in `file`, which is its only line. Raises: UsageError: the file cannot be read, or holds no token."""
+    """Returns the token, the only line of `file`. Raises: UsageError: the file is unreadable or has no token."""
     if file is None:
         return None
     try:

@@ -1,4 +1,4 @@
-"""Snapshots of a node's store: its own, which cut the log, and its leader's, which replace what the node has.
+"""Snapshots of a node's store. Its own snapshots compact the log, and those from its leader replace its state.
 
 store --pieces--> file --> Raft cuts the log                     take
 leader --pieces--> file --> Raft --> store                       receive, install
@@ -24,15 +24,16 @@ from raft.messages import ApplyMsg, InstallSnapshotArgs
 __all__ = ["Snapshots"]
 
 MOST_LOGS = 4
-"""The log may grow to so many times `snapshot_bytes` while a follower still needs what the snapshot would cut off."""
+"""While a follower still needs old entries, compaction waits until the log is this multiple of `snapshot_bytes`."""
 
 LEAST_ENTRIES = 1 << 16
-"""Cutting the log takes time for each entry. So a snapshot is also due at one entry for each KiB of `snapshot_bytes`,
-but not before there are so many."""
+"""Compaction takes time for each entry, so a snapshot is also due when the log has many entries: one for each KiB of
+`snapshot_bytes`, but at least this many.
+"""
 
 
 class _Abandoned(Exception):
-    """The node stops, or a newer state has replaced the one that was being written."""
+    """Raised to abandon a snapshot, because the node stops or a newer state has replaced the one being written."""
 
 
 class Snapshots:
@@ -43,7 +44,7 @@ class Snapshots:
 
     Attributes:
         is_taking: whether a snapshot is being taken, or waits for a follower.
-        is_repairing: whether the snapshot in force is known to be damaged. No follower is waited for then.
+        is_repairing: whether the current snapshot is known to be damaged. Its replacement waits for no follower.
     """
 
     def __init__(
@@ -52,7 +53,7 @@ class Snapshots:
         self._raft, self._store, self._log_store, self._listeners = raft, store, log_store, listeners
         self._snapshot_bytes = snapshot_bytes
         self.is_taking = self.is_repairing = False
-        # Snapshots that peers are sending.
+        # The number of snapshots that are being received from peers.
         self._incoming = 0
 
     @property
@@ -65,15 +66,15 @@ class Snapshots:
         return max(log.size / most, len(log) / max(most >> 10, LEAST_ENTRIES))
 
     def take(self, index: int) -> Coroutine[Any, Any, None]:
-        """Writes the store as it is now, at `index`, to the disk, and then has Raft cut the log up to there."""
+        """Writes the store's current state, at `index`, to the disk, and then has Raft compact the log up to there."""
         self.is_taking = True
         return self._take(index, *self._store.begin_snapshot())
 
     def repair(self) -> Coroutine[Any, Any, None]:
-        """Replaces the snapshot in force, which is damaged, by one of the store in memory.
+        """Replaces the current snapshot, which is damaged, with a new snapshot of the store in memory.
 
         Raises:
-            DiskCorruption, OSError: the disk does not keep the new one either.
+            DiskCorruption, OSError: the new snapshot cannot be written or read back either.
         """
         self.is_repairing = True
         return self._repair(self._raft.snapshot_data)
@@ -105,8 +106,8 @@ class Snapshots:
         while self._raft.is_needed(index) and self._fullness() < MOST_LOGS and not self.is_repairing:
             await asyncio.sleep(0.05)
         self.is_taking = False
-        # Once a snapshot is in force, older files are removed. One that a peer is sending may be older, and be needed
-        # next.
+        # Putting a snapshot in force removes older files. A snapshot that a peer is sending may have an older file and
+        # still be needed.
         if not self._raft.killed and not self._incoming:
             self._raft.replace_snapshot(index, file)
             self._listeners.tell("snapshot_taken", index, size, seconds)
@@ -158,12 +159,12 @@ class Snapshots:
             self._listeners.tell("snapshot_ended", "install", peer, size, time.monotonic() - began)
 
     async def install(self, message: ApplyMsg, calls: DiskCalls) -> None:
-        """Replaces the state of the store by the snapshot that Raft hands over."""
+        """Replaces the state of the store with the snapshot in Raft's `message`."""
         snapshot: Any = message.snapshot
         try:
             await self._store.load(snapshot.pieces(), message.snapshot_index, calls)
         except (DiskCorruption, OSError):
             if not self._raft.snapshot_pending:
                 raise
-            return  # a newer one has replaced its file, and comes next
+            return  # a newer snapshot has replaced the file, and is installed next
         self._listeners.tell("snapshot_installed", message.snapshot_index, len(snapshot))

@@ -1,4 +1,4 @@
-"""The store in the directory of a node that does not run. Reading it changes nothing, so the disk may be read-only.
+"""Reads the store from the directory of a stopped node. Nothing is written, so the disk may be read-only.
 
 A node does not save how much of its log is committed, so all of the log is applied.
 """
@@ -28,10 +28,10 @@ __all__ = ["StoppedNode", "read_stopped_node", "runs_already"]
 
 
 class StoppedNode(NamedTuple):
-    """What a directory holds.
+    """The contents of a stopped node's directory.
 
     Attributes:
-        term: of the last entry, whose index is `store.index`.
+        term: the term of the last entry, whose index is `store.index`.
         written: when the log's file was last written.
         is_cut_short: the log is known to have been longer.
     """
@@ -43,7 +43,7 @@ class StoppedNode(NamedTuple):
 
 
 async def read_stopped_node(data: Path) -> StoppedNode:
-    """Reads the directory `data`.
+    """Rebuilds the store from the snapshot and the log in the directory `data`.
 
     Raises:
         UsageError: it is in use, of another version, or holds no log or no whole store.
@@ -102,7 +102,7 @@ def runs_already(settings: Settings) -> bool:
 
 @contextlib.contextmanager
 def _unused(folder: Path) -> Iterator[None]:
-    """Keeps a node from starting in `folder`. Raises: UsageError: one runs there."""
+    """Locks `folder` so that no node can start in it. Raises UsageError if a node is running there."""
     with contextlib.ExitStack() as stack:
         try:
             fcntl.flock(stack.enter_context(open(folder / "lock", "rb")), fcntl.LOCK_SH | fcntl.LOCK_NB)

@@ -1,4 +1,4 @@
-"""Keys in order, with views that show them as of one moment. No method takes time in proportion to the whole table.
+"""An ordered table of keys, with point-in-time views. No method takes time in proportion to the whole table.
 
 key --hash--> one of many small dictionaries      one large dictionary would stop the node each time it grew
 the keys as they were added --> View              a slice at a time, with the old entries of keys that have changed
@@ -21,7 +21,7 @@ __all__ = ["KEYS_A_SLICE", "NOTHING", "SLICE_BYTES", "Entry", "RangeView", "Slic
 
 KEYS_A_SLICE = 2000
 SLICE_BYTES = 512 << 10
-"""A slice has at most so many keys and bytes, unless a single value is larger. It takes a few milliseconds."""
+"""The most keys and bytes in a slice of a view, unless a single value is larger. A slice takes a few milliseconds."""
 
 Entry = tuple[str, int]
 """A value and its version."""
@@ -58,7 +58,7 @@ class Table(Mapping[str, Entry]):
         return self._shards[hash(key) & _LAST_SHARD].get(key, default)
 
     def get_all(self, keys: Iterable[str]) -> list[Entry]:
-        """The entries of `keys`; `NOTHING` where there is no such key."""
+        """Returns the entries of `keys`, with `NOTHING` for a missing key."""
         shards = self._shards
         return [shards[hash(key) & _LAST_SHARD].get(key, NOTHING) for key in keys]
 
@@ -81,12 +81,12 @@ class Table(Mapping[str, Entry]):
             key = self.added.pop()
             del self._shards[hash(key) & _LAST_SHARD][key]
         if self:
-            with contextlib.suppress(RuntimeError):  # without an event loop, nobody minds if it is freed at once
+            with contextlib.suppress(RuntimeError):  # without an event loop, freeing it all at once blocks nobody
                 asyncio.get_running_loop().call_soon(self.discard)
 
 
 class Slice(NamedTuple):
-    """Some entries of a view, perhaps none. `keys` also lists those between them that are newer than the view."""
+    """A part of a view, possibly empty. `keys` also lists the keys in its range that are newer than the view."""
 
     entries: dict[str, Entry]
     keys: list[str]
@@ -94,13 +94,13 @@ class Slice(NamedTuple):
 
 
 class View:
-    """All entries as they are now, in the order in which their keys were added.
+    """A view of all entries as they were when it was created, in the order in which their keys were added.
 
     Args:
-        account: pays for the old entries that the view must keep. It must close the view if its backlog is dropped.
+        account: is charged for the old entries that the view keeps. It must close the view if its backlog is dropped.
 
     Attributes:
-        is_complete: whether the last slice has been taken. A view that is closed before that has lost the rest.
+        is_complete: whether the last slice has been taken. If the view is closed earlier, the rest is lost.
     """
 
     def __init__(self, table: Table, account: Account | None = None) -> None:
@@ -117,19 +117,19 @@ class View:
         return self in self._table.views
 
     def close(self) -> None:
-        """Stops following the table."""
+        """Detaches the view from the table, and frees the old entries."""
         self._table.views.pop(self, None)
         self._before = {}
 
     def preserve(self, key: str, entry: Entry) -> None:
-        """Called by the table before `key` loses `entry`."""
+        """Keeps the old `entry` of `key` if the view may still need it. The table calls this before each change."""
         if self._may_come(key, entry) and key not in self._before and self.is_open:
             self._before[key] = entry
             if self._account is not None:
                 self._account.keep(key, entry[0])
 
     def peek(self, most: int = SLICE_BYTES) -> tuple[Slice, int]:
-        """The next slice and its size in a message. It is empty if the view is not open."""
+        """Returns the next slice and its size in a message, without advancing. A closed view returns an empty slice."""
         keys, before, size = self._next_keys(KEYS_A_SLICE + 1) if self.is_open else [], self._before, 0
         entries: dict[str, Entry] = {}
         for count, (key, present) in enumerate(zip(keys, self._table.get_all(keys), strict=True)):
@@ -166,7 +166,7 @@ class View:
 
 
 class RangeView(View):
-    """The entry of `key`, or (`is_prefix`) those of all keys that begin with it, sorted by key."""
+    """A view of the entry of `key`, or with `is_prefix` of all keys that begin with `key`, sorted by key."""
 
     def __init__(self, table: Table, account: Account | None, key: str, *, is_prefix: bool) -> None:
         super().__init__(table, account)

@@ -1,4 +1,4 @@
-"""Long reads of the store, a slice at a time and within the budget: watches and backups."""
+"""Sends watches and backups. Both read the store a slice at a time, within the node's memory budget."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ __all__ = ["Watch", "send_backup"]
 async def _send_view(
     store: ServiceStore, view: View, account: Account, messages_of: Callable[[dict[str, Entry]], list[Any]]
 ) -> None:
-    """Sends slices until the view is complete or lost."""
+    """Sends the slices of `view` until it is complete or has been closed."""
 
     async def next_messages() -> list[Any]:
         async with store.turn:
@@ -46,10 +46,10 @@ async def send_backup(store: ServiceStore, account: Account) -> bool:
 
 
 class Watch:
-    """Sends the events that `request` asks for: the present values, then each change.
+    """Sends the events that `request` asks for: first the current values, then each change.
 
     Args:
-        most_changes: how many may wait, once the watcher has caught up. Until then only the budget limits them.
+        most_changes: how many changes may wait once the client has caught up. Until then only the budget limits them.
     """
 
     def __init__(self, store: ServiceStore, request: Any, account: Account, most_changes: int) -> None:
@@ -64,7 +64,7 @@ class Watch:
         account.on_drop = self._end
 
     async def run(self) -> None:
-        """Returns only if the client does not keep up, or after `give_up`."""
+        """Sends events until the client falls too far behind, or `give_up` is called."""
         request, account = self._request, self._account
         self._store.watch(request.key, request.prefix, self)
         self.replaced()
@@ -89,18 +89,17 @@ class Watch:
             self._store.unwatch(request.key, request.prefix, self)
 
     def give_up(self) -> None:
-        """Makes `run` return, because the node is stale."""
+        """Makes `run` return, because this node lags too far behind the cluster."""
         self.is_stale = True
         self._end()
 
     def tell_members(self, members: Any) -> None:
-        """Sends the cluster's `Members`, if the client expects events without a key."""
+        """Sends the cluster's `Members`, if the client accepts events without a key."""
         if self._request.takes_more:
             self._members = members
             self._wake.set()
 
     def changed(self, change: Change) -> None:
-        """See `Watcher`."""
         if self._has_caught_up and len(self._changes) >= self._most_changes:
             self._end()
         elif not self._is_over:
@@ -109,7 +108,7 @@ class Watch:
             self._wake.set()
 
     def replaced(self) -> None:
-        """Sends the whole present state instead of what waits."""
+        """Discards the waiting changes, and starts again by sending the whole current state."""
         self._forget()
         if not self._is_over:
             self._view = self._store.view(self._account, self._request.key, is_prefix=self._request.prefix)
@@ -127,7 +126,7 @@ class Watch:
         self._wake.set()
 
     def _peek(self, most: int) -> tuple[int, int]:
-        """How many changes go out next, and their size. None do if the state was replaced during the wait for room."""
+        """Returns how many changes to send next, and their size. Both are 0 if the state was replaced meanwhile."""
         count = size = 0
         for key, value, _, _ in () if self._view is not None and self._view.is_open else self._changes:
             more = KEY_BYTES + bytes_of(key) + bytes_of(value)
