@@ -41,7 +41,7 @@ def _app_without_commands() -> typer.Typer:
 
 
 def make_app(first_argument: str = "") -> typer.Typer:
-    """The command line. If `first_argument` names a command, only that command's module is imported: it starts sooner.
+    """Builds the Typer app. To start faster, it imports only one command's module if `first_argument` names one.
 
     Raises:
         ImportError: the packages of the service are not installed.
@@ -68,7 +68,7 @@ def make_app(first_argument: str = "") -> typer.Typer:
 
 
 def _allow_many_connections() -> None:
-    """Raises the limit of open files, which is often 1,024: less than a node's --max-connections."""
+    """Raises the limit on open files, because the usual 1,024 is less than a node's --max-connections."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     with contextlib.suppress(ValueError, OSError):
         resource.setrlimit(
@@ -77,7 +77,7 @@ def _allow_many_connections() -> None:
 
 
 def main() -> None:
-    """The entry point. Exit codes: 0 done; 1 the service failed or refused; 2 misuse; 3 not done, see `put --help`."""
+    """Runs `kvraft`. Exit codes: 0 done; 1 the service failed or refused; 2 misuse; 3 not done (see `put --help`)."""
     if sys.argv[1:] == ["--version"]:  # works without the packages of the service
         _app_without_commands()()
     os.environ.update(grpc_environment())

@@ -1,4 +1,4 @@
-"""The environment variables that gRPC reads when it is imported, as the service's own processes set them."""
+"""The service's defaults for the environment variables that gRPC reads when it is imported."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ __all__ = ["grpc_environment"]
 
 _DEFAULTS = {
     "GRPC_VERBOSITY": "NONE",
-    # The thread that waits for events polls for them itself, without gRPC's own threads: a fifth more operations.
+    # A thread that waits for events then polls for them itself, without gRPC's own threads. That adds 20 % throughput.
     "GRPC_EXPERIMENTS": "-event_engine_client,-event_engine_listener,-event_engine_callback_cq",
 }
 
 
 def grpc_environment() -> dict[str, str]:
-    """The environment for a process to be started: this process's, with our defaults for gRPC."""
+    """Returns a copy of this process's environment, with our defaults for the gRPC variables that are not set."""
     return {**_DEFAULTS, **os.environ}

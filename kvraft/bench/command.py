@@ -34,7 +34,6 @@ Plain = Annotated[bool, typer.Option("--plain", help="No colours and no progress
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     bench = typer.Typer(
         name="bench",
         invoke_without_command=True,
@@ -129,7 +128,7 @@ def compare(
 
 
 def _is_given(context: typer.Context, name: str) -> bool:
-    """Whether an option was given on the command line, and not in the environment."""
+    """Whether the option `name` was given on the command line, rather than by an environment variable."""
     source = context.get_parameter_source(name)
     return source is not None and source.name == "COMMANDLINE"
 
@@ -144,7 +143,7 @@ def _cpu_seconds(cluster: Cluster) -> list[float] | None:
 
 @contextlib.contextmanager
 def _cluster(nodes: int | None, nodes_at: str | None, data: Path | None, options: list[str]) -> Iterator[Cluster]:
-    """The running cluster at `nodes_at`, or one that is started here, and ended afterwards."""
+    """Yields the running cluster at `nodes_at`, or else starts a local cluster and stops it on exit."""
     if nodes_at and nodes is None:
         if data is not None or options:
             raise UsageError("--data and --node-option are for a cluster that is started here, not for a running one")
@@ -161,7 +160,7 @@ def _cluster(nodes: int | None, nodes_at: str | None, data: Path | None, options
 
 
 def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: threading.Event, *, is_plain: bool) -> Result:
-    """Runs the load. The result includes facts about the machine and the cluster."""
+    """Runs the load, and adds facts about the machine and the cluster to its result."""
     nodes, absent = _look(cluster, options, stop)
     facts: dict[str, Any] = {"machine": machine_facts()}
     if cluster.folder is not None:
@@ -193,13 +192,13 @@ def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: thread
 
 
 def _look(cluster: Cluster, options: dict[str, Any], stop: threading.Event) -> tuple[int, str]:
-    """Waits until all nodes answer that were started here. Of a running cluster, one must answer at once.
+    """Waits until every node of a local cluster answers. In a remote cluster, one node must answer at the first try.
 
     Returns:
-        The number of members, and a text that names one that is down, if there is one.
+        The number of members, and a message that names a member that is down ("" if all are up).
 
     Raises:
-        LoadFailed: they do not answer.
+        LoadFailed: the nodes do not answer.
         Refused: the cluster does not accept this client.
     """
     deadline = time.monotonic() + (START_SECONDS if cluster.processes else 0.0)
@@ -216,7 +215,7 @@ def _look(cluster: Cluster, options: dict[str, Any], stop: threading.Event) -> t
 
 
 def _save(result: Result, file: Path) -> None:
-    """Writes `result` to `file`; or beside it, if it falls short and `file` holds a result that does not."""
+    """Writes `result` to `file`. An incomplete result never replaces a complete one, but goes to FILE.partial."""
     if report.shortcomings(result) and _has_content(file) and not report.shortcomings(report.read_result(file)):
         kept, file = file, file.with_name(f"{file.name}.partial")
         print(f"kvraft: {kept} holds a complete result and is kept; this one is in {file}", file=sys.stderr)
@@ -228,7 +227,7 @@ def _has_content(file: Path) -> bool:
 
 
 def _check_writable(file: Path) -> None:
-    """Raises: UsageError: `file` cannot be written, or holds something else. That is checked before measuring."""
+    """Raises `UsageError` if `file` cannot be written, or holds something other than a benchmark result."""
     check_writable(file)
     if _has_content(file):
         try:

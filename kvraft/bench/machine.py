@@ -1,4 +1,4 @@
-"""What a benchmark's figures depend on: the machine, its disk and its load."""
+"""Collects the facts that a benchmark's figures depend on: the machine, its disk speed and its load average."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ FSYNC_BYTES = 4096
 
 
 def machine_facts() -> dict[str, Any]:
-    """The number of cores, the kernel, versions, the time and the load average, as JSON can hold them."""
+    """Returns the number of cores, the kernel, software versions, the time and the load average as JSON data."""
     return {
         "at": datetime.now(UTC).isoformat(timespec="seconds"),
         "cores": len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count(),
@@ -37,17 +37,17 @@ def machine_facts() -> dict[str, Any]:
 
 
 def load_average() -> float | None:
-    """The load average of the last minute; None if the system has none."""
+    """Returns the load average of the last minute, or None if the system does not report one."""
     with contextlib.suppress(OSError):
         return round(os.getloadavg()[0], 2)
     return None
 
 
 def fsync_times(folder: Path) -> dict[str, float]:
-    """The median and the 99th percentile of the seconds that it takes in `folder` to append and fsync 4 KB.
+    """Measures how long it takes to append and fsync 4 KB in `folder`. Returns the median and p99 in seconds.
 
     Raises:
-        OSError: of the file system.
+        OSError: the file cannot be created or written.
     """
     times = Histogram()
     with tempfile.TemporaryFile(dir=folder, buffering=0) as file:
@@ -60,7 +60,7 @@ def fsync_times(folder: Path) -> dict[str, float]:
 
 
 def cpu_seconds(process: int) -> float | None:
-    """CPU seconds that a process has used so far; None if it is gone or may not be inspected."""
+    """Returns the CPU seconds that a process has used so far, or None if it is gone or may not be inspected."""
     with contextlib.suppress(psutil.Error):
         times = psutil.Process(process).cpu_times()
         return float(times.user + times.system)
@@ -68,7 +68,7 @@ def cpu_seconds(process: int) -> float | None:
 
 
 def memory_bytes(process: int) -> int | None:
-    """Bytes of memory that a process uses; None if it is gone or may not be inspected."""
+    """Returns the resident memory of a process in bytes, or None if it is gone or may not be inspected."""
     with contextlib.suppress(psutil.Error):
         return int(psutil.Process(process).memory_info().rss)
     return None

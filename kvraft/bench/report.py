@@ -25,7 +25,7 @@ _SPARK_SECONDS = 30
 
 
 def console(*, is_plain: bool, stderr: bool = False) -> Console:
-    """A console, without colours if `is_plain` or NO_COLOR is set."""
+    """Returns a console. It has no colours if `is_plain` is true or the variable NO_COLOR is set."""
     return display.console(stderr=stderr, is_plain=is_plain or bool(os.environ.get("NO_COLOR")))
 
 
@@ -34,7 +34,7 @@ def console(*, is_plain: bool, stderr: bool = False) -> Console:
 
 @contextlib.contextmanager
 def progress(load: Load, out: Console) -> Iterator[Any]:
-    """Yields a function to call with each `Second`. It moves a bar on a terminal, and prints a line elsewhere."""
+    """Yields a callback for each `Second`. It updates a progress bar, or prints a line if `out` is no terminal."""
     if not out.is_terminal:
         yield lambda second: out.print(_line(second), soft_wrap=True)
         return
@@ -74,7 +74,6 @@ def _figures(second: Second) -> str:
 
 
 def show(result: Result, out: Console) -> None:
-    """Prints the result of a load."""
     load = result.load
     percentiles = [f"p{percent:g} ms" for percent in PERCENTILES]
     table = display.new_table("", "op/s", "answered", "errors", *percentiles, "max ms", left=[""])
@@ -114,7 +113,7 @@ def _remarks(result: Result) -> Iterator[str]:
 
 
 def shortcomings(result: Result) -> list[str]:
-    """Why `result` is not the measurement that was asked for; empty if it is."""
+    """Returns the reasons why `result` is incomplete, such as an early stop or a lost node. The list may be empty."""
     found = [f"ended early, after {result.elapsed:.1f} s"] if result.was_stopped else []
     cluster = result.facts.get("cluster", {})
     if problem := cluster.get("problem"):
@@ -148,10 +147,10 @@ def _ms(seconds: float) -> str:
 
 
 def write_result(result: Result, file: Path) -> None:
-    """Writes the result to `file`, whole or not at all.
+    """Writes `result` to `file` as JSON, atomically.
 
     Raises:
-        OSError: of the file system.
+        OSError: the file cannot be written.
     """
     with replacing(file) as temporary, temporary.open("w") as out:
         out.write(json.dumps(result.as_json(), indent=1) + "\n")
@@ -161,7 +160,7 @@ def write_result(result: Result, file: Path) -> None:
 
 
 def read_result(file: Path) -> Result:
-    """The result that `write_result` has written to `file`.
+    """Reads a result that `write_result` has written.
 
     Raises:
         UsageError: `file` cannot be read, or holds no result.
@@ -182,10 +181,7 @@ def read_result(file: Path) -> Result:
 
 
 def compare(old: Result, new: Result, names: tuple[str, str], out: Console) -> None:
-    """Prints both results and their ratios, new over old. For op/s more is better, for times less.
-
-    Then it prints which settings and facts differ.
-    """
+    """Prints both results with their ratios (new over old), and then the settings and facts that differ."""
     table = display.new_table("", "", *names, "ratio", left=[""])
     for name in sorted({*old.kinds, *new.kinds}):
         if name not in old.kinds or name not in new.kinds:

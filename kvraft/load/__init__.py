@@ -5,16 +5,16 @@ from kvraft.load import Load, run
 result = run(Load(clients=50, read_share=0.5, seconds=10), ["a:7000", "b:7000", "c:7000"])
 result.throughput, result.kinds["put"].times.percentile(99)
 
-run ──load, addresses──> processes of clients ──operations──> the nodes
+run ──load, addresses──> worker processes ──operations──> the nodes
     <──each second───── (counts, times, records)
 
-load.py       Load: which operations are asked, how often and for how long
+load.py       Load: which operations are sent, how often and for how long
 histogram.py  Histogram: durations with an error of at most 0.4 %
 result.py     Result: counts and times; Second; Recorded: a single operation
 clients.py    the clients of one process, on one event loop
-worker.py     a process of clients
-frames.py     the messages between `run` and these processes
-runner.py     run: starts the processes, and merges their results
+worker.py     a worker process, which runs some of the clients
+frames.py     the messages between `run` and the workers
+runner.py     run: starts the workers, and merges their results
 """
 
 from kvraft.load.histogram import RELATIVE_ERROR, Histogram

@@ -1,4 +1,4 @@
-"""The clients of a load that run in one process, on one event loop.
+"""The load-generating clients of one worker process. They share one event loop.
 
 schedule (open loop only) ──due──> client ──AsyncClient──> the cluster
                                      │
@@ -31,15 +31,15 @@ SETUP_AT_ONCE = 256
 """How many keys are created at the same time."""
 
 REFUSED_SECONDS = 0.01
-"""A client that was refused pauses so long: if it asked again at once, it would be refused again."""
+"""How long a client pauses after a refusal. An immediate retry would be refused again."""
 
 
 class Tally:
-    """The results of the operations of one process.
+    """Collects the outcomes and durations of the operations of one process.
 
     Args:
-        start: operations count that are asked from this time.monotonic() on.
-        is_recorded: whether single operations are kept.
+        start: the time.monotonic() at which the warm-up ends. Operations that are due earlier are not in the totals.
+        is_recorded: whether each operation is also kept in `records`.
     """
 
     def __init__(self, start: float, is_recorded: bool) -> None:
@@ -48,12 +48,12 @@ class Tally:
         self.times: dict[str, Histogram] = {}
         self.last_answer = start
         self.records: list[Any] = []
-        # The durations of the second under way, by (kind, outcome, whether it counts). An operation changes only one of
-        # them, which takes little time.
+        # The durations of the current second, by (kind, outcome, whether it is past the warm-up). So an operation
+        # updates only one histogram, which is fast.
         self._second: dict[tuple[str, str, bool], Histogram] = {}
 
     def note(self, kind: str, outcome: str, due: float, returned: float) -> None:
-        """Counts an operation that was due at `due` and has ended at `returned`."""
+        """Records the outcome and the duration of an operation. The duration runs from `due` to `returned`."""
         counts = due >= self.start
         times = self._second.get((kind, outcome, counts))
         if times is None:
@@ -63,7 +63,7 @@ class Tally:
             self.last_answer = returned
 
     def take_second(self, number: int, late: int) -> SecondPart:
-        """The results since the last call, as second `number`."""
+        """Returns the results since the last call, labelled as second `number`, and adds them to the totals."""
         second, self._second = self._second, {}
         records, self.records = self.records, []
         times = merged(second.values())
@@ -78,22 +78,22 @@ class Tally:
         return SecondPart(number, done, errors, late, times, records)
 
     def kinds(self) -> dict[str, Kind]:
-        """The results of all operations that count, up to the last `take_second`."""
+        """Returns the totals for gets and for puts, from the end of the warm-up to the last `take_second`."""
         return {kind: Kind(outcomes=self.outcomes[kind], times=times) for kind, times in self.times.items()}
 
 
 class Schedule:
-    """The instants of an open loop, at even intervals, which it hands to clients that are free."""
+    """Generates the evenly spaced due times of an open-loop load, and hands each to a free client."""
 
     def __init__(self, interval: float, first: float, end: float) -> None:
         self.backlog: deque[float] = deque()
-        """Instants that have passed, and for which no client was free."""
+        """Due times that have passed while no client was free."""
         self._free: deque[asyncio.Future[float | None]] = deque()
         self._interval, self._first, self._end = interval, first, end
         self._is_over = False
 
     async def take(self) -> float | None:
-        """Waits for the next instant and returns it; None: there are no more."""
+        """Waits for the next due time and returns it. Returns None when the schedule has ended."""
         if self.backlog:
             return self.backlog.popleft()
         if self._is_over:
@@ -103,7 +103,7 @@ class Schedule:
         return await turn
 
     async def run(self) -> None:
-        """Hands out the instants as they come, until the end."""
+        """Hands out each due time when it arrives, until the schedule ends."""
         number = 0
         while (due := self._first + number * self._interval) < self._end and not self._is_over:
             while due <= time.monotonic() and due < self._end:
@@ -117,14 +117,14 @@ class Schedule:
         self.end()
 
     def end(self) -> None:
-        """Ends the schedule: no more instants come."""
+        """Ends the schedule. Clients that are waiting in `take` get None."""
         self._is_over = True
         while self._free:
             self._free.popleft().set_result(None)
 
 
 class LoadClients:
-    """The clients of process number `process`: its share of the connections, and the clients that use them."""
+    """The connections of worker number `process`, and the clients that use them."""
 
     def __init__(
         self,
@@ -145,7 +145,7 @@ class LoadClients:
             if number % load.connection_count in connections
         ]
         self._process = process
-        # New numbers for clients that go on after an unknown outcome.
+        # Unused client numbers; see `next_number`.
         self._fresh: Iterator[int] = itertools.count(load.clients + process, load.processes)
         self.key_names = [f"{load.prefix}-{load.seed}-{number}" for number in range(load.key_count)]
         self.tally = Tally(0.0, is_recorded)
@@ -155,7 +155,7 @@ class LoadClients:
         self._tasks: list[asyncio.Task[None]] = []
 
     async def set_up(self) -> None:
-        """Creates all keys of these clients that do not exist.
+        """Creates the keys that these clients own, unless they exist already.
 
         Raises:
             Unavailable, Refused: as `AsyncClient.put`.
@@ -164,7 +164,7 @@ class LoadClients:
         await asyncio.gather(*[client.set_up(limit) for client in self._clients])
 
     async def run(self, at: float) -> None:
-        """Runs the load from time.monotonic() `at` on, until every operation has ended."""
+        """Starts the load when time.monotonic() reaches `at`, and returns when every operation has ended."""
         load = self.load
         start = at + load.warm_up
         self._end = start + load.seconds
@@ -187,7 +187,7 @@ class LoadClients:
             task.result()
 
     def asks_on(self) -> bool:
-        """Whether the clients go on asking."""
+        """Whether clients may still begin operations. An open loop gets one extra timeout to clear its backlog."""
         if self._is_stopped:
             return False
         now = time.monotonic()
@@ -199,11 +199,11 @@ class LoadClients:
         return 0 if self.schedule is None else len(self.schedule.backlog)
 
     def next_number(self) -> int:
-        """A new number for a client whose last outcome is unknown."""
+        """Returns an unused client number, for a client whose last operation may still take effect."""
         return next(self._fresh)
 
     async def stop(self, grace: float = 0.5) -> None:
-        """Has the clients ask no more, and gives up operations that are not answered within `grace` seconds."""
+        """Stops starting operations, waits up to `grace` seconds for those in progress, and closes the connections."""
         self._is_stopped = True
         if self.schedule is not None:
             self.schedule.end()
@@ -212,12 +212,11 @@ class LoadClients:
         await self.close()
 
     async def close(self) -> None:
-        """Closes the connections."""
         await asyncio.gather(*[connection.close() for connection in self._connections])
 
 
 class _Client:
-    """One client. It asks in a closed loop, or takes its operations from a schedule."""
+    """One client. It runs one operation after another (closed loop), or waits for a `Schedule` (open loop)."""
 
     def __init__(self, clients: LoadClients, number: int, connection: AsyncClient) -> None:
         load = clients.load
@@ -225,7 +224,7 @@ class _Client:
         self.first_number = self.number = number
         self.random = random.Random(f"{load.seed}/{number}")
         self.own = range(number, load.key_count, load.clients)
-        # The version of each key that it may write; None: it does not know the version.
+        # The version of each key that this client may write, or None if the version is unknown.
         self.versions: dict[int, int | None] = {}
         self._puts = 0
         self._filling = "v" * load.value_bytes
@@ -256,7 +255,7 @@ class _Client:
             await self._one(due)
 
     async def _one(self, due: float) -> None:
-        """Does one operation, which was due at `due`."""
+        """Performs one get or put. Its duration is measured from `due`."""
         load = self.clients.load
         key, version = self._choose(load)
         name = self.clients.key_names[key]
@@ -266,7 +265,7 @@ class _Client:
             await self._put(key, name, version, due)
 
     def _choose(self, load: Load) -> tuple[int, int | None]:
-        """Chooses a key, and the version with which to write it; None: the key is to be read."""
+        """Chooses the next operation. Returns (key, version) for a put, and (key, None) for a get."""
         if load.read_share and (load.read_share == 1 or self.random.random() < load.read_share):
             return int(self.random.random() * load.key_count), None
         if load.contended:
@@ -330,7 +329,7 @@ class _Client:
             tally.records.append((self.number, kind, key, arguments, result, called_at, returned_at, due))
 
     def _value(self) -> str:
-        """A value that differs from that of every other put, if `value_bytes` is large enough."""
+        """Returns the value for the next put. It is unique if `value_bytes` is large enough."""
         self._puts += 1
         name = f"{self.first_number}.{self._puts}."
         size = len(self._filling)

@@ -1,4 +1,4 @@
-"""The messages between `run` and its processes of clients. Each is its length, then MessagePack."""
+"""The messages between `run` and its worker processes. Each is sent as MessagePack with a length prefix."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ __all__ = ["Ended", "Failed", "Go", "Order", "Ready", "SecondPart", "Stop", "dec
 
 
 class Order(msgspec.Struct, tag=True):
-    """To a process, first: the load. `options` are the arguments for `connect`, with paths as strings."""
+    """The first message to a worker: the load to run. `options` are passed to `connect`, with paths as strings."""
 
     load: dict[str, Any]
     addresses: list[str]
@@ -25,21 +25,21 @@ class Order(msgspec.Struct, tag=True):
 
 
 class Ready(msgspec.Struct, tag=True):
-    """From a process: its keys exist."""
+    """Sent by a worker when it has created its keys."""
 
 
 class Go(msgspec.Struct, tag=True):
-    """To a process: the warm-up begins at time.monotonic() `at`."""
+    """Sent to a worker to start the load. The warm-up begins when time.monotonic() reaches `at`."""
 
     at: float
 
 
 class Stop(msgspec.Struct, tag=True):
-    """To a process: begin no more operations."""
+    """Sent to a worker so that it begins no more operations."""
 
 
 class SecondPart(msgspec.Struct, tag=True):
-    """From a process: its results of one second."""
+    """One worker's results for one second of the load."""
 
     second: int
     done: int
@@ -50,7 +50,7 @@ class SecondPart(msgspec.Struct, tag=True):
 
 
 class Ended(msgspec.Struct, tag=True):
-    """From a process, last: the results of the whole load."""
+    """A worker's last message, with its results for the whole load."""
 
     kinds: dict[str, Kind]
     elapsed: float
@@ -59,7 +59,7 @@ class Ended(msgspec.Struct, tag=True):
 
 
 class Failed(msgspec.Struct, tag=True):
-    """From a process, last: the load could not begin."""
+    """A worker's last message if the load could not begin."""
 
     detail: str
 
@@ -71,11 +71,10 @@ _decode = msgspec.msgpack.Decoder(Frame).decode
 
 
 def encode_frame(frame: Frame) -> bytes:
-    """The bytes of a frame, with its length in front."""
     return socket_messages.frame(_encode(frame))
 
 
 def decode_frame(body: bytes) -> Frame:
-    """The frame in `body`, which has no length in front. Raises: ValidationError, DecodeError (msgspec): it is none."""
+    """Decodes a frame without its length prefix. Raises msgspec's `DecodeError` or `ValidationError` on bad data."""
     frame: Frame = _decode(body)
     return frame

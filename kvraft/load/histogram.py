@@ -16,7 +16,7 @@ RELATIVE_ERROR = 1 / (2 * _BUCKETS_AN_OCTAVE)
 
 @dataclass(slots=True, eq=False)
 class Histogram:
-    """Durations in seconds, above 0. The largest is exact; the others are known to `RELATIVE_ERROR`."""
+    """A histogram of positive durations in seconds. The maximum is exact; percentiles are within `RELATIVE_ERROR`."""
 
     counts: dict[int, int] = field(default_factory=dict)
     """The number of durations in each bucket."""
@@ -25,7 +25,7 @@ class Histogram:
     largest: float = 0.0
 
     def add(self, seconds: float, times: int = 1) -> None:
-        """Records a duration that occurred so many times."""
+        """Records `times` occurrences of a duration."""
         mantissa, exponent = math.frexp(seconds)
         bucket = exponent * _BUCKETS_AN_OCTAVE + int((mantissa - 0.5) * (2 * _BUCKETS_AN_OCTAVE))
         self.counts[bucket] = self.counts.get(bucket, 0) + times
@@ -35,7 +35,6 @@ class Histogram:
             self.largest = seconds
 
     def merge(self, other: Histogram) -> None:
-        """Adds the durations of `other`."""
         for bucket, count in other.counts.items():
             self.counts[bucket] = self.counts.get(bucket, 0) + count
         self.count += other.count
@@ -43,7 +42,7 @@ class Histogram:
         self.largest = max(self.largest, other.largest)
 
     def percentile(self, percent: float) -> float:
-        """The shortest duration that `percent` of all do not exceed, in seconds; 0.0 if there are none.
+        """Returns the given percentile of the durations in seconds, or 0.0 if the histogram is empty.
 
         Raises:
             ValueError: `percent` is not in 0..100.
@@ -66,11 +65,11 @@ class Histogram:
         return self.total / self.count if self.count else 0.0
 
     def corrected(self, interval: float) -> Histogram:
-        """The durations for clients that would have asked every `interval` seconds, whether answered or not.
+        """Returns a copy corrected for coordinated omission, as if each client sent once every `interval` seconds.
 
-        In a closed loop a client that waits for an answer does not ask meanwhile. So the operations are missing that
-        would have had to wait as well. For each duration longer than `interval` this adds them: one that is `interval`
-        shorter, one that is two intervals shorter, and so on (as HdrHistogram's copyCorrectedForCoordinatedOmission).
+        In a closed loop, a client sends nothing while it waits for a slow answer. So the histogram lacks the operations
+        that would have been slow as well. For each long duration d, the copy adds d - interval, d - 2 * interval, and
+        so on down to `interval`, like HdrHistogram's copyCorrectedForCoordinatedOmission.
         """
         result = Histogram()
         result.merge(self)
@@ -84,15 +83,15 @@ class Histogram:
         return result
 
     def as_pairs(self) -> list[tuple[int, int]]:
-        """(bucket, count) of the buckets that are not empty, in order."""
+        """Returns (bucket, count) for each bucket that is not empty, in ascending order."""
         return sorted(self.counts.items())
 
     @classmethod
     def from_pairs(cls, pairs: Iterable[Iterable[int]], total: float, largest: float) -> Histogram:
-        """The histogram with these `as_pairs()`, `total` and `largest`.
+        """Rebuilds a histogram from its `as_pairs()`, `total` and `largest`.
 
         Raises:
-            ValueError: there is no such histogram.
+            ValueError: a pair is not a bucket number with a positive count.
         """
         result = cls()
         for bucket, count in pairs:
@@ -105,7 +104,6 @@ class Histogram:
 
 
 def merged(histograms: Iterable[Histogram]) -> Histogram:
-    """One histogram with the durations of all."""
     result = Histogram()
     for each in histograms:
         result.merge(each)
@@ -113,7 +111,7 @@ def merged(histograms: Iterable[Histogram]) -> Histogram:
 
 
 def summary(histogram: Histogram) -> Mapping[str, float]:
-    """The usual figures, in seconds."""
+    """Returns the mean, the usual percentiles and the maximum, in seconds."""
     return {
         "mean": histogram.mean,
         "p50": histogram.percentile(50),

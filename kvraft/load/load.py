@@ -1,4 +1,4 @@
-"""What a load consists of: the number of clients, their operations, the rate and the duration."""
+"""The settings of a load: the number of clients, their operations, the rate and the duration."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ __all__ = ["Load"]
 
 @dataclass(frozen=True, kw_only=True)
 class Load:
-    """A load. The operations of a client depend only on `seed`, on the client's number and on the store's answers.
+    """The settings of a load. A client's operations depend only on `seed`, the client's number and the store's answers.
 
-    In a closed loop each client asks again as soon as it has its answer. In an open loop (`rate`) operations are due at
-    fixed instants, and any client that is free takes the next one. Its time counts from the instant at which it was
-    due.
+    In a closed loop, each client sends its next operation as soon as it has an answer. In an open loop (`rate`),
+    operations are due at fixed times, and any free client takes the next one. An operation's duration then counts from
+    the time at which it was due.
 
-    A client writes only its own keys, with the version that it knows, and reads any key. Key k belongs to client k
-    modulo `clients`. With `contended` it writes any key, so that some puts are refused with VERSION. A client that does
-    not know the version of the key that it is to write reads the key first, which counts as a get.
+    A client reads any key, but writes only its own keys, with the version that it knows. Key k belongs to client k
+    modulo `clients`. With `contended` it writes any key, so some puts are refused with VERSION. If a client does not
+    know the version of the key that it has chosen to write, it reads the key instead, which counts as a get.
 
     Attributes:
         clients: the number of clients. Each has one operation under way at a time.
@@ -34,12 +34,12 @@ class Load:
         contended: whether clients write each other's keys.
         reads: how gets are answered: index, lease or log; None: as the nodes were started.
         seconds: how long to measure.
-        warm_up: seconds before that, which are not counted.
-        rate: operations a second of an open loop; None: a closed loop.
+        warm_up: seconds of load before the measurement begins.
+        rate: operations per second of an open loop; None: a closed loop.
         timeout: seconds that an operation may take, retries included.
         processes: the number of processes over which the clients are spread.
         seed: the seed of the clients' choices.
-        prefix: the beginning of all its keys.
+        prefix: the prefix of all key names.
 
     Raises:
         UsageError: a value is out of its bounds.
@@ -94,26 +94,23 @@ class Load:
 
     @property
     def is_open(self) -> bool:
-        """Whether operations are due at fixed instants."""
+        """Whether this is an open loop, in which operations are due at fixed times."""
         return self.rate is not None
 
     @property
     def key_count(self) -> int:
-        """How many keys there are."""
         return self.keys or self.clients
 
     @property
     def connection_count(self) -> int:
-        """How many connections there are."""
         return self.connections or self.clients
 
     def as_json(self) -> dict[str, Any]:
-        """The attributes by name."""
         return {field.name: getattr(self, field.name) for field in fields(self)}
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Load:
-        """The load of which `as_json` returned `data`.
+        """Rebuilds a load from the output of `as_json`.
 
         Raises:
             UsageError: `data` is not what `as_json` returns.

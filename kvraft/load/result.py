@@ -1,4 +1,4 @@
-"""The result of a load: counts and times, in all and for each second."""
+"""The result of a load: counts and durations, in total and for each second."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ FORMAT = "kvraft load"
 VERSION = 1
 
 ANSWERS = frozenset({"OK", "NO_KEY", "VERSION", "MAYBE"})
-"""The outcomes that are answers of the cluster. The others are UNAVAILABLE (done or not) and REFUSED (not done)."""
+"""Outcomes that count as answers. The others are UNAVAILABLE (may have taken effect) and REFUSED (had no effect)."""
 
 
 class Recorded(NamedTuple):
@@ -29,9 +29,9 @@ class Recorded(NamedTuple):
         key: the key that it reads or writes.
         arguments: (value, version) of a put; () of a get.
         result: the outcome of a put; (value, version, outcome) of a get.
-        called_at, returned_at: times as time.monotonic() of this machine; returned_at None: the outcome is unknown.
+        called_at, returned_at: times by this machine's time.monotonic(). returned_at is None if the outcome is unknown.
         due_at: the time from which its duration counts. It is before called_at if the operation waited for a free
-            client. None: called_at.
+            client. None means the same as called_at.
     """
 
     client: int
@@ -46,16 +46,16 @@ class Recorded(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Second:
-    """One second of a load, warm-up included.
+    """The results of one second of a load or of its warm-up.
 
     Attributes:
-        second: its number. The first that counts is 0; those of the warm-up are below 0. Operations that ended after
-            the last one that counts are in one more, which is shorter than a second.
-        began_at: when it began, as time.monotonic() of this machine.
-        done: operations that were answered in it.
-        errors: operations that ended in it without an answer.
-        p50, p99, largest: how long the operations took that ended in it, in seconds.
-        late: operations that were due at its end and had not begun (open loop).
+        second: its number. The first measured second is 0, and those of the warm-up are negative. Operations that end
+            after the last measured second go into an extra, shorter one.
+        began_at: when it began, by this machine's time.monotonic().
+        done: the number of operations that were answered in this second.
+        errors: the number of operations that ended in this second without an answer.
+        p50, p99, largest: durations of the operations that ended in this second, in seconds.
+        late: the number of operations that were due but had not begun when this second ended (open loop).
     """
 
     second: int
@@ -70,19 +70,17 @@ class Second:
 
 @dataclass(frozen=True, kw_only=True)
 class Kind:
-    """All gets, or all puts: how many had each outcome, and how long they took."""
+    """The results of all gets or of all puts: how many had each outcome, and how long they took."""
 
     outcomes: Mapping[str, int]
     times: Histogram
 
     @property
     def count(self) -> int:
-        """The number of operations."""
         return sum(self.outcomes.values())
 
     @property
     def answered(self) -> int:
-        """The number of operations that the cluster has answered."""
         return sum(count for outcome, count in self.outcomes.items() if outcome in ANSWERS)
 
 
@@ -90,18 +88,18 @@ class Kind:
 class Result:
     """The result of a load.
 
-    It counts the operations that were asked in the `load.seconds` after the warm-up, or in an open loop those that were
-    due then.
+    It covers the operations that began during the `load.seconds` after the warm-up. In an open loop, it covers those
+    that were due during that time.
 
     Attributes:
-        load, addresses: the load, and the nodes that it was put on.
+        load, addresses: the load's settings, and the addresses of the nodes.
         elapsed: seconds from the end of the warm-up to the end of the load, or to the last answer if that came later.
         kinds: the results of "get" and "put", if there were any.
-        series: the seconds in order, those of the warm-up included.
-        never_begun: operations that were due, and for which no client was free until the end (open loop).
+        series: the results of each second in order, including the warm-up.
+        never_begun: the number of operations that were due but never found a free client (open loop).
         was_stopped: whether the load was ended early.
         client_cpu: CPU seconds that the clients' processes have used since the warm-up.
-        facts: what the caller has added about the machine and the cluster.
+        facts: information about the machine and the cluster, added by the caller.
     """
 
     load: Load
@@ -116,12 +114,10 @@ class Result:
 
     @property
     def count(self) -> int:
-        """The number of operations."""
         return sum(kind.count for kind in self.kinds.values())
 
     @property
     def answered(self) -> int:
-        """The number of operations that the cluster has answered."""
         return sum(kind.answered for kind in self.kinds.values())
 
     @property
@@ -131,24 +127,23 @@ class Result:
 
     @property
     def throughput(self) -> float:
-        """Answers a second."""
+        """Answered operations per second."""
         return self.answered / self.elapsed if self.elapsed > 0 else 0.0
 
     @property
     def times(self) -> Histogram:
-        """The durations of all operations."""
         return merged(kind.times for kind in self.kinds.values())
 
     def corrected(self, kind: str) -> Histogram:
-        """The durations of `kind` as if each client had asked at even intervals, see `Histogram.corrected`.
+        """Returns the durations of `kind` ("get" or "put"), corrected for coordinated omission.
 
-        The interval is the median duration. In an open loop clients ask at even intervals anyway.
+        The median duration is the interval for `Histogram.corrected`. An open loop needs no correction.
         """
         times = self.kinds[kind].times
         return times if self.load.is_open else times.corrected(times.percentile(50))
 
     def as_json(self) -> dict[str, Any]:
-        """The result as JSON can hold it, with times in seconds."""
+        """Returns the result as JSON data, with times in seconds."""
         kinds = {}
         for name, kind in self.kinds.items():
             kinds[name] = {
@@ -179,10 +174,10 @@ class Result:
 
     @classmethod
     def from_json(cls, data: Any) -> Result:
-        """The result of which `as_json` returned `data`.
+        """Rebuilds a result from the output of `as_json`.
 
         Raises:
-            UsageError: `data` is not what `as_json` returns, or is of another version.
+            UsageError: `data` is no such output, or has another format version.
         """
         if not isinstance(data, dict) or data.get("format") != FORMAT:
             raise UsageError("it holds no result of a load")

@@ -1,4 +1,4 @@
-"""`run`: starts the processes of clients, and merges their results."""
+"""Runs a load: starts the worker processes that run the clients, and merges their results."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ from labrpc.wire import socket_messages
 __all__ = ["LoadFailed", "run"]
 
 CONNECT = "kvraft.service.client:AsyncClient"
-"""The class of the connections."""
+"""The default class for connections, as "module:name"."""
 
 START_SECONDS = 0.05
-"""Time between the order to begin and the beginning, so that all processes begin at the same instant."""
+"""The delay between sending `Go` and the start of the load, so that all workers begin at the same instant."""
 
 POLL_SECONDS = 0.05
 
@@ -47,14 +47,14 @@ def run(
     options: Mapping[str, Any] | None = None,
     connect: str = CONNECT,
 ) -> Result:
-    """Puts `load` on the cluster at `addresses`, from processes of its own, and waits until it is over.
+    """Runs `load` against the cluster at `addresses` in worker processes, and returns the result when it is over.
 
     Args:
         on_second: called on this thread with each `Second`, soon after its end.
         record: called on this thread with each operation, up to a second after its end. That includes the operations of
             the warm-up and those that create the keys. The operations of one client come in order.
-        stop: ends the load early once it is set. Operations under way get half a second, and the result covers the time
-            until then.
+        stop: ends the load early once it is set. Operations in progress get half a second to finish, and the result
+            covers the time until then.
         options: arguments for the clients: token, authority, certificate, key, dial; see `AsyncClient`.
         connect: "module:name" of a class to use in place of `AsyncClient`, for other stores. It is called like
             `AsyncClient`, on an event loop, and has its methods `get`, `put` and `close`.
@@ -77,7 +77,7 @@ def run(
 
 
 class _Worker:
-    """One process of clients, and the thread that reads its messages."""
+    """A worker process, and the thread that reads its messages."""
 
     def __init__(self, number: int, frames: queue.Queue[tuple[int, Any]]) -> None:
         self.process = start_python(
@@ -86,7 +86,7 @@ class _Worker:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             env=grpc_environment(),
-            start_new_session=True,  # so that Ctrl-C reaches only the caller, which stops it in order
+            start_new_session=True,  # so that Ctrl-C reaches only the caller, which then stops the worker cleanly
         )
         self._number, self._frames = number, frames
         self._thread = threading.Thread(target=self._read, name=f"load {number}", daemon=True)
@@ -116,7 +116,7 @@ class _Worker:
 
 
 class _Run:
-    """One load under way."""
+    """Coordinates the workers during one load, and collects their results."""
 
     def __init__(
         self,
@@ -137,7 +137,7 @@ class _Run:
         self._at = 0.0
 
     def drive(self, frames: queue.Queue[tuple[int, Any]]) -> None:
-        """Handles the messages of the processes, which come with their numbers, until all have ended."""
+        """Handles the (worker number, message) pairs from `frames` until all workers have ended."""
         while len(self._ended) < len(self._workers):
             if self._stop is not None and self._stop.is_set() and not self._is_stopped:
                 self._is_stopped = True
@@ -173,7 +173,7 @@ class _Run:
             self._ended[number] = Ended({}, 0.0, 0, 0.0)
 
     def _tell_seconds(self) -> None:
-        """Reports each second for which every process has sent its results, or has ended."""
+        """Merges and reports each second for which all running workers have sent their results."""
         for second in sorted(self._parts):
             parts = self._parts[second]
             if any(number not in parts and number not in self._ended for number in range(len(self._workers))):

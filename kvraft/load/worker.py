@@ -1,4 +1,4 @@
-"""A process of clients: reads an order from its standard input, and writes the results to its standard output.
+"""A worker process that runs clients. It reads an `Order` from standard input, and writes results to standard output.
 
 python -m kvraft.load.worker        started by `run`; ends when its input ends
 """
@@ -28,17 +28,15 @@ FILES = ("authority", "certificate", "key")
 """The options of `AsyncClient` that are paths."""
 
 GATHER_SECONDS = 0.02
-"""Time after the end of a second until its operations are counted."""
+"""How long the worker waits after the end of a second before it reports that second's operations."""
 
 
 class _Process:
-    """One process of clients."""
-
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self._writer = reader, writer
 
     async def run(self) -> None:
-        """Reads the order, and does it."""
+        """Reads the `Order`, creates the keys, waits for `Go`, and runs the load."""
         order = await self._read()
         if not isinstance(order, Order):
             return
@@ -68,7 +66,7 @@ class _Process:
         """Creates the clients' keys. Returns whether that worked."""
         setting_up: asyncio.Future[Any] = asyncio.ensure_future(clients.set_up())
         await asyncio.wait([setting_up, ended], return_when=asyncio.FIRST_COMPLETED)
-        if not setting_up.done():  # told to stop
+        if not setting_up.done():  # a Stop has arrived, or the input has ended
             setting_up.cancel()
             return False
         try:
@@ -76,7 +74,7 @@ class _Process:
         except (Unavailable, Refused) as error:
             self._writer.write(encode_frame(Failed(str(error))))
             return False
-        # What has been allocated until now will stay. The garbage collector need not look at it again, and runs seldom.
+        # The objects allocated so far stay alive. Exclude them from garbage collection, and collect less often.
         gc.collect()
         gc.freeze()
         gc.set_threshold(50_000, 20, 50)
@@ -113,13 +111,13 @@ class _Process:
         self._writer.write(encode_frame(Ended(tally.kinds(), elapsed, clients.late, cpu)))
 
     async def _read(self) -> object:
-        """The next frame; None at the end of the input."""
+        """Returns the next frame, or None at the end of the input."""
         body = await socket_messages.read_async(self._reader.readexactly)
         return None if body is None else decode_frame(body)
 
 
 def _named(place: str) -> Any:
-    """The object that "module:name" names. Raises: UsageError: there is none."""
+    """Imports and returns the object that "module:name" names. Raises `UsageError` if there is none."""
     module, _, name = place.partition(":")
     try:
         return getattr(importlib.import_module(module), name)
@@ -146,7 +144,6 @@ async def _work() -> None:
 
 
 def main() -> None:
-    """Runs the process until the load is over."""
     run(_work())
 
 

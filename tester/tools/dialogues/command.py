@@ -20,11 +20,10 @@ __all__ = ["RAFT_PARTS", "RUNS", "dialogues", "register"]
 RAFT_PARTS = ("2A", "2B", "2C", "2D")
 
 RUNS = 200
-"""How many dialogues the command plays."""
+"""How many dialogues the command plays by default."""
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     epilog = "Exit codes: 0 nothing found, 1 a finding, 2 nothing checked or a usage error, 3 a harness error."
     app.command("dialogues", epilog=epilog)(dialogues)
 

@@ -1,7 +1,7 @@
-"""Finds the lines that tell the dialogues that fail from those that pass.
+"""Finds the source lines that best distinguish failing dialogues from passing ones.
 
-A statement, and each outcome of a condition, is scored by the Ochiai coefficient: it is high if most dialogues that run
-it fail, and if most that fail run it.
+Each statement, and each outcome of a condition, is scored by the Ochiai coefficient. A line scores high if most
+dialogues that run it fail, and most failing dialogues run it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,10 @@ __all__ = ["Contrast", "Executed", "Suspect", "contrast", "executed"]
 _MOST = 3
 
 Executed = list[tuple[str, bool | None]]
-"""(site, outcome) of each condition and (site, None) of each statement that has run, once each, the latest first."""
+"""The code that one dialogue executed, latest first and without duplicates.
+
+A condition is listed as (site, outcome), and a statement as (site, None).
+"""
 
 
 class Suspect(NamedTuple):
@@ -33,7 +36,7 @@ class Suspect(NamedTuple):
 
 
 class Contrast(NamedTuple):
-    """The best lines, the best first, and how many failing and passing dialogues were compared."""
+    """The most suspicious lines, highest score first, and how many failing and passing dialogues were compared."""
 
     suspects: Sequence[Suspect]
     failing: int
@@ -41,7 +44,7 @@ class Contrast(NamedTuple):
 
 
 def executed(recorder: Recorder) -> Executed:
-    """Returns what the code under test has run in a recorded dialogue."""
+    """Returns the statements and condition outcomes that the code under test executed in a recorded dialogue."""
     found: dict[tuple[str, bool | None], None] = {}
     for entry in (entry for trail in reversed(recorder.trails) for entry in reversed(trail)):
         if type(entry) is Seen and entry.label == DECISION:
@@ -52,7 +55,10 @@ def executed(recorder: Recorder) -> Executed:
 
 
 def contrast(failing: Sequence[Executed], passing: Sequence[Executed]) -> Contrast:
-    """Ranks the lines of `failing[0]` that failing dialogues run more often. Of equal ones a condition comes first."""
+    """Ranks the lines of the first failing dialogue by how strongly they correlate with failure.
+
+    Lines that passing dialogues run at least as often are dropped. In a tie, conditions come before statements.
+    """
     failed, passed = [set(run) for run in failing], [set(run) for run in passing]
     counted = (
         Suspect(*key, sum(key in run for run in failed), sum(key in run for run in passed)) for key in failing[0]

@@ -1,4 +1,4 @@
-"""Carries the messages of one dialogue, shows each of them to the model, and keeps the transcript."""
+"""Passes the messages of one dialogue between server and peers, has the model check them, and keeps a transcript."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ __all__ = ["Call", "Conversation", "Line", "Transcript"]
 
 
 class Line(NamedTuple):
-    """A message that the server gets or sends, or something else that it does or undergoes.
+    """One line of a transcript: a message to or from the server, or another event, such as a restart.
 
     Attributes:
-        event: its number in the journal.
-        content: the message, or a sentence.
+        event: the event number in the journal.
+        content: the message, or a sentence that describes the event.
     """
 
     event: int
@@ -35,18 +35,18 @@ class Line(NamedTuple):
 
 
 class Transcript:
-    """One dialogue, as far as it has come."""
+    """The record of one dialogue so far."""
 
     def __init__(self) -> None:
         self.lines: list[Line] = []
         self.judged: Line | None = None
         """The line that the model is checking; None while the test waits."""
         self.answered: set[int] = set()
-        """The events of the server's requests that have got a reply."""
+        """The event numbers of the server's requests that have got a reply."""
 
     @property
     def messages(self) -> int:
-        """How many requests and replies the server was sent."""
+        """How many requests and replies were sent to the server."""
         return sum(line.kind == "gets" for line in self.lines)
 
     @property
@@ -56,14 +56,14 @@ class Transcript:
 
 
 class Call(NamedTuple):
-    """A request of the server that waits for its reply. `request` is None for a pre-vote."""
+    """A request from the server that awaits a reply. `request` is None for a pre-vote or an unrecognised request."""
 
     output: Output
     request: Request | None
 
 
 class Conversation:
-    """The server, its peers and its model. Any method may raise the `AssertionError` of a verdict."""
+    """Connects the server under test to its peers and its model. Any method raises `AssertionError` on a violation."""
 
     def __init__(self, run: Run, script: Script, habits: Habits, transcript: Transcript) -> None:
         self.server = LoneServer(run, script)
@@ -71,17 +71,17 @@ class Conversation:
         self._script, self._habits, self._transcript = script, habits, transcript
         self.calls: list[Call] = []
         self.misunderstandings = 0
-        """How many requests the test could not answer. The server owes no progress while their number grows."""
+        """How many of the server's requests the test could not answer. While this grows, no progress is demanded."""
         self._restores_snapshot = False
 
     def note(self, kind: Any, content: Any, peer: int = 0, output: Output | None = None) -> None:
-        """Adds a line to the transcript. A verdict that follows at once is about this line."""
+        """Adds a line to the transcript, and marks it as the line to blame if the next check fails."""
         event, at = output[:2] if output else (len(self.server.journal), self.server.now)
         self._transcript.judged = Line(event, at, kind, content, peer)
         self._transcript.lines.append(self._transcript.judged)
 
     def wait(self, seconds: float, until: Callable[[], object] = bool) -> bool:
-        """Lets time pass, and checks what the server does meanwhile. Returns whether `until` has ended the wait."""
+        """Waits up to `seconds` for `until()`, and checks the server's output meanwhile. Returns False on timeout."""
 
         def look() -> object:
             self._take_outputs()
@@ -117,7 +117,7 @@ class Conversation:
         return kind in self._habits.readable and (form is None or form.constants.items() <= fields.items())
 
     def send(self, request: Request) -> bool:
-        """Sends a request of a peer, and checks the reply. Returns False if the solution has no such request."""
+        """Sends a peer's request to the server and checks the reply. Returns False if the request cannot be built."""
         body = self._habits.request(request)
         if body is None:
             return False
@@ -128,7 +128,7 @@ class Conversation:
         line, reply = self._transcript.judged, fields_of(output and output.body)
         self.model.replied(request, reply, self.server.now)
         if request.method == VOTE:
-            longest = self._script.lost_after_ms / 1000 + 0.2  # until its own vote requests must have left
+            longest = self._script.lost_after_ms / 1000 + 0.2  # by then a candidate has sent its own vote requests
             self.wait(longest, lambda: not self.model.owes_vote(request, reply))
             if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
                 self._transcript.judged = line
@@ -140,7 +140,7 @@ class Conversation:
         return True
 
     def answer(self, call: Call) -> None:
-        """Delivers a request of the server to its peer, and sends the reply. Pre-votes are always granted."""
+        """Delivers the server's request to a peer, and sends the peer's reply back. Pre-votes are always granted."""
         self.calls.remove(call)
         (output, request), body = call, None
         peer, fields = self.peers.all[output.peer], fields_of(output.body)
@@ -153,14 +153,14 @@ class Conversation:
             body = self._habits.reply(PRE_VOTE, "yes", fields, peer)
         if body is None:
             self.misunderstandings += 1
-            self.wait(0.01)  # it may try again at once
+            self.wait(0.01)  # the server may retry at once
         else:
             self.note("gets", body, peer.number)
             self._transcript.answered.add(output.event)
         self.server.answer(output, body)
 
     def state(self) -> bool:
-        """Checks `get_state`. Returns whether the server leads."""
+        """Calls the server's `get_state`, and checks the result. Returns whether the server is the leader."""
         if not self._habits.has_state:
             return 0 < self.model.led == self.model.term
         least = self.model.term
@@ -170,7 +170,7 @@ class Conversation:
         return bool(is_leader)
 
     def start(self, command: Any) -> None:
-        """Checks `start`."""
+        """Calls the server's `start` with `command`, and checks the result."""
         least = self.model.term
         index, term, is_leader = self.server.server(self._script.me).ask("start", command)
         self.note("note", f"start({command!r}) returns {index, term, is_leader}")
@@ -179,7 +179,6 @@ class Conversation:
             self.model.started(Entry(term, command), index)
 
     def restart(self) -> None:
-        """Crashes the server, and starts it again."""
         server = self.server
         self._take_outputs()
         server.crash(server.me)

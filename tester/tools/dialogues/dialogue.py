@@ -1,6 +1,6 @@
-"""Plays a script: turns each step into moves of the peers and messages to the server, and demands progress.
+"""Plays a script. Each step becomes moves of the peers, messages to the server, or a check that it makes progress.
 
-A step that is impossible now, or that needs something that the solution lacks, does nothing.
+A step does nothing if it is impossible in the current state, or needs a feature that the solution lacks.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ __all__ = ["Dialogue"]
 T = TypeVar("T")
 
 _PROMPT = 0.02
-"""Seconds within which a reply surely finds its caller still waiting."""
+"""A reply that is sent within this many seconds surely arrives before the server's call times out."""
 
 
 def _pick(choice: int, *values: T) -> T:
@@ -36,12 +36,12 @@ def _pick(choice: int, *values: T) -> T:
 
 
 def _recent(choice: int, values: Sequence[T]) -> T:
-    """Usually the last of `values`. An earlier one is a message that was delayed."""
+    """Picks one of `values`, usually the last. Picking an earlier one simulates a delayed message."""
     return values[-1 - _pick(choice, 0, 0, 0, 0, 0, 1, 2, choice // 8) % len(values)]
 
 
 class Dialogue:
-    """One dialogue. The methods that take a `Step` are the actions of scripts."""
+    """Plays one script against the server. Each public method that takes a `Step` implements the action of its name."""
 
     def __init__(self, run: Run, script: Script, habits: Habits, transcript: Transcript) -> None:
         self._script = script if habits.compacts else replace(script, snapshot_interval=0)
@@ -51,7 +51,7 @@ class Dialogue:
         self._numbers = itertools.count(1)
 
     def play(self) -> None:
-        """Takes all steps.
+        """Performs all steps of the script.
 
         Raises:
             AssertionError: the server has broken a rule.
@@ -68,7 +68,10 @@ class Dialogue:
         self._demand_applied()
 
     def _demand(self, rule: Rule, text: str, goal: Callable[[], object], within: float = PATIENCE) -> bool:
-        """Waits for `goal`. Returns False if the test cannot give the server what it may need for that."""
+        """Waits for `goal()`, and fails with `rule` and `text` if it is still false after `within` seconds.
+
+        Returns False instead of failing if the server may be waiting for a reply that the test cannot build.
+        """
         talk, before = self._talk, self._talk.misunderstandings
         if self._habits.has_own_messages:
             return talk.wait(1, goal)
@@ -81,7 +84,7 @@ class Dialogue:
         self._demand(APPLIED_IN_TIME, f"does not apply committed index {model.due}", lambda: model.applied >= model.due)
 
     def _commands(self, step: Step, count: int) -> list[Any]:
-        """Usually all different, but sometimes equal or false."""
+        """Returns `count` commands, or none if entries are not tested. Most are unique, but some are equal or falsy."""
         count *= self._habits.has_log
         return [_pick(step.how, *[f"c{next(self._numbers)}"] * 6, "same", 0) for _ in range(count)]
 
@@ -97,16 +100,15 @@ class Dialogue:
         return leader
 
     def elect(self, step: Step) -> None:
-        """A peer wins an election."""
         self._peers.elect(step.who, self._term(step.much))
 
     def write(self, step: Step) -> None:
-        """The peers' leader gets commands, now and then very many."""
+        """Appends commands to the log of the peer that leads: usually 1 to 3, and now and then 120."""
         count = 120 if step.much >= 117 else 1 + step.much % 3
         self._peers.write(self._leader(step), self._commands(step, count))
 
     def replicate(self, step: Step) -> None:
-        """The peers' leader reaches all other peers, or some."""
+        """Replicates the log of the peer that leads to some or all of the other peers."""
         self._peers.replicate(self._leader(step), self._peers.starting_at(step.who)[_pick(step.much, 0, 0, 1, 2) :])
 
     # -------------------------------------------------------------- the server as a follower
@@ -116,14 +118,14 @@ class Dialogue:
             self._sent.append(request)
 
     def ask(self, step: Step) -> None:
-        """A peer asks for the server's vote, in a new election or in an earlier one."""
+        """Sends the server a peer's vote request, from a new election or from an earlier one."""
         peers = self._peers
         if step.how % 3 < 2 or not peers.candidacies:
             peers.stand(peers.starting_at(step.who)[0], self._term(step.much))
         self._send(_recent(step.how, peers.candidacies))
 
     def append(self, step: Step) -> None:
-        """A leader sends entries or a heartbeat, but only such as the solution's own leader might send."""
+        """Sends the server entries or a heartbeat, but only of a kind that the solution's own leader might send."""
         self._leader(step)
         habits, whole = self._habits, _recent(step.who, self._peers.leaderships)
         end, commit = len(whole.log), whole.commit
@@ -139,7 +141,7 @@ class Dialogue:
         self._send(whole._replace(log=whole.log[:end], previous=previous))
 
     def install(self, step: Step) -> None:
-        """A leader sends a snapshot of entries that it has committed."""
+        """Sends the server a snapshot of entries that a leader among the peers has committed."""
         self._leader(step)
         whole = _recent(step.who, self._peers.leaderships)
         if whole.commit and INSTALL in self._habits.requests:
@@ -148,31 +150,34 @@ class Dialogue:
             self._send(Request(INSTALL, whole.term, whole.sender, log))
 
     def repeat(self, step: Step) -> None:
-        """A request arrives once more."""
+        """Sends the server a duplicate of an earlier request."""
         if self._sent:
             self._talk.send(self._sent[-1 - _pick(step.how, 0, step.who) % len(self._sent)])
 
     # -------------------------------------------------------------- crashes and time
 
     def restart(self, step: Step) -> None:
-        """The server crashes and restarts."""
+        """Crashes and restarts the server, if the solution persists its state."""
         if self._habits.saves:
             self._talk.restart()
 
     def wait(self, step: Step) -> None:
-        """Time passes, and the server must catch up with what it knows to be committed."""
+        """Lets time pass, and then demands that the server applies the entries that it knows to be committed."""
         self._talk.wait(_pick(step.much, 0.1, 0.02, 0.2, 0.3))
         self._demand_applied()
 
     def busy(self, step: Step) -> None:
-        """The service takes no messages for a while."""
+        """Makes the server's service stop reading applied messages for a while."""
         if self._habits.has_log:
             seconds = _pick(step.much, 0.05, 0.05, 0.3, 1.2)
             self._talk.server.server(self._script.me).call("be_busy", seconds)
             self._talk.note("note", f"its service is busy for {seconds:g} s")
 
     def insist(self, step: Step) -> None:
-        """A request comes again and again. Its leader's must keep the server quiet, and one of an old term must not."""
+        """Sends an earlier request again and again, to check the server's election timer.
+
+        Requests from the current leader must prevent an election. Requests from an old term must not.
+        """
         if not self._sent or not self._habits.stands:
             return
         talk, request = self._talk, _recent(step.who, self._sent)
@@ -208,11 +213,11 @@ class Dialogue:
                 self._talk.answer(call)
 
     def time_out(self, step: Step) -> None:
-        """Nothing arrives until the server starts an election."""
+        """Sends the server nothing until it starts an election."""
         self._await_election()
 
     def win(self, step: Step) -> None:
-        """The server starts an election, and peers answer until it has a majority. That may take a second election."""
+        """Waits for the server's election, and answers its vote requests until it has a majority. Tries twice."""
         talk, model = self._talk, self._model
         for _ in range(2):
             if not self._await_election():
@@ -232,7 +237,11 @@ class Dialogue:
                 self._demand_leadership(term)
 
     def _demand_leadership(self, term: int) -> None:
-        """It may first wait for its other calls, so these fail. Its timer may also expire just now."""
+        """Demands that the server becomes the leader of `term`, now that it has a majority of the votes.
+
+        It may be waiting for its other calls, so those are made to fail. It is excused if it has moved to a newer term,
+        because its election timer may have just expired.
+        """
         talk, model = self._talk, self._model
         began = talk.server.now
 
@@ -248,12 +257,12 @@ class Dialogue:
             model.fail(LEADER_IN_TIME, text)
 
     def start(self, step: Step) -> None:
-        """The service starts commands."""
+        """Calls the server's `start` with one or two commands."""
         for command in self._commands(step, 1 + step.much % 2):
             self._talk.start(command)
 
     def answer(self, step: Step) -> None:
-        """A few requests of the server get their replies, in any order."""
+        """Replies to up to three of the server's pending requests, in any order."""
         talk = self._talk
         for _ in range(1 + step.much % 3):
             if talk.wait(0.15 * (self._model.term in self._model.candidacies), lambda: talk.calls):
@@ -261,7 +270,10 @@ class Dialogue:
                 talk.wait(_pick(step.how, 0.001, 0.001, 0.11))
 
     def serve(self, step: Step) -> None:
-        """A majority, or everybody, answers the leader at once. It must replicate and commit its log, or step down."""
+        """If the server leads, lets enough peers for a majority (or all peers) answer its requests promptly.
+
+        The server must then replicate and commit its log, or step down.
+        """
         talk, model = self._talk, self._model
         if not (self._habits.has_state and talk.state()):
             return
@@ -279,7 +291,7 @@ class Dialogue:
                 if talk.server.now < checked + 0.1:
                     return False
                 checked = talk.server.now
-                return not talk.state()  # it may step down by itself
+                return not talk.state()  # the server may step down by itself
 
             return self._demand(rule, text, is_over, PATIENCE + len(log) // 4) and talk.state()
 

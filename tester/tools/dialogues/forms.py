@@ -15,21 +15,21 @@ __all__ = ["Example", "Facts", "Form", "fields_of"]
 
 Facts = Mapping[str, Any]
 Example = tuple[Any, Facts]
-"""A message, and what was known when it was made."""
+"""A message, and the facts (name -> value) from which its sender may have filled its fields."""
 
 
 def fields_of(message: object) -> dict[str, Any]:
-    """The fields of a message or a dictionary. Any other value has none."""
+    """Returns the fields of a message or a dictionary, and {} for any other value."""
     return message.fields if isinstance(message, Record) else message if isinstance(message, dict) else {}
 
 
 @dataclass
 class Form:
-    """One kind of message.
+    """A template for one kind of message, learned from the messages that a solution has sent.
 
     Attributes:
-        name: that of its class on the wire; "" for a dictionary.
-        formulas: field -> each (fact, offset) that fits all examples.
+        name: the name of the message's class on the wire; "" for a dictionary.
+        formulas: for each field that varies, every (fact, offset) whose sum equals the field in all examples.
     """
 
     name: str
@@ -38,7 +38,10 @@ class Form:
 
     @classmethod
     def learn(cls, examples: Sequence[Example], given: Collection[str]) -> Form | None:
-        """Explains all fields but the `given` ones. Returns None if an example lacks one of those, or there is none."""
+        """Learns a constant or formulas for each field of the examples, except for the `given` fields.
+
+        Returns None if there are no examples, if they have different fields, or if they lack a `given` field.
+        """
         rows = [(fields_of(message), facts) for message, facts in examples]
         if not rows or any(row.keys() != rows[0][0].keys() or not row.keys() >= {*given} for row, _ in rows):
             return None
@@ -61,7 +64,7 @@ class Form:
         return [name for name, formulas in self.formulas.items() if not formulas]
 
     def make(self, given: Facts, facts: Facts) -> Any:
-        """A message with the `given` fields; None if the examples do not determine the others."""
+        """Builds a message from the `given` fields. Returns None if the other fields cannot be derived from `facts`."""
         fields = {**given, **self.constants}
         for name, formulas in self.formulas.items():
             values = [_value(facts, *each) for each in formulas]

@@ -1,4 +1,4 @@
-"""What is known of one solution: which parts it has, what its leader never does, and how its messages look."""
+"""A solution's habits: which features it implements, which requests its leader sends, and what its messages contain."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from tester.tools.dialogues.peers import Outcome, Peer
 __all__ = ["ENTRY", "HEARTBEAT", "PRE_VOTE", "Habits", "entries_of", "facts_of", "kind_of"]
 
 ENTRY, HEARTBEAT, PRE_VOTE = "entry", "heartbeat", "pre-vote"
-"""Kinds of message, beside the names of the three methods."""
+"""The kinds of message that have no RPC method of their own. Every other kind is named after its method."""
 
 
 def kind_of(method: str, body: Any) -> str:
-    """The kind of a request; "" if it is neither the paper's nor a pre-vote."""
+    """Classifies a request as `PRE_VOTE`, `HEARTBEAT` or its method. Returns "" if it is not as in the paper."""
     fields = fields_of(body)
     if hasattr(body, "fields") and pre_vote_term(Message(0, 0, "", "", method, 0, 0, body)):
         return PRE_VOTE
@@ -30,7 +30,7 @@ def kind_of(method: str, body: Any) -> str:
 
 
 def entries_of(append: Facts) -> Log | None:
-    """The entries in the fields of an append; None if they are no list of terms and commands."""
+    """Returns the entries of an AppendEntries request, or None unless they are a list of terms and commands."""
     entries = append["entries"] or ()
     if not isinstance(entries, list | tuple):
         return None
@@ -41,7 +41,10 @@ def entries_of(append: Facts) -> Log | None:
 
 
 def facts_of(request: Facts, receiver: Peer | None = None) -> dict[str, Any]:
-    """What a field of the student's own may repeat, given a request's fields and its receiver after the request."""
+    """Returns the named values that a student might copy into an extra field of a message.
+
+    They are derived from the request's fields, and from the state of `receiver` after it has handled the request.
+    """
     facts, previous = dict(request), request.get("prev_log_index", 0)
     if isinstance(request.get("entries"), list | tuple):
         facts |= {"entry count": len(request["entries"]), "last sent": previous + len(request["entries"])}
@@ -56,20 +59,20 @@ def facts_of(request: Facts, receiver: Peer | None = None) -> dict[str, Any]:
 
 @dataclass
 class Habits:
-    """One solution, up to one part.
+    """The features and message formats of one solution, as far as the part under test needs them.
 
     Attributes:
-        requests: the form of each kind of request that the test can send, and of `ENTRY`.
-        replies: (method or `PRE_VOTE`, outcome) -> the form of that reply.
-        readable: the kinds of request that mean what they do in the paper.
+        requests: the template for each kind of request that the test can send, and for a log entry (`ENTRY`).
+        replies: the template for each kind of reply, by (method or `PRE_VOTE`, outcome).
+        readable: the kinds of request from the solution that mean the same as in the paper.
         has_state: whether `get_state` is implemented.
-        stands, leads, has_log, saves, compacts: whether its elections, its leader, its entries, its restarts and its
-            service's snapshots are part of the dialogues.
-        has_own_messages: whether it has further RPCs. A reply may then promise less than in the paper.
+        stands, leads, has_log, saves, compacts: whether dialogues test, in this order, elections, leadership, log
+            entries, restarts and the service's snapshots.
+        has_own_messages: whether the solution has extra RPCs. A reply may then promise less than in the paper.
         probes_with_heartbeats: whether its heartbeats name entries that the follower has not acknowledged.
         stops_short: the kinds of append that it sends with a `leader_commit` beyond their last entry.
-        ignores_candidates: whether it does while a leader may be alive (§6).
-        left_out: what is not checked, and why, for people.
+        ignores_candidates: whether it ignores vote requests while a leader may be alive (§6).
+        left_out: notes for the user on what is not checked, and why.
     """
 
     requests: dict[str, Form] = field(default_factory=dict)
@@ -88,7 +91,7 @@ class Habits:
     left_out: list[str] = field(default_factory=list)
 
     def request(self, request: Request) -> Any:
-        """`request` as this solution would send it; None if that is unknown."""
+        """Builds `request` in this solution's message format. Returns None if that format is unknown."""
         fields = request.fields()
         form = self.requests.get(kind_of(request.method, fields))
         if form is None:
@@ -99,7 +102,7 @@ class Habits:
         return form.make(fields, facts_of(fields))
 
     def reply(self, method: str, outcome: Outcome, request: Facts, peer: Peer) -> Any:
-        """The reply of `peer` as this solution would send it; None if that is unknown."""
+        """Builds the reply of `peer` in this solution's message format. Returns None if that format is unknown."""
         form, given = self.replies.get((method, outcome)), {} if method == PRE_VOTE else {"term": peer.term}
         if method in AGREES:
             given[AGREES[method]] = outcome == "yes"

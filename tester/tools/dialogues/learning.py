@@ -1,7 +1,7 @@
-"""Learns a solution's `Habits`. Nothing is judged here: a run that fails only teaches less.
+"""Learns a solution's `Habits` by running it. A run that fails is not reported, and only yields fewer examples.
 
-    a short run of three servers --> the forms of requests, and what its leader does
-    fixed requests to one server --> the forms of replies, and which handlers are implemented
+    a short run of three servers --> the formats of requests, and which ones a leader sends
+    fixed requests to one server --> the formats of replies, and which handlers are implemented
 
 The runs have a fixed seed, so the habits depend only on the code.
 """
@@ -54,12 +54,11 @@ class _Test:
 
 
 def run_body(body: Callable[[Run], object], options: Options, seed: int = 0, plan: Plan | None = None) -> Attempt:
-    """Runs `body` as a test."""
+    """Runs the function `body` as a lab test, with a limit on its CPU time."""
     return execute(RunSpec(_Test.name, seed, options, plan or Plan(), cpu_s=_LONGEST_CPU_S), _Test(body))
 
 
 def learn(options: Options, part: str) -> Habits:
-    """The habits of the solution in `options`, as far as `part` needs them."""
     return _Learner(options, part).learn()
 
 
@@ -130,7 +129,7 @@ class _Learner:
     # -------------------------------------------------------------- requests
 
     def _short_run(self, run: Run) -> None:
-        """Three times, a follower falls behind, and then catches up under a new leader."""
+        """Runs three servers to collect example messages. Three times, a follower lags and the leader is cut off."""
         config = {"snapshot_intervals": dict.fromkeys(range(3), 20 * self._habits.compacts)}
         cluster = Cluster(run, 3, program=PROGRAM, config=config, latency=0.001, stalls="never")
         sent: list[Sent] = []
@@ -193,7 +192,7 @@ class _Learner:
         paper = {name: value for name, value in fields.items() if any(name in each for each in FIELDS.values())}
         self._requests[kind].append((body, facts_of(paper)))
         if kind != PRE_VOTE and any(type(value) is int and value < 0 for value in paper.values()):
-            self._unreadable |= {kind} if kind == VOTE else {HEARTBEAT, APPEND, INSTALL}  # it counts from another index
+            self._unreadable |= {kind} if kind == VOTE else {HEARTBEAT, APPEND, INSTALL}  # it uses another first index
         if kind == INSTALL:
             state = value_of(fields["data"]) if isinstance(fields["data"], bytes) else None
             if not (isinstance(state, tuple) and len(state) == 2 and isinstance(state[1], list)):
@@ -210,7 +209,7 @@ class _Learner:
                 self._habits.stops_short.add(kind)
 
     def _learn_request(self, kind: str) -> str:
-        """Returns why the test cannot send such requests; "" if it can."""
+        """Learns the template for requests of `kind`. Returns "" on success, or why the test cannot send them."""
         habits = self._habits
         if kind in self._unreadable or (kind == APPEND and self._has_own_entries):
             return "its own differ from the paper's"
@@ -225,7 +224,7 @@ class _Learner:
             given = Entry._fields if each == ENTRY else FIELDS.get(each, FIELDS[APPEND])
             form = Form.learn(self._requests[each], given)
             if form is None or form.unexplained:
-                habits.readable -= {kind} & {VOTE, INSTALL}  # it may be a trial election, or a chunk
+                habits.readable -= {kind} & {VOTE, INSTALL}  # the request may be a pre-vote, or a chunk of a snapshot
                 return f"the test cannot fill in {listed(form.unexplained) if form else 'their fields'}"
             habits.requests[each] = form
         return ""
@@ -259,7 +258,10 @@ class _Learner:
             )
 
     def _probe(self, method: str, me: int, examples: dict[str, list[Example]], run: Run) -> None:
-        """Sends the same requests to the server and to a `Peer`, which says what the server knew at each reply."""
+        """Sends fixed requests to the server, and adds its replies to `examples`, by outcome.
+
+        A correct `Peer` gets the same requests. Its state stands in for the server's, which the test cannot see.
+        """
         server, twin = LoneServer(run, Script(size=5, me=me)), Peer(me)
         for request in _probes(method, me):
             body = self._habits.request(request)
@@ -274,7 +276,10 @@ class _Learner:
                 return  # the twin's log is no longer the server's
 
     def _probe_stickiness(self, run: Run) -> None:
-        """Asks for a vote right after a heartbeat. If it cannot send one, a leader is assumed to ignore candidates."""
+        """Sets `ignores_candidates` by asking the server for a vote right after a heartbeat.
+
+        If the test cannot build these requests, it assumes that a solution that can lead ignores candidates.
+        """
         habits, server = self._habits, LoneServer(run, Script())
         heartbeat, vote = habits.request(Request(APPEND, 1, 1)), habits.request(Request(VOTE, 2, 2))
         if heartbeat is None or vote is None:
@@ -283,11 +288,11 @@ class _Learner:
         server.call(1, APPEND, heartbeat)
         reply = server.call(2, VOTE, vote)
         if reply and not fields_of(reply.body).get("vote_granted"):
-            habits.ignores_candidates = habits.leads  # one that always refuses has had no leader
+            habits.ignores_candidates = habits.leads  # a solution that refuses all votes has never had a leader
 
 
 def _probes(method: str, me: int) -> Iterator[Request]:
-    """Requests with every outcome, in which no two facts are always equal."""
+    """Yields requests that provoke every outcome. Their numbers vary so that no two facts are always equal."""
     log = (Entry(1, _COMMAND),) * (2 + me)
     for number, term in enumerate((10, 20, 30), 1):
         if method == APPEND:

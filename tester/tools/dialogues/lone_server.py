@@ -1,4 +1,4 @@
-"""A cluster in which one server runs, and the test sends and receives for all others."""
+"""A cluster with only one real server. The test sends and receives the messages of all the others."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ _LATENCY = 0.0001
 
 
 class Output(NamedTuple):
-    """A request or a reply of the server, or, without a `method`, what it has applied.
+    """A request or a reply that the server has sent. If `method` is empty, it is a message that the server has applied.
 
     Attributes:
-        event, message: its numbers in the journal.
+        event, message: its event number and its message number in the journal.
         at: when it left the server, in seconds.
     """
 
@@ -45,7 +45,7 @@ class Output(NamedTuple):
 
 
 class LoneServer(Cluster):
-    """Starts the server of `script`. No thread stalls, and the network has no faults of its own."""
+    """A cluster that runs only server `script.me`, without thread stalls or network faults."""
 
     def __init__(self, run: Run, script: Script) -> None:
         config = {"snapshot_intervals": {script.me: script.snapshot_interval or sys.maxsize}}
@@ -56,7 +56,7 @@ class LoneServer(Cluster):
         disturbance.longest_async_save_ns = disturbance.longest_sync_save_ns = script.longest_save_ms * 1_000_000
         self.me = script.me
         self.outputs: list[Output] = []
-        """Its requests and applied messages that the test has not taken yet."""
+        """The server's requests and applied messages that the test has not handled yet."""
         self._reply: Output | None = None
         self._peers = {peer: self.coordinator.play(str(peer)) for peer in range(self.n) if peer != self.me}
         self.journal.subscribe(self._on_event, [Sent, Applied])
@@ -74,7 +74,7 @@ class LoneServer(Cluster):
                 self.outputs.append(output)
 
     def poll(self, condition: Callable[[], object], within: float) -> bool:
-        """As `wait_until`, but looks often at first."""
+        """Waits like `wait_until`, but checks `condition` at short intervals at first. Returns False on timeout."""
         deadline, pause = self.now + within, 3 * _LATENCY
         while not condition():
             if self.now >= deadline:
@@ -84,7 +84,7 @@ class LoneServer(Cluster):
         return True
 
     def call(self, peer: int, method: str, body: Any) -> Output | None:
-        """Sends a request of `peer`, and waits for the reply. Returns None if no handler takes such a request.
+        """Sends the server a request from `peer`, and returns the reply. Returns None if no handler accepts it.
 
         Raises:
             CodeFault: the handler does not return.
@@ -98,9 +98,9 @@ class LoneServer(Cluster):
         return self._reply
 
     def answer(self, request: Output, body: Any) -> None:
-        """Sends the reply to `request`. With None, the server's call fails."""
+        """Sends `body` as the reply to the server's `request`. If `body` is None, the server's call fails."""
         if self.now < request.at + 2 * _LATENCY:
-            self.sleep(2 * _LATENCY)  # it is still on its way
+            self.sleep(2 * _LATENCY)  # the request has not reached the peer yet
         node, payload = self._peers[request.peer], None if body is None else encode(body)
         delivery = next(number for number, rpc in node.answering.items() if rpc.message == request.message)
         self.coordinator.rpcs.answer(node, frames.Answer(self.coordinator.now, delivery, payload))

@@ -1,4 +1,4 @@
-"""Raft's logs and messages as plain values, whatever classes the code under test has for them."""
+"""Raft's logs and messages as plain values, independent of the classes that the code under test uses."""
 
 from __future__ import annotations
 
@@ -17,12 +17,10 @@ FIELDS = {
 """The paper's fields of each request."""
 
 AGREES = {VOTE: "vote_granted", APPEND: "success"}
-"""The field of a reply that says yes or no."""
+"""For each method, the reply's field that is true if the request was accepted."""
 
 
 class Entry(NamedTuple):
-    """An entry of a log."""
-
     term: int
     command: Any
 
@@ -32,30 +30,28 @@ Log = tuple[Entry, ...]
 
 
 def term_at(log: Log, index: int) -> int:
-    """The term of the entry at `index`; 0 at index 0."""
     return log[index - 1].term if index else 0
 
 
 def last_of(log: Log) -> tuple[int, int]:
-    """(term, index) of the last entry. The log with the greater pair is more up to date (§5.4.1)."""
+    """Returns (term, index) of the last entry. The log with the greater pair is more up to date (§5.4.1)."""
     return term_at(log, len(log)), len(log)
 
 
 def starts_with(log: Log, prefix: Log) -> bool:
-    """Whether `log` has all entries of `prefix`."""
     return log[: len(prefix)] == prefix
 
 
 def snapshot_of(log: Log) -> bytes:
-    """The snapshot that `tester.programs.raft_server` takes when it has applied `log`."""
+    """Returns the snapshot that `tester.programs.raft_server` takes after it has applied `log`."""
     return encode((len(log), [entry.command for entry in log]))
 
 
 class Request(NamedTuple):
-    """A request of any of the three kinds.
+    """A RequestVote, AppendEntries or InstallSnapshot request.
 
     Attributes:
-        log: the sender's log, up to the last entry that the request offers, carries or includes.
+        log: the sender's log, from index 1 to the last entry that the request names or contains.
         previous, commit: `prev_log_index` and `leader_commit` of an append.
     """
 
@@ -67,7 +63,7 @@ class Request(NamedTuple):
     commit: int = 0
 
     def fields(self) -> dict[str, Any]:
-        """The values of its `FIELDS`."""
+        """Returns the request's fields under the paper's names; see `FIELDS`."""
         rest: tuple[Any, ...] = last_of(self.log)[::-1]
         if self.method == APPEND:
             rest = self.previous, term_at(self.log, self.previous), self.log[self.previous :], self.commit
@@ -76,9 +72,9 @@ class Request(NamedTuple):
         return dict(zip(FIELDS[self.method], (self.term, self.sender, *rest), strict=True))
 
     def fits(self, log: Log) -> bool:
-        """Whether a follower with `log` may accept it (Fig. 2, AppendEntries receiver 2)."""
+        """Whether a follower with `log` may accept this request (Fig. 2, AppendEntries receiver 2)."""
         return starts_with(log, self.log[: self.previous])
 
     def merged(self, log: Log) -> Log:
-        """`log` after it has been accepted (Fig. 2, AppendEntries receiver 3 and 4; Fig. 13, 6 and 7)."""
+        """Returns the follower's `log` after it accepts this request (Fig. 2, AppendEntries 3-4; Fig. 13, 6-7)."""
         return log if starts_with(log, self.log) else self.log

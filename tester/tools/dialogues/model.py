@@ -1,7 +1,7 @@
-"""Figures 2 and 13 as a model of one server, seen from outside.
+"""A black-box model of one Raft server, which checks the server's messages against Figures 2 and 13.
 
 The model keeps every state that a correct server could be in, given its messages so far. A message breaks a rule only
-if none of these states allows it. Each check raises `AssertionError` with a verdict. Times are in seconds.
+if none of these states allows it. A check that fails raises `AssertionError` with a verdict. Times are in seconds.
 """
 
 from __future__ import annotations
@@ -43,64 +43,64 @@ REPLY_FIELDS = Rule(
 )
 
 _TOO_SOON = 0.1
-"""No election timeout is that short; the paper's shortest is 0.15 s."""
+"""A lower bound on election timeouts, in seconds. The paper's shortest timeout is 0.15 s."""
 
 _UNDER_WAY = 0.03
-"""An election that is seen so soon after a message may have been decided before it."""
+"""An election that shows within this many seconds after a message may have begun before the message arrived."""
 
 
 class Model:
-    """What is known of server `me` in a cluster of `size`."""
+    """Tracks the states that server `me` may be in, in a cluster of `size` servers, and checks its messages."""
 
     def __init__(self, size: int, me: int, habits: Habits) -> None:
         self._me, self._majority, self._habits = me, size // 2 + 1, habits
         self._size = size
         self.term = 0
-        """Its term is at least this."""
+        """A lower bound on the server's current term."""
         self._saved_term = 0
         self.highest_term = 0
-        """The highest term that it has been sent."""
+        """The highest term in any message sent to the server."""
         self._votes: dict[int, int] = {}
         self._leaders: dict[int, int] = {}
-        """term -> the leader that it has answered in that term."""
+        """For each term, the leader whose requests the server has answered."""
         self._taken_terms: set[int] = set()
-        """Terms in which it may refuse all candidates: it may have stood itself, or it knows the leader."""
+        """Terms in which the server may refuse all votes, since it may have been a candidate, or knows the leader."""
         self.logs: set[Log] = {()}
-        """The logs that it may have. Invariant: this is a subset of `_saved_logs`, and not empty."""
+        """The logs that the server may have. Invariant: this is a subset of `_saved_logs`, and not empty."""
         self._saved_logs: set[Log] = {()}
-        """The logs that it may have after a crash."""
+        """The logs that the server may have after a crash."""
         self._refused: list[Request] = []
         self.acknowledged: dict[int, int] = defaultdict(int)
-        """term -> the last index that it has surely acknowledged to that term's leader."""
+        """For each term, the last index that the server has surely acknowledged to that term's leader."""
         self._committed: Log = ()
-        """The entries that it can know to be committed."""
+        """The entries that the server can know to be committed."""
         self._boot(-math.inf)
 
     def _boot(self, now: float) -> None:
         self.applied = 0
         self.due = 0
-        """It must apply the entries up to this index."""
+        """The index up to which the server must apply entries."""
         self.candidacies: dict[int, Log] = {}
-        """term -> its log as that term's candidate, and then as its leader."""
+        """The server's log in each term in which it was a candidate. The log grows while the server leads that term."""
         self.led = 0
-        """The last term that it has led."""
+        """The last term in which the server was the leader."""
         self._voters: dict[int, set[int]] = defaultdict(lambda: {self._me})
         self._matches: dict[int, dict[int, int]] = defaultdict(dict)
         self._former_logs: dict[Log, int] = {}
-        """A log -> the term of the last request that may have replaced it."""
+        """Logs that the server may once have had, each with the term of the last request that may have changed it."""
         self._booted, self._first_term = now, self.term
         self._reset = -math.inf, 0
-        """When it last had to reset its election timer, and in which term."""
+        """The time and the term at which the server last had to reset its election timer."""
         self._elections = [-math.inf] * 2
         self._heard: set[int] = set()
-        """The terms that a request has made it enter."""
+        """The terms that the server has entered because of a request."""
 
     def fail(self, rule: Rule, text: str) -> NoReturn:
-        """Raises the verdict whose sentence goes on with `text`."""
+        """Raises the verdict that `rule` is broken. Its sentence is "server N", followed by `text`."""
         raise rule.broken(f"server {self._me} {text}", self._me).error()
 
     def restart(self, now: float) -> None:
-        """It has crashed, and keeps only what it has promised."""
+        """Records a crash and restart. The server need only remember the state that it was obliged to persist."""
         self._taken_terms |= {self.term, self.term + 1, self.highest_term + 1}
         self.term, self.logs = self._saved_term, set(self._saved_logs)
         self._boot(now)
@@ -120,11 +120,11 @@ class Model:
     # -------------------------------------------------------------- follower
 
     def may_know(self, committed: Log) -> None:
-        """It is told that these entries are committed."""
+        """Records that the server may have learned that the entries in `committed` are committed."""
         self._committed = max(self._committed, committed, key=len)
 
     def replied(self, request: Request, reply: Facts, now: float) -> None:
-        """Checks its reply to `request`, but not whether it may refuse a vote."""
+        """Checks the server's reply to `request`, and updates the model. `owes_vote` checks a refused vote."""
         term, flag = request.term, AGREES.get(request.method)
         if type(reply.get("term")) is not int or (flag and flag not in reply):
             self.fail(REPLY_FIELDS, "returns no reply with the paper's fields")
@@ -171,7 +171,10 @@ class Model:
             self.fail(UP_TO_DATE, f"votes for a log that ends at index {index} of term {term}; {self._its_log()}")
 
     def owes_vote(self, request: Request, reply: Facts) -> Rule | None:
-        """The rule that `reply` breaks by refusing a vote, unless the server turns out to be a candidate itself."""
+        """Returns the rule that `reply` breaks by refusing a vote, or None if the vote was granted or may be refused.
+
+        The server may still turn out to be a candidate in that term, so the caller should wait and ask again.
+        """
         if reply["vote_granted"] or reply["term"] > request.term or self._habits.ignores_candidates:
             return None
         if request.term in self._taken_terms or any(last_of(request.log) < last_of(log) for log in self.logs):
@@ -188,7 +191,7 @@ class Model:
         if request.method == APPEND:
             ends |= {each for each in self._ends_named(request, reply) if previous <= each < end}
         logs = {request._replace(log=request.log[:each]).merged(log) for each in ends for log in fitting}
-        for early in sorted(self._refused, key=lambda each: each.previous):  # it may have kept them for later
+        for early in sorted(self._refused, key=lambda each: each.previous):  # the server may have buffered them
             logs |= {early.merged(log) for log in logs if early.term == request.term and early.fits(log)}
         if request.method == APPEND and end:
             self.due = max(self.due, min(request.commit, *ends))
@@ -200,7 +203,10 @@ class Model:
         self.acknowledged[request.term] = max(self.acknowledged[request.term], min(ends))
 
     def _ends_named(self, request: Request, reply: Facts) -> Iterable[int]:
-        """A field of the student's own may say that the follower has taken only some of the entries."""
+        """Yields the indexes that extra fields of `reply` may name as the last entry that the follower accepted.
+
+        A student's follower may accept only some of the entries, and report that in such a field.
+        """
         form = self._habits.replies.get((APPEND, "yes"))
         for name, value in reply.items():
             if name == "term" or type(value) is not int or (form and form.constants.get(name) == value):
@@ -214,7 +220,7 @@ class Model:
     def _refused_append(self, request: Request) -> None:
         previous = request.previous
         self._refused.append(request)
-        if previous < len(self._committed):  # it may have compacted that entry
+        if previous < len(self._committed):  # the server may have compacted that entry
             possible = self.logs
         elif not (possible := {log for log in self.logs if not request.fits(log)}):
             if not previous:
@@ -226,7 +232,10 @@ class Model:
     # -------------------------------------------------------------- candidate and leader
 
     def requested(self, method: str, fields: Facts, at: float) -> Request:
-        """Checks a request that it has sent. That may have been made before its latest replies."""
+        """Checks a request that the server has sent, and returns it as a `Request`.
+
+        The server may have built the request before its latest replies, so it may show an older state.
+        """
         term = fields["term"]
         if method == VOTE:
             if term not in self.candidacies:
@@ -273,7 +282,7 @@ class Model:
         self._elections.append(at)
 
     def is_elected(self, term: int) -> bool:
-        """Whether it has been sent the votes of a majority."""
+        """Whether a majority of the votes in `term` has been sent to the server, counting its own."""
         return len(self._voters[term]) >= self._majority
 
     def _leads(self, term: int) -> Log:
@@ -283,12 +292,12 @@ class Model:
                 MAJORITY, f"acts as the leader of term {term} with {votes} of the {self._majority} votes it needs"
             )
         self.led = max(self.led, term)
-        if len(self._voters[term]) == self._majority:  # it has counted its own vote
+        if len(self._voters[term]) == self._majority:  # the server has counted its own vote
             self._saved_term, self._votes[term] = max(self._saved_term, term), self._me
         return self.candidacies[term]
 
     def answered(self, request: Request, peer: int, term: int, *, agrees: bool) -> None:
-        """It is sent the reply of `peer`, which is in `term`. Its call may have timed out before."""
+        """Records the reply of `peer`, which is in `term`, to the server's `request`. The reply may come too late."""
         self.highest_term = max(self.highest_term, term)
         if agrees and request.method == VOTE:
             self._voters[request.term].add(peer)
@@ -301,7 +310,7 @@ class Model:
             self.may_know(log[: self._copied(request.term, self._size - 1)])  # an entry on every server is safe too
 
     def _copied(self, term: int, copies: int) -> int:
-        """The last index that `copies` peers have acknowledged to it in `term`."""
+        """Returns the highest index that at least `copies` peers have acknowledged to the server in `term`."""
         return sorted([*self._matches[term].values(), *[0] * copies])[-copies]
 
     def _commits(self, index: int, verb: str) -> None:
@@ -309,13 +318,13 @@ class Model:
             known = f"only the entries up to index {len(self._committed)}" if self._committed else "no entry"
             self.fail(ON_A_MAJORITY, f"{verb} index {index} as committed, but it can know that of {known} (§5.4.2)")
         is_own = index > 0 and self._committed[index - 1].term == self.led == self.term
-        if is_own and index > self._copied(self.led, self._majority):  # it has counted its own copy
+        if is_own and index > self._copied(self.led, self._majority):  # the server has counted its own copy
             self._has_saved(self._committed[:index])
 
     # -------------------------------------------------------------- the service
 
     def stated(self, term: int, is_leader: bool, least: int) -> None:
-        """Checks what `get_state` or `start` says. Before the call its term was at least `least`."""
+        """Checks the term and role that `get_state` or `start` returned. The term must be `least` or higher."""
         if term < least:
             rule = NEWER_TERM if least in self._heard else TERM_STAYS
             self.fail(rule, f"says that it is in term {term}, though it must have entered term {least}")
@@ -335,7 +344,10 @@ class Model:
         self._may_have([log])
 
     def applies(self, message: ApplyMsg, snapshot_term: object) -> None:
-        """Checks a message to its service. `snapshot_term` is None for the snapshot that the service reads itself."""
+        """Checks a message that the server has put into `apply_ch`.
+
+        `snapshot_term` is None for the snapshot that the service itself reads from disk after a restart.
+        """
         index = message.index
         if index is None:
             if not message.is_void:

@@ -1,6 +1,6 @@
-"""The peers that the test plays: correct Raft servers, which reach each other at once or not at all.
+"""The peers that the test plays. They are correct Raft servers, whose messages to each other arrive at once or never.
 
-Each move follows Figure 2, so any sequence of moves is a legal history, whatever a shrunk script leaves out.
+Each move follows Figure 2. So any sequence of moves is a legal history, even after shrinking has removed steps.
 """
 
 from __future__ import annotations
@@ -15,13 +15,11 @@ from tester.tools.dialogues.messages import Entry, Log, Request, last_of
 __all__ = ["Outcome", "Peer", "Peers"]
 
 Outcome = Literal["yes", "stale", "no", "short", "conflict"]
-"""Whether a request is accepted, or why not: its term is old, the vote is refused, the log is too short or differs."""
+"""A peer's answer: "yes", or why it refuses (stale term, no vote, log too short, conflicting entry)."""
 
 
 @dataclass
 class Peer:
-    """One peer."""
-
     number: int
     term: int = 0
     voted_for: int | None = None
@@ -30,12 +28,12 @@ class Peer:
     leads: bool = False
 
     def enter(self, term: int) -> None:
-        """Fig. 2, All Servers."""
+        """Becomes a follower in `term`, if that is newer than the current term (Fig. 2, All Servers)."""
         if term > self.term:
             self.term, self.voted_for, self.leads = term, None, False
 
     def receive(self, request: Request) -> Outcome:
-        """The receiver implementations of Figures 2 and 13."""
+        """Handles `request` as the receivers in Figures 2 and 13 do, and returns the outcome."""
         if request.term < self.term:
             return "stale"
         self.enter(request.term)
@@ -52,7 +50,7 @@ class Peer:
 
 
 class Peers:
-    """All servers of a cluster of at least three, except `me`. They are a majority, so they never need that one."""
+    """All servers of a cluster except `me`. With `size` at least 3, they form a majority without that server."""
 
     def __init__(self, size: int, me: int) -> None:
         self.all = {number: Peer(number) for number in range(size) if number != me}
@@ -60,10 +58,10 @@ class Peers:
         self.candidacies: list[Request] = []
         """The vote request of each election so far."""
         self.leaderships: list[Request] = []
-        """Each state that a leader has been in, as an append of its whole log."""
+        """Each state that a leader has been in, stored as an AppendEntries request with the leader's whole log."""
 
     def starting_at(self, choice: int) -> list[Peer]:
-        """All peers, rotated by `choice` places."""
+        """Returns all peers, rotated by `choice` places."""
         peers = list(self.all.values())
         return peers[choice % len(peers) :] + peers[: choice % len(peers)]
 
@@ -73,13 +71,13 @@ class Peers:
         return max((peer for peer in self.all.values() if peer.leads), key=lambda peer: peer.term, default=None)
 
     def stand(self, peer: Peer, term: int) -> None:
-        """Has `peer` time out at least once, and until it is a candidate in `term`."""
+        """Makes `peer` a candidate in `term`, or in its own next term if that is later."""
         peer.enter(max(term, peer.term + 1))
         peer.voted_for = peer.number
         self.candidacies.append(Request(VOTE, peer.term, peer.number, peer.log))
 
     def elect(self, choice: int, term: int) -> Peer:
-        """Makes the first peer that can win the leader of `term`, or of the first later term that it can win."""
+        """Elects and returns the first peer from `choice` on whose log can win. It leads `term` or a later term."""
         peers = self.starting_at(choice)
         least = sorted(last_of(peer.log) for peer in peers)[self.majority - 1]
         winner = next(peer for peer in peers if last_of(peer.log) >= least)
@@ -102,12 +100,11 @@ class Peers:
         return votes >= self.majority
 
     def write(self, leader: Peer, commands: Iterable[Any]) -> None:
-        """Appends `commands` to the log of `leader`."""
         leader.log += tuple(Entry(leader.term, command) for command in commands)
         self._record(leader)
 
     def replicate(self, leader: Peer, followers: Sequence[Peer]) -> None:
-        """Sends the log of `leader` to `followers`, and commits it if Fig. 2, Leaders, allows that."""
+        """Sends the log of `leader` to `followers`, and commits it if the rules for leaders in Fig. 2 allow that."""
         request = Request(APPEND, leader.term, leader.number, leader.log, 0, leader.commit)
         copies = 1 + sum(peer.receive(request) == "yes" for peer in followers if peer is not leader)
         if copies >= self.majority and last_of(leader.log)[0] == leader.term:

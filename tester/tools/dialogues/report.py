@@ -1,4 +1,4 @@
-"""The text that a search of dialogues prints."""
+"""Formats the report of `tester dialogues`."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _MOST_ENTRIES = 6
 
 
 def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lists_omissions: bool = True) -> str:
-    """What `search` has left out and found. The finding is shrunk and explained here."""
+    """Returns the report on a search: the checks that it skipped, and its finding, which is first shrunk."""
     effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
     lines = [f"dialogues leave out {each}" for each in search.habits.left_out if lists_omissions]
     if finding is None:
@@ -64,7 +64,7 @@ def _suspects(search: Search, found: Contrast) -> list[str]:
 
 
 def _rows(transcript: Transcript) -> list[str]:
-    """Of the requests that got no reply, only the first of each kind and term is shown."""
+    """Formats the transcript up to the line at fault. Repeats of unanswered requests in the same term are omitted."""
     rows, seen, judged = [], set(), transcript.judged
     for line in sorted(transcript.lines, key=lambda line: line.at):
         key = line.kind, getattr(line.content, "type_name", ""), repr(fields_of(line.content).get("term"))

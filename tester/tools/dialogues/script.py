@@ -1,7 +1,7 @@
-"""What the test does in one dialogue, drawn from a seed.
+"""Scripts: the steps that the test takes in one dialogue, drawn at random from a seed.
 
-A step names no term and no index. It chooses among what is possible when its turn comes, and 0 is the simplest choice.
-So a script stays legal if steps are left out or their numbers are lowered.
+A step names no term and no index. Its numbers choose among the moves that are possible at that point, and 0 is the
+simplest choice. So a script stays legal when shrinking removes steps or lowers their numbers.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ _WEIGHTS = {
     "ask restart ask": 1, "win start answer": 3, "win start serve": 2, "time_out answer": 1,
     "win restart ask": 1, "write append restart append": 1,
 }  # fmt: skip
-"""Phrases of actions, which are methods of `Dialogue`, and how frequent each is."""
+"""Sequences of actions, and the weight with which each is drawn. Each action is a method of `Dialogue`."""
 
 _SHORTER = {"win": "time_out", "insist": "time_out", "serve": "answer"}
-"""For some actions, a similar one with fewer messages."""
+"""Maps an action to a similar one with fewer messages, which shrinking tries in its place."""
 
 
 class Step(NamedTuple):
-    """An action, with its choices: of a peer or a message, of an amount, and of a variation."""
+    """An action and its random choices: `who` picks a peer or a message, `much` an amount, and `how` a variant."""
 
     action: str
     who: int = 0
@@ -41,14 +41,14 @@ class Step(NamedTuple):
 
 @dataclass(frozen=True)
 class Script:
-    """One dialogue.
+    """The steps and the settings of one dialogue.
 
     Attributes:
-        size, me: the number of servers, and the one that runs the code under test.
-        first_term: the peers hold no election for an older term.
-        snapshot_interval: the service takes a snapshot after so many commands; 0: never.
+        size, me: the number of servers, and the number of the server that runs the code under test.
+        first_term: the lowest term in which the peers hold an election.
+        snapshot_interval: the number of commands between the service's snapshots; 0 means no snapshots.
         longest_save_ms: how long a save may take.
-        lost_after_ms: when the server learns that a request will get no reply.
+        lost_after_ms: the time after which an unanswered call of the server fails.
     """
 
     steps: tuple[Step, ...] = ()
@@ -60,7 +60,7 @@ class Script:
     lost_after_ms: int = 50
 
     def simpler(self) -> Iterator[Script]:
-        """The scripts in which one setting, or one choice of a step, is the simplest."""
+        """Yields copies of this script, each with one setting, action or choice simplified."""
         for name, simplest in vars(Script(self.steps)).items():
             if getattr(self, name) != simplest:
                 yield replace(self, **{name: simplest})
@@ -72,7 +72,7 @@ class Script:
 
 
 def draw_script(seed: int) -> Script:
-    """The script of `seed`. Each leaves some actions out and favours others, so that rare sequences occur."""
+    """Draws the script for `seed`. Each script omits some actions and favours others, so that rare sequences occur."""
     draw = Streams(seed).stream("dialogue").draw
 
     def pick(*choices: T) -> T:

@@ -20,11 +20,11 @@ from tester.tools.shrink.delta_debugging import Budget, Shrinker
 __all__ = ["Finding", "Search"]
 
 _MOST_EVENTS = 30_000
-"""A dialogue with a server that never pauses is given up after so many events."""
+"""The number of events after which a dialogue is abandoned. That stops a server that never pauses."""
 
 _MOST_TRIES = 400
 _LONGEST_SHRINKING_S = 30.0
-"""Only very slow code reaches the limit of CPU time first. With any other, a seed always gives the same report."""
+"""The CPU time limit for shrinking. Only very slow code hits it before `_MOST_TRIES`, so reports are repeatable."""
 _MOST_SHORTER, _COMPARED, _LONGEST_COMPARISON_S = 6, 60, 15.0
 
 
@@ -34,7 +34,7 @@ class Finding:
 
     Attributes:
         detail: a traceback or a list of threads; "" if there is none.
-        code: (file:line, source) of the calls that made the message at fault, the innermost first.
+        code: the call stack that sent or applied the faulty message, as (file:line, source text), innermost first.
     """
 
     seed: int
@@ -46,7 +46,7 @@ class Finding:
 
 
 class Search:
-    """The dialogues of `part` with the solution in `options`. The constructor learns the solution's habits."""
+    """Searches for a dialogue of `part` that the solution in `options` fails. The constructor learns its `Habits`."""
 
     def __init__(self, options: Options, part: str) -> None:
         self._began = time.process_time()
@@ -57,22 +57,21 @@ class Search:
         self.messages = 0
         """How many messages the server has been sent in all dialogues."""
         self.exchanges = 0
-        """How many requests got a reply in all dialogues. With none, the search has checked nothing."""
+        """How many requests got a reply in all dialogues. If this is 0, the search has checked nothing."""
         self.sources: dict[str, str] = {}
-        """Short path -> text, of the code under test. It is known after `compare`."""
+        """The source text of each file of the code under test, by short path. `compare` fills it in."""
 
     @property
     def cpu_s(self) -> float:
-        """The CPU time since the search began."""
         return time.process_time() - self._began
 
     @property
     def is_pointless(self) -> bool:
-        """Whether the server neither takes nor sends a request that the test knows."""
+        """Whether the test can neither send the server a request nor understand its vote requests."""
         return not (self.habits.requests or self.habits.stands)
 
     def find(self, seed: int, runs: int, seconds: float = math.inf) -> Finding | None:
-        """Tries `runs` seeds from `seed` on, while `cpu_s` is below `seconds`. Returns the first failure."""
+        """Plays up to `runs` seeds from `seed` on, until `cpu_s` reaches `seconds`. Returns the first failure."""
         for each in range(seed, seed + runs):
             self.runs += 1
             finding = self.play(each, draw_script(each))
@@ -83,7 +82,7 @@ class Search:
     def play(
         self, seed: int, script: Script, *, records_code: bool = False, ran: Executed | None = None
     ) -> Finding | None:
-        """Plays one dialogue. Returns None unless it fails. With `records_code`, what has run is added to `ran`."""
+        """Plays one dialogue, and returns its failure or None. `records_code` adds the executed lines to `ran`."""
         transcript, plan = (
             Transcript(),
             Plan(most_events=_MOST_EVENTS, records_code=Stretch() if records_code else None),
@@ -105,7 +104,7 @@ class Search:
                     self.habits.left_out.append(note)
                 return None
             if any(cluster.coordinator.failure for cluster in made.run.clusters):
-                transcript.judged = None  # the simulator has ended the run, and not the model
+                transcript.judged = None  # the verdict is the simulator's, so no line of the transcript is at fault
             code = []
             if made.run.code_recorder and transcript.judged:
                 recording = made.run.code_recorder.recording
@@ -116,13 +115,16 @@ class Search:
             return Finding(seed, script, verdict, transcript, getattr(made.error, "detail", ""), tuple(code))
 
     def explain(self, finding: Finding) -> Finding:
-        """Repeats `finding` to fill in its `code`."""
+        """Replays the dialogue with code recording, and returns `finding` with its `code` filled in."""
         if finding.transcript.judged is None:
             return finding
         return self.play(finding.seed, finding.script, records_code=True) or finding
 
     def compare(self, finding: Finding) -> Contrast:
-        """Contrasts dialogues that break the rule of `finding` with those that pass: similar ones, and new ones."""
+        """Ranks source lines by comparing dialogues that break the rule of `finding` with dialogues that pass.
+
+        It plays the failing script, some copies of it that lack one step, and the scripts of the following seeds.
+        """
         if finding.verdict.breaks(NO_SPIN):
             return Contrast((), 1, 0)
         seed, script, steps = finding.seed, finding.script, finding.script.steps
@@ -143,7 +145,7 @@ class Search:
         return contrast(failing, passing) if failing else Contrast((), 0, 0)
 
     def shrink(self, finding: Finding) -> Finding:
-        """A dialogue that fails in the same way, with as few steps and as simple choices as can be found."""
+        """Returns a finding that fails in the same way, with the fewest steps and simplest choices found."""
         if finding.verdict.breaks(NO_SPIN):  # each try would take seconds, and the verdict names the line
             return finding
         tried: set[Script] = set()

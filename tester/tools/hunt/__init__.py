@@ -4,7 +4,7 @@
                                                  |                   ^
                                                  +--- a strategy ----+ trials
 
-A strategy says which run comes next: `seeds` draws new ones, `placements` enumerates faults. `trials` makes one run.
-`suspects` collects warnings, and aims further runs at them. `races` does so for races, and `race_checks` chooses the
-runs that look for these.
+A strategy chooses the next run: `seeds` tries new seeds, and `placements` enumerates faults. `trials` executes one run.
+`suspects` collects warnings, and aims further runs at them to provoke a failure. `races` does the same for data races,
+and `race_checks` chooses the runs that use the race detector.
 """

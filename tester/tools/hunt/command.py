@@ -1,4 +1,4 @@
-"""The command `tester hunt`: checks its arguments, finds the tests, and has pytest search in them."""
+"""The command `tester hunt`: checks its arguments, finds the tests, and runs the hunt under pytest."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ __all__ = ["HuntRequest", "hunt", "register"]
 
 
 class HuntRequest(msgspec.Struct):
-    """What the command asks of `tester.plugin.hunt`, beside pytest's own options."""
+    """The settings that the command passes to the plugin `tester.plugin.hunt`, in addition to pytest's options."""
 
     seconds: float
     processes: int
@@ -39,7 +39,6 @@ class HuntRequest(msgspec.Struct):
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "hunt", epilog="Exit codes: 0 nothing found, 1 a finding, 2 no run ended or a usage error, 3 a harness error."
     )(hunt)
@@ -108,7 +107,7 @@ def hunt(
 
 
 def _tests_named(name: str) -> list[str]:
-    """What pytest is to collect for one argument."""
+    """Returns the pytest paths or node IDs for one argument, which names a part, a file or a test."""
     if NAME.fullmatch(name.upper()):
         if name.upper() not in PARTS:
             raise UsageError(f"part {name} is not one of {', '.join(PARTS)}")
@@ -121,7 +120,7 @@ def _tests_named(name: str) -> list[str]:
 
 
 def _all_tests(options: Options) -> list[str]:
-    """The graded tests of the parts that the code has packages for; without such code, the project's own tests."""
+    """Returns the graded tests of all parts whose packages exist. Without a solution, returns the project's tests."""
     from tester.engine.graded import graded_parts
 
     root = options.solution or nearest_code(Path(), ())

@@ -1,4 +1,4 @@
-"""Tells which lines of the code under test no run of a hunt has reached."""
+"""Lists the lines of the code under test that no run of a hunt has reached."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ _MOST_FUNCTIONS = 30
 def never_ran(
     options: Options, branches: Mapping[Project | None, Collection[int]], parts: Collection[str] = ()
 ) -> list[Lines]:
-    """The lines that never ran, in the files of which something has run.
+    """Returns the lines that never ran. Files in which nothing ran at all are skipped.
 
     Args:
-        branches: see `Hunt.branches`. Tests of one's own servers may each load another set of files.
-        parts: those that were hunted in. Their own packages come first, and then those that they build on.
+        branches: see `Hunt.branches`. It has several keys if the user's own tests load different sets of files.
+        parts: the parts of the hunt. Files of their own packages are listed before those of packages they build on.
     """
     missed: dict[str, dict[int, str]] = {}
-    """File -> line -> its function."""
+    """For each file, the numbers of the lines that never ran, each with the name of its function."""
     for project, hit in branches.items():
         coverage = replace(options, project=project, covers=True).coverage()
-        # A server's class may stand in the file of its tests, which never run on a host.
+        # A server class may be defined in a test file. The tests in that file never run on a host, so skip them.
         unreached = [each for each in coverage.never_ran(hit) if not each.function.startswith("test_")]
         for file in coverage.files:
             if any(probe in hit for probe in coverage.probes_in(file)):
@@ -42,7 +42,7 @@ def never_ran(
 
 
 def _depth(package: str, parts: Collection[str]) -> float:
-    """How many packages lie above `package` in the nearest of `parts`. A part's own package is its last."""
+    """Returns the sort rank of `package`: 0 if it is a part's own package, 1 if that builds on it, and so on."""
     return min((each[::-1].index(package) for each in map(packages_of, parts) if package in each), default=math.inf)
 
 
@@ -53,7 +53,7 @@ def _stretches(file: str, lines: Mapping[int, str]) -> Iterator[Lines]:
 
 
 def never_ran_lines(missed: list[Lines]) -> list[str]:
-    """A line for each function: `raft/raft.py:120-124, 131  in Raft.start`."""
+    """Formats `missed` for the report, one line per function: `raft/raft.py:120-124, 131  in Raft.start`."""
     if not missed:
         return ["every line has run, in the files that these tests use"]
     rows = []

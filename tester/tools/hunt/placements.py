@@ -1,9 +1,10 @@
-"""The strategy of an exhaustive hunt: every placement of up to K faults in the small scenario of each storm.
+"""The strategy of an exhaustive hunt: tries every placement of up to K faults in the small scenario of each storm.
 
     no fault --> its run offers a, b, c --> the run with a offers the later points x, y --> a x, a y, b …
 
-Runs are equal up to the first point at which their placements differ. So what a run offers after its last fault is all
-that can follow these faults, and each set of faults is tried once. Runs with fewer faults come first.
+Each run reports the points after its last fault at which one more fault could be placed. Two runs are identical until
+their placements differ, so these points are all the ways to extend that run's faults. Each set of faults is tried once,
+and runs with fewer faults come first.
 """
 
 from __future__ import annotations
@@ -19,25 +20,24 @@ __all__ = ["Placements", "faults_of"]
 
 
 def faults_of(trial: Trial) -> int:
-    """How many faults `trial` places."""
     return len(trial.plan.overrides.keys() - {SMALL})
 
 
 class Placements:
-    """Chooses runs of `targets` with up to `most` faults, all under `seed`."""
+    """Enumerates the runs of `targets` that have up to `most` faults. All runs use the same `seed`."""
 
     def __init__(self, targets: Sequence[Target], seed: int, most: int) -> None:
         self._seed, self.most = seed, most
         self._open: list[deque[tuple[Target, tuple[Key, ...], deque[Key]]]] = [deque()]
-        """For each number of faults: (target, the decisions of a run, those that may be added and were not yet)."""
+        """One queue for each number of faults. An item is (target, a run's decisions, untried decisions to add)."""
         self._open[0].extend((target, (), deque([SMALL])) for target in targets)
         self.passed: dict[Target, Counter[int]] = {target: Counter() for target in targets}
-        """Target -> number of faults -> the runs that have passed."""
+        """For each target, how many runs have passed, by number of faults."""
         self.known: dict[Target, Counter[int]] = {target: Counter({0: 1}) for target in targets}
-        """The same, of all runs that are known to exist."""
+        """For each target, how many runs are known to exist, by number of faults."""
 
     def next(self) -> Trial | None:
-        """The next run; None if all that are known have been chosen."""
+        """Returns the next run, or None if all runs known so far have been handed out."""
         for level in self._open:
             while level:
                 target, placed, further = level[0]
@@ -48,7 +48,7 @@ class Placements:
         return None
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Takes note of a run that has passed."""
+        """Records a run that has passed, and queues the runs that add one more fault to it."""
         faults = faults_of(trial)
         self.passed[trial.target][faults] += 1
         if faults < self.most and result.placements:
@@ -58,16 +58,15 @@ class Placements:
             self.known[trial.target][faults + 1] += len(result.placements)
 
     def leave_out(self, target: Target) -> None:
-        """Chooses no more runs of `target`."""
         del self.known[target], self.passed[target]
 
     @property
     def is_finished(self) -> bool:
-        """Whether all placements have passed, in the targets that are not left out."""
+        """Whether every placement has been run and has passed, not counting targets that were left out."""
         return self.passed == self.known
 
     def tell(self, target: Target) -> str:
-        """How many runs of `target` have passed: `1 run without a fault, 90 with 1, 12 of 4310 with 2`."""
+        """Describes how many runs of `target` have passed: `1 run without a fault, 90 with 1, 12 of 4310 with 2`."""
         counts, is_exact = [], True
         for faults, known in sorted(self.known[target].items()):
             passed = self.passed[target][faults]

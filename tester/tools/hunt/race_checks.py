@@ -1,7 +1,7 @@
 """Chooses the runs of a hunt that use the race detector.
 
-The detector slows a run down, but needs no luck: it mostly finds a race in the first run that comes to both lines. So
-it gets a small share of the work, and spends that first on repeating runs that came to branches which it has not seen.
+The detector slows a run down, but it needs no luck: it usually finds a race in the first run that reaches both lines.
+So it gets a small share of the work. That share goes first to repeating runs with branches that it has not seen yet.
 """
 
 from __future__ import annotations
@@ -15,15 +15,15 @@ from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
 __all__ = ["RaceChecks"]
 
 _SHARE = 16
-"""Runs without the detector do so many times the work of those with it."""
+"""The ratio of the work in runs without the detector to the work in runs with it."""
 _ADVANCE = 4 * USUAL_COST
-"""The work that repetitions may do beyond that share, so that a short hunt has some too."""
+"""How much work repeated runs may do beyond the detector's share, so that even a short hunt repeats some."""
 _DELAY = 25 * USUAL_COST
-"""The work of a hunt before the detector joins in parts 4 to 6. Most mistakes have shown by then."""
+"""The work that a hunt does before it uses the detector in parts 4 to 6. Most mistakes have shown by then."""
 
 
 class RaceChecks:
-    """Keeps account of the detector's work, and of the branches that it has seen."""
+    """Decides which runs use the race detector. Tracks the detector's share of the work, and the branches it saw."""
 
     def __init__(self) -> None:
         self._credit = self._work = 0
@@ -31,7 +31,7 @@ class RaceChecks:
         self._waiting: list[tuple[Trial, TrialResult]] = []
 
     def next(self, targets: Collection[Target]) -> Trial | None:
-        """Returns a run of one of `targets` to repeat with the detector; None if none is due."""
+        """Returns an earlier run of one of `targets` to repeat with the detector, or None if no repeat is due."""
         if self._credit < -_ADVANCE:
             return None
         self._waiting = [each for each in self._waiting if each[0].target in targets and self._unseen(each[1])]
@@ -43,11 +43,11 @@ class RaceChecks:
         return self._checked(replace(trial, is_repeated=True))
 
     def sampled(self, trial: Trial) -> Trial:
-        """Returns `trial`, with the detector if that has not used up its share."""
+        """Returns `trial`, with the race detector switched on if the detector has not used up its share of the work."""
         return self._checked(trial) if self._credit >= 0 and self._may_check(trial) else trial
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Takes note of a run that has ended."""
+        """Records the cost of a run, and queues it for a repeat if it reached branches that are new to the detector."""
         self._work += result.cost
         if trial.detects_races:
             self._credit += USUAL_COST - result.cost

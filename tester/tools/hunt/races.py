@@ -1,7 +1,7 @@
-"""The races that a hunt has met, and the runs in which it stalls threads at their lines to show the harm.
+"""Collects the data races that a hunt finds, and aims further runs at them to turn them into failures.
 
-An aimed run repeats a run that had the race, or takes a new seed for its test. See `labrpc.virtual.line_stalls`.
-An exhaustive hunt gets no aimed runs.
+An aimed run stalls threads at a line of the race; see `labrpc.virtual.line_stalls`. It repeats a run that had the race,
+or uses a new seed for the same test. An exhaustive hunt gets no aimed runs.
 """
 
 from __future__ import annotations
@@ -20,22 +20,22 @@ from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, Trial
 __all__ = ["FoundRace", "Races"]
 
 _SHARE = 2
-"""At first the hunt's strategy does so many times the work of aimed runs."""
+"""The initial ratio of the work that the hunt's strategy gets to the work of runs aimed at races."""
 _STORM_SHARE = 8
-"""A storm gets so many times the work of another test, since it allows long stalls."""
+"""In aimed runs, a storm gets this many times the work of another test, because a storm allows long stalls."""
 _EAGER_RUNS = 20
-"""That factor grows by one whenever each race has had so many more runs."""
+"""The ratio `_SHARE` grows by one whenever every race has had this many more aimed runs."""
 
 
 @dataclass
 class FoundRace:
-    """The races of one missing lock.
+    """A group of races that are due to the same missing lock.
 
     Attributes:
-        race, first: the first of them, and its run.
-        met: one of them for each line that lacks the lock.
-        seeds: for each test, the latest seed under which it had such a race.
-        aimed: how many runs were aimed at it.
+        race, first: the first race that was found, and the run that found it.
+        met: one race for each source line that lacks the lock.
+        seeds: for each test, the latest seed under which it had one of these races.
+        aimed: how many runs were aimed at this group.
     """
 
     race: Race
@@ -45,28 +45,28 @@ class FoundRace:
     aimed: int = 0
 
     def includes(self, race: Race) -> bool:
-        """Whether `race` is due to the same missing lock."""
+        """Whether `race` is due to the same missing lock as the races of this group."""
         race = replace(race, host="")  # a host of the same name in another run is another host
         return any(len(distinct([each, race])) == 1 for each in self.met.values())
 
 
 class Races:
-    """Collects races, and chooses runs for them."""
+    """Collects races, and chooses runs that are aimed at them."""
 
     def __init__(self) -> None:
         self.found: list[FoundRace] = []
         self._credit = 0
-        """The work that aimed runs may do now; see `TrialResult.cost`."""
+        """How much work aimed runs may still do, in the unit of `TrialResult.cost`."""
         self._work: Counter[Target] = Counter()
 
     def next(self, targets: Collection[Target]) -> Trial | None:
-        """Returns the next aimed run of one of `targets`; None if none is due."""
+        """Returns the next aimed run of one of `targets`, or None if no aimed run is due."""
         among = [each for each in self.found if any(target in targets for target in each.seeds)]
         if not among or self._credit <= 0:
             return None
         found = min(among, key=lambda each: each.aimed)
         target = min((each for each in found.seeds if each in targets), key=self._work.__getitem__)
-        # A thread that holds the lock is stalled too: the other one may then see its change half done.
+        # The thread that holds the lock is stalled too, since the other thread may then see a half-done change.
         accesses = [*(each.first for each in found.met.values()), found.race.first, found.race.second]
         lines = [(each.file, each.line) for each in accesses]
         rounds, place = divmod(found.aimed, len(lines))
@@ -77,7 +77,7 @@ class Races:
         return Trial(target, seed, plan, is_aimed=True, is_for_race=True)
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Takes note of a run that has passed."""
+        """Records the races of a run that has passed, and updates the work that aimed runs may do."""
         for race in result.races:
             self._add(race, trial)
         if trial.is_for_race:

@@ -1,10 +1,10 @@
-"""The strategy of a plain hunt: new seeds, mostly for storms.
+"""The default strategy of a hunt: runs tests under new seeds, mostly storms.
 
-Storms get three quarters of the work, and the other tests the rest. Within each of the two all tests get the same
-amount, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`.
+Storms get three quarters of the work, and the other tests get the rest. Within each group all tests get the same amount
+of work, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`.
 
-In 4A, 5 and 6 the first run of another test finds more for its time than a further storm does. So a storm lends
-most of its first turns to the tests of its part, and gets each back when that test's own turn comes:
+In parts 4A, 5 and 6, the first run of an ordinary test finds more for its time than one more storm does. So a storm
+lends most of its first turns to the tests of its part (a to f below), and gets each back when that test's turn comes:
 
     without lending    STORM a b STORM c STORM d STORM e f STORM a b
     with lending       a b c STORM d e f STORM STORM STORM STORM a b
@@ -23,15 +23,15 @@ from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
 __all__ = ["Seeds"]
 
 _STORM_SHARE = 3
-"""Storms get so many times the work of all other tests."""
+"""The ratio of the work that storms get to the work that all other tests get."""
 
 _HEAD_START = {"4A": 1} | dict.fromkeys(("5A", "5B", "5C", "6A", "6B"), 20_000)
-"""A part whose storm lends turns -> the work that its other tests do before the first storm.
+"""For each part whose storm lends turns, the work that its other tests do before the first storm.
 
-The storm of 4A is as short as most tests there. That of 4B is shorter than most, so it lends nothing.
+The storm of 4A is as short as most tests of 4A. The storm of 4B is shorter than most, so it lends no turns.
 """
 _EARLY_TEST_SHARE = 2
-"""From then on they get so many times the work of that storm, until each has run once."""
+"""After the head start, a part's other tests get this many times the work of its storm, until each has run once."""
 
 
 @dataclass
@@ -40,11 +40,11 @@ class _Account:
     runs: int = 0
     cost: int = 0
     lender: Target | None = None
-    """The storm that is charged with `cost` until this test's own first turn."""
+    """The storm that has lent this test a turn. It is charged with `cost` until this test's own first turn."""
 
 
 class Seeds:
-    """Chooses runs of `targets`, from `seed` on. The same results lead to the same choices."""
+    """Chooses runs of `targets`, with seeds that count up from `seed`. The choices depend only on earlier results."""
 
     def __init__(self, targets: Sequence[Target], seed: int) -> None:
         self._seed = seed
@@ -52,7 +52,7 @@ class Seeds:
         self._accounts = {each: _Account("storm" in each.name.rpartition("::")[2]) for each in _in_turns(targets)}
 
     def next(self) -> Trial | None:
-        """The next run; None if no target is left."""
+        """Returns the next run, or None if no target is left."""
         if not self._accounts:
             return None
         while self._accounts[target := self._due()].lender:
@@ -66,17 +66,15 @@ class Seeds:
         return Trial(target, self._seed + account.runs - 1)
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Takes note of a run that has passed."""
+        """Records the actual cost of a run that has passed, and whether its test is a storm."""
         account = self._accounts[trial.target]
         account.is_stormy = result.is_stormy
         account.cost += result.cost - USUAL_COST
 
     def leave_out(self, target: Target) -> None:
-        """Chooses no more runs of `target`."""
         del self._accounts[target]
 
     def _due(self) -> Target:
-        """Returns the target whose turn it is."""
         work: Counter[Target] = Counter()
         for target, account in self._accounts.items():
             work[account.lender or target] += account.cost
@@ -87,7 +85,7 @@ class Seeds:
         return min(storms if storms and is_a_storms_turn else others, key=work.__getitem__)
 
     def _borrower(self, due: Target) -> Target | None:
-        """Returns the test that makes its first run in place of `due`, if any."""
+        """Returns the test to which the storm `due` lends its turn, or None if `due` runs itself."""
         if not (due.part in _HEAD_START and self._accounts[due].is_stormy):
             return None
         tests = {each: its for each, its in self._accounts.items() if each.part == due.part and not its.is_stormy}
@@ -98,7 +96,7 @@ class Seeds:
 
 
 def _in_turns(targets: Sequence[Target]) -> list[Target]:
-    """Storms in the order of their parts. Then the first test of each part, the second, …: the first are cheapest."""
+    """Sorts storms first, then each part's first test, each part's second, and so on. Early tests are the cheapest."""
     seen: Counter[str] = Counter()
     places = {}
     for target in targets:

@@ -1,8 +1,9 @@
-"""The warnings that a hunt has met, and the runs that it aims at them.
+"""Collects the warnings that a hunt finds, and aims further runs at them to turn them into failures.
 
-A breach of a watched variable, or a broken rule that costs no points in its test, ends no hunt. A storm that has shown
-one is repeated with extra faults right after it; see `tester.clusters.storm.follow_up`. Until a storm shows it, the
-test that did gets extra seeds. An exhaustive hunt, whose runs have only the faults that it places, gets no aimed runs.
+A warning does not end a hunt. It is a breach of a watched variable, or a broken rule that costs no points in its test.
+A storm that shows a warning is repeated with extra faults right after the warning; see
+`tester.clusters.storm.follow_up`. If only another test has shown it, that test gets extra seeds. An exhaustive hunt
+gets no aimed runs, because its runs have only the faults that it places.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, Trial
 __all__ = ["Suspect", "Suspects"]
 
 _EAGER_RUNS = 50
-"""Aimed runs get half of the work at first, a third after so many for each suspect, then a quarter, and so on."""
+"""Aimed runs get half of the work. That falls to 1/3 after this many runs for each suspect, then to 1/4, and so on."""
 
 
 @dataclass
@@ -27,7 +28,8 @@ class Suspect:
 
     Attributes:
         verdict, first: the first such warning, and its run.
-        base: the run that aimed runs vary: the latest storm with this warning, or else the latest run with it.
+        base: the run that aimed runs are variations of. It is the latest storm with this warning, or else the latest
+            other run with it.
         is_in_storm: whether `base` is a storm.
         aimed: how many runs were aimed at it.
     """
@@ -40,18 +42,18 @@ class Suspect:
 
 
 class Suspects:
-    """Collects warnings, and chooses runs for them. Breaches of watched variables count only if it `watches`."""
+    """Collects warnings, and aims runs at them. Breaches of watched variables are ignored unless `watches` is set."""
 
     def __init__(self, *, watches: bool = True) -> None:
         self._watches = watches
         self.found: dict[tuple[str, str], Suspect] = {}
-        """By `Verdict.kind`, in the order in which they were met."""
+        """The suspects by `Verdict.kind`, in the order in which they were found."""
         self._credit = 0
-        """The work that aimed runs may do now; see `TrialResult.cost`."""
+        """How much work aimed runs may still do, in the unit of `TrialResult.cost`."""
         self._runs = 0
 
     def next(self, targets: Collection[Target]) -> Trial | None:
-        """The next aimed run of one of `targets`; None if it is the turn of the hunt's strategy."""
+        """Returns the next aimed run of one of `targets`, or None if no aimed run is due."""
         among = [each for each in self.found.values() if each.base.target in targets and not each.base.plan.calm]
         if not among or self._credit <= 0:
             return None
@@ -66,13 +68,13 @@ class Suspects:
         return replace(trial, plan=replace(trial.plan, overrides={follow_up(subject, self._runs): 1}))
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Takes note of a run that has passed."""
+        """Records the warnings of a run that has passed, and updates the work that aimed runs may do."""
         for verdict in result.suspects:
             if self._watches or not verdict.breaks(FIGURE_2):
                 suspect = self.found.setdefault(verdict.kind, Suspect(verdict, trial, trial, result.is_stormy))
                 if (trial.is_for_race or not trial.is_aimed) and (result.is_stormy or not suspect.is_in_storm):
                     suspect.base, suspect.is_in_storm = trial, result.is_stormy
-        if trial.is_for_race:  # `Races` pays for it
+        if trial.is_for_race:  # `Races` accounts for its cost
             return
         if trial.is_aimed:
             self._credit += USUAL_COST - result.cost

@@ -1,4 +1,4 @@
-"""One run of a hunt: what is tried, and what comes of it. Both are plain values, which can go to another process."""
+"""One run of a hunt (`Trial`) and its result. Both are plain values, which can be sent to another process."""
 
 from __future__ import annotations
 
@@ -21,28 +21,28 @@ from tester.engine.result import Result, storable
 __all__ = ["FAR_SEEDS", "USUAL_COST", "Key", "Target", "Trial", "TrialResult"]
 
 Key = tuple[str, int]
-"""(stream, decision number)"""
+"""Identifies a random decision of a run: (name of the random stream, number of the decision in that stream)."""
 
 USUAL_COST = 2000
-"""What a run is charged while it is under way."""
+"""The estimated cost of a run, in events. It is charged when the run starts, and corrected when the run ends."""
 
 FAR_SEEDS = 1_000_000
-"""The extra seeds of aimed runs are so far from those of the hunt's strategy."""
+"""The offset added to the seeds of aimed runs, to keep them apart from the seeds of the hunt's strategy."""
 
 _DETECTOR_SLOWDOWN = 2.5
-"""A run with the race detector may take so many times as long before it counts as endless."""
+"""The factor by which a run's time limit is raised if it uses the race detector."""
 
 _EVENTS_OF_A_START = 100
-"""To build a cluster takes about as long as so many events."""
+"""The cost of building a cluster, as the number of events that take about the same time."""
 
 
 @dataclass(frozen=True)
 class Target:
-    """A test that is hunted in.
+    """A test that a hunt runs.
 
     Attributes:
-        name: tells it from all other targets.
-        part: "" for a test that is not graded.
+        name: a name that is unique among the hunt's targets.
+        part: the test's part of the lab; "" for a test that is not graded.
     """
 
     name: str
@@ -54,10 +54,10 @@ class Trial:
     """One run of a test.
 
     Attributes:
-        is_aimed: whether it was chosen for a warning or a race, and not by the hunt's strategy.
-        is_for_race: whether it was chosen for a race.
-        detects_races: whether it uses the race detector. That changes no run.
-        is_repeated: whether it has passed before, and is made again only for the detector.
+        is_aimed: whether it was chosen to follow up a warning or a race, and not by the hunt's strategy.
+        is_for_race: whether it was chosen to follow up a race.
+        detects_races: whether it uses the race detector. The detector does not change what happens in the run.
+        is_repeated: whether it has passed before, and is repeated only for the detector.
     """
 
     target: Target
@@ -70,11 +70,11 @@ class Trial:
 
     @property
     def needs_file(self) -> bool:
-        """Whether its seed alone does not repeat it."""
+        """Whether replaying this run needs a file of decisions, because its seed alone does not reproduce it."""
         return bool(self.plan.overrides) or self.plan.stalled_line is not None
 
     def make(self, test: LabTest, options: Options, limit_s: float) -> TrialResult:
-        """Makes the run, and ends it after `limit_s` seconds of CPU time.
+        """Executes the run, with a limit of `limit_s` CPU seconds, and returns its result.
 
         Raises:
             UsageError: the test misuses the lab.
@@ -106,15 +106,15 @@ class _TrialRun(Run):
 
 
 class TrialResult(Result, frozen=True, kw_only=True):
-    """A result, with what a hunt learns from the run.
+    """The result of a run, with the extra data that a hunt needs to choose further runs.
 
     Attributes:
-        cost: its work in events. Unlike its time, that is the same whenever the run is repeated.
-        project: the code under test, if it is no solution of the lab.
-        branches: those of that code that have run; see `labrpc.hosts.code.coverage`.
-        suspects: see `Run.breaches` and `Run.waived`.
-        placements: see `Run.placements`.
-        decisions: all that disturbed it, if its plan is recorded.
+        cost: the run's work, counted in events. Unlike CPU time, this is the same whenever the run is repeated.
+        project: the code under test, if that is the user's own project and not a solution of the lab.
+        branches: the branches of the code under test that have run; see `labrpc.hosts.code.coverage`.
+        suspects: the run's warnings; see `Run.breaches` and `Run.waived`.
+        placements: the points at which one more fault could be placed; see `Run.placements`.
+        decisions: all random decisions that disturbed the run. It is empty unless `Plan.recorded` is set.
     """
 
     cost: int = 0

@@ -24,7 +24,6 @@ _BEFORE_THE_VERDICT_S = 0.01
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command("play", epilog="Exit codes: 0 ended by Ctrl-C, 2 a usage error, 3 a harness error.")(play)
 
 
@@ -77,7 +76,7 @@ def play(
 
 
 def serve(session: Session, *, port: int, browser: bool) -> None:
-    """Serves the page until Ctrl-C."""
+    """Serves the page of `session` until Ctrl-C, and then closes the session."""
     from tester.tools.play.server import PlayServer
 
     server = PlayServer(session, Path.cwd(), port)
@@ -100,7 +99,10 @@ def serve(session: Session, *, port: int, browser: bool) -> None:
 def _play_failure(
     name: str, seed: str | None, at: float | None, solution: Path | None, port: int, browser: bool
 ) -> int:
-    """The test may need fixtures, so it runs under pytest, with the plugin `tester.plugin.play`."""
+    """Opens a kept failure in the player, and returns the exit code.
+
+    The failed test may need fixtures, so it runs under pytest, with the plugin `tester.plugin.play`.
+    """
     from tester.engine.find_test import find_test
     from tester.engine.pytest_command import run_pytest
     from tester.report.failures.find_run import find_run

@@ -1,4 +1,4 @@
-"""Begins a story: with a new cluster, or inside a test that is under way."""
+"""Creates the `Story` that the user plays, either on a new cluster or on the cluster of a running test."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ _LATENCY_S = 0.01
 
 
 def new_story(run: Run, servers: int, *, store: bool = False, snapshots: int = 0) -> Story:
-    """A cluster in which nothing goes wrong by itself. A message takes about 10 ms, so that it can be caught.
+    """Returns a story on a new cluster without random faults. Messages take about 10 ms, so a user can intercept them.
 
     Args:
-        store: whether the servers are those of part 4, and not bare Rafts.
-        snapshots: if not 0, a bare Raft gets a snapshot every so many entries; a store every 100 times so many bytes.
+        store: whether to run the key/value servers of part 4 instead of bare Raft.
+        snapshots: the number of entries between snapshots, or 0 for none. For a store, an entry counts as 100 bytes.
 
     Raises:
         UsageError: the number of servers is out of range.
@@ -54,7 +54,9 @@ def new_story(run: Run, servers: int, *, store: bool = False, snapshots: int = 0
 
 @contextlib.contextmanager
 def inside_a_test(run: Run, test: Callable[[], BaseException | None], cluster: int = 0) -> Iterator[Story]:
-    """The story of the test's cluster number `cluster`, from its start on. What fails the test, a step raises.
+    """Starts `test`, and yields a story on its cluster number `cluster` as soon as the test first waits on it.
+
+    The test runs on while the story waits. If the test fails, the current step raises its error.
 
     Args:
         test: runs the test on `run`, and returns what it raised.
@@ -67,7 +69,7 @@ def inside_a_test(run: Run, test: Callable[[], BaseException | None], cluster: i
     def run_the_test() -> None:
         error = test()
         if error is None and len(run.clusters) > cluster:
-            cast(Cluster, run.clusters[cluster]).sleep(LONGEST_S)  # it has passed, and the story goes on
+            cast(Cluster, run.clusters[cluster]).sleep(LONGEST_S)  # the test has passed, but the story goes on
         raise error or UsageError("the test has ended without building that cluster")
 
     run.on_simulator = lambda coordinator: coordinator.admit(guest) if len(run.clusters) == cluster else None
@@ -77,7 +79,7 @@ def inside_a_test(run: Run, test: Callable[[], BaseException | None], cluster: i
         yield Story(cast(Cluster, run.clusters[cluster]))
     finally:
         run.on_simulator = None
-        with contextlib.suppress(Exception):  # of the test's own `finally`
+        with contextlib.suppress(Exception):  # the test's own `finally` may raise
             host.throw(GreenletExit)
 
 
@@ -94,11 +96,12 @@ def saved_story(
     schedule: str = "mix",
     shrunk: str = "",
 ) -> Iterator[Story]:
-    """The beginning of a saved test, under its own `seed` whatever the run's is.
+    """Yields the story with which a test saved by `tester play` begins. `seed` replaces the seed of `run`.
 
     Args:
         servers, store, snapshots: see `new_story`.
-        during: a graded test. The story is then that of its `cluster`, under `schedule` or as in the file `shrunk`.
+        during: the name of a graded test. If given, the story plays on that test's cluster number `cluster`. The test
+            runs under `schedule`, and with the decisions in the file `shrunk` if that is given.
     """
     run.seed = seed
     if not during:

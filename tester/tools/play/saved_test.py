@@ -1,4 +1,4 @@
-"""A story's steps as values, and as the text of a pytest test."""
+"""Represents the steps of a story as values, and saves them as a pytest test."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ __all__ = ["Step", "save_test", "step", "text_of_test"]
 
 
 class Step(Struct, frozen=True):
-    """A call of the method `name` of a story."""
+    """One step of a story: a call of the `Story` method `name`, with its arguments."""
 
     name: str
     args: tuple[Any, ...] = ()
@@ -27,12 +27,14 @@ class Step(Struct, frozen=True):
 
 
 def step(name: str, *args: Any, **options: Any) -> Step:
-    """The step `story.name(*args, **options)`."""
     return Step(name, args, options)
 
 
 def text_of_test(name: str, opening: Mapping[str, Any], steps: Sequence[Step], verdict: str) -> str:
-    """A module with the test `name`. `opening` has the arguments of `saved_story`; `verdict` is "" if there is none."""
+    """Returns the source of a module whose test `name` replays `steps`.
+
+    `opening` holds the arguments for `saved_story`. `verdict` is the story's failure, or "" if it passed.
+    """
     about = "When it was saved, " + (f"it failed: {verdict}" if verdict else "it passed.")
     lines = [
         '"""A story that was played by hand, with `tester play`. The judge checks every step."""',
@@ -46,7 +48,7 @@ def text_of_test(name: str, opening: Mapping[str, Any], steps: Sequence[Step], v
 
 
 def save_test(folder: Path, title: str, opening: Mapping[str, Any], steps: Sequence[Step], verdict: str) -> Path:
-    """Writes a test into a new file in `folder`, both named after `title`. Returns the file.
+    """Writes the steps as a test to a new file in `folder`, and returns its path. Both are named after `title`.
 
     Raises:
         UsageError: the title has no letter or digit, the file exists, or it cannot be written.

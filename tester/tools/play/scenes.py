@@ -14,7 +14,7 @@ __all__ = ["SCENES", "Scene"]
 
 
 class Scene(NamedTuple):
-    """A story with the arguments of its `new_story`. Its page stops at each `say`."""
+    """A prepared story: its steps, and the arguments for `new_story`. Playback pauses at each `say` step."""
 
     title: str
     servers: int
@@ -27,7 +27,10 @@ def _say(caption: str) -> Step:
 
 
 def _beats(leader: int, times: int = 2) -> Iterator[Step]:
-    """Time for the followers to catch up, also under a leader that sends only with its heartbeats."""
+    """Yields steps that make `leader` send `times` heartbeats, with a short wait before and after each.
+
+    That lets the followers catch up, even if the leader sends entries only with its heartbeats.
+    """
     for _ in range(times):
         yield from (step("wait", 0.03), step("fire_timer", leader))
     yield step("wait", 0.03)
@@ -39,7 +42,7 @@ def _submit(leader: int, commands: str, beats: int = 2) -> Iterator[Step]:
 
 
 def _alone(leader: int, commands: str) -> Iterator[Step]:
-    """The leader is cut off, takes commands that reach nobody, and crashes."""
+    """Yields steps in which `leader` is cut off, accepts commands that reach nobody, and crashes."""
     yield step("partition", [leader])
     yield from _submit(leader, commands, 1)
     yield from (step("crash", leader), step("wait", 0.03), step("heal"))

@@ -1,10 +1,10 @@
-"""Serves the page of a session on the loopback interface, to that page alone.
+"""The HTTP server of `tester play`. It listens on the loopback interface, and answers only its own page.
 
     GET /TOKEN/     the page
     POST /TOKEN/    {"do": …}  -->  {"view": …, "said": …, "error": …, "goes_on": …}
 
 The token is random, so other users of the machine cannot drive the session. A request with another `Host` or `Origin`
-is refused, so no other site can. The simulator runs in the thread that calls `serve`, and requests wait their turn.
+is refused, so other web sites cannot either. The simulator runs in the thread that calls `serve`; requests are queued.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class _Order(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def open_scene(session: Session, name: str) -> None:
-    """Has `session` begin the scene `name`.
+    """Starts the scene `name` in `session`.
 
     Raises:
         UsageError: there is no such scene.
@@ -56,7 +56,7 @@ def open_scene(session: Session, name: str) -> None:
 
 
 class PlayServer:
-    """The server of `session`. Tests are saved into `folder`. With `port` 0 the system chooses one.
+    """Serves `session` over HTTP, and saves tests into `folder`. If `port` is 0, the system chooses a free port.
 
     Raises:
         UsageError: the port cannot be used.
@@ -73,7 +73,6 @@ class PlayServer:
         self.address = f"http://127.0.0.1:{self._http.server_port}{self._http.path}"
 
     def serve(self) -> None:
-        """Answers requests until `stop` or Ctrl-C."""
         threading.Thread(target=self._http.serve_forever, args=(0.05,), name="play", daemon=True).start()
         try:
             while True:
@@ -89,13 +88,13 @@ class PlayServer:
             self._http.server_close()
 
     def stop(self) -> None:
-        """Any thread may call it."""
+        """Makes `serve` return. Any thread may call this."""
         self._orders.put(None)
 
     def _answer(self, order: _Order) -> bytes:
         try:
             answer = self._obey(order)
-        except (UsageError, TypeError, ValueError) as error:  # the last two: of a step's arguments
+        except (UsageError, TypeError, ValueError) as error:  # bad arguments of a step raise the last two
             answer = {"error": str(error)}
         return json.dumps({**answer, "view": view_of(self._session)}, separators=(",", ":")).encode("ascii")
 
@@ -150,7 +149,7 @@ class _Http(ThreadingHTTPServer):
     orders: queue.Queue[tuple[_Order, Future[bytes]] | None]
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """No-op: a browser that leaves breaks its connection."""
+        """Ignores the error, because a browser breaks its connection when the user leaves the page."""
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -196,4 +195,4 @@ class _Handler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, format: str, *args: Any) -> None:
-        """No-op: the terminal stays quiet."""
+        """Suppresses the request log, to keep the terminal quiet."""

@@ -1,7 +1,7 @@
-"""A story in progress: the steps that were taken, and those that lie ahead.
+"""A story in progress: the steps that were taken, and the pending steps (`ahead`).
 
-Going back replays the story from its start, up to the instant. The steps after it then lie ahead, until a step
-by hand takes another branch.
+Going back replays the story from its start up to the chosen time. The later steps become pending, and are discarded
+when the user takes a step by hand.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ from tester.tools.play.story import STEPS, TICK_NS, Story
 __all__ = ["Opening", "Session", "new_cluster"]
 
 SHOWN_EVENTS = 300
-"""The page has between so many and twice so many of the latest events."""
+"""The page shows the latest events: at least this many, and at most twice as many."""
 
 _RECORDED_NS = 2_000_000_000
-"""A replay records only this much before its end."""
+"""A replay records the executed code only for this much virtual time before its end."""
 
 _LONGEST_STEP_S = 5.0
 
 
 @dataclass(frozen=True)
 class Opening:
-    """How a story begins.
+    """Describes how a story begins, so that it can be started again.
 
     Attributes:
-        arguments: those of `saved_story`; None if a saved test cannot begin like this.
+        arguments: the arguments for `saved_story`; None if the story cannot be saved as a test.
         cluster: the number of the story's cluster in its run.
     """
 
@@ -50,20 +50,22 @@ class Opening:
 
 
 def new_cluster(title: str, seed: int, servers: int, *, store: bool = False, snapshots: int = 0) -> Opening:
-    """The opening with a `new_story`."""
     options: dict[str, Any] = {name: each for name, each in (("store", store), ("snapshots", snapshots)) if each}
     arguments = {"servers": servers, **options, "seed": seed}
     return Opening(title, lambda run: contextlib.nullcontext(new_story(run, servers, **options)), arguments)
 
 
 class Session:
-    """Plays on new runs like `run`. After a verdict no step is possible, only a way back."""
+    """Plays a story forwards and backwards. Each replay uses a new run with the seed and options of `run`.
+
+    After a verdict, the user must go back before taking another step.
+    """
 
     story: Story
     reader: Reader
     verdict: Verdict | None
     _cut: Step | None
-    """The last step as a whole, if going back has ended it early."""
+    """The full form of the last step, if going back has cut that step short."""
 
     def __init__(self, run: Run, opening: Opening, ahead: Iterable[Step] = ()) -> None:
         self.run, self._plan, self._options = run, run.plan, run.options
@@ -71,7 +73,7 @@ class Session:
         self.start(opening, ahead)
 
     def start(self, opening: Opening, ahead: Iterable[Step] = ()) -> None:
-        """Begins another story, and goes up to its first caption."""
+        """Begins a new story, and takes the steps in `ahead` up to the first caption."""
         self.opening = opening
         self._retell([], 0)
         self.ahead = deque(ahead)
@@ -86,16 +88,16 @@ class Session:
 
     @property
     def now(self) -> int:
-        """In ns."""
+        """The current virtual time, in ns."""
         return self.story.cluster.coordinator.now
 
     # -------------------------------------------------------------- forwards
 
     def act(self, taken: Step) -> None:
-        """Takes a step by hand.
+        """Takes a step that the user has chosen, and discards the pending steps.
 
         Raises:
-            UsageError: there is no such step, it does not fit, or the story has ended with a verdict.
+            UsageError: there is no such step, its arguments are wrong, or the story has ended with a verdict.
         """
         if self.verdict is not None:
             raise UsageError("the judge has ended this run; go back to an earlier time")
@@ -110,7 +112,7 @@ class Session:
         self.story.caption, self._cut = "", None
 
     def advance(self, seconds: float) -> bool:
-        """Lets time pass, with the steps that lie ahead. Returns False if a caption or a verdict has stopped it."""
+        """Plays pending steps, or waits, for `seconds`. Returns False if it stopped at a caption or a verdict."""
         end = self.now + round(seconds * 1e9 / TICK_NS) * TICK_NS
         self._finish_cut_step()
         while self.verdict is None and self.now < end:
@@ -124,7 +126,7 @@ class Session:
         return self.verdict is None
 
     def go_to_caption(self) -> None:
-        """Takes the steps that lie ahead, up to the next caption."""
+        """Takes the pending steps, up to the next caption."""
         self._finish_cut_step()
         while self.ahead and self.verdict is None:
             self._take(taken := self.ahead.popleft())
@@ -138,7 +140,7 @@ class Session:
             pass
 
     def _finish_cut_step(self) -> None:
-        """A step cannot resume in its middle, so the story is replayed with the whole step."""
+        """Completes a step that going back has cut short. A step cannot be resumed, so this replays the story."""
         if self._cut is not None:
             ahead = self.ahead
             self._retell([*(each for _, each in self.steps[:-1]), self._cut], self.now)
@@ -158,10 +160,10 @@ class Session:
     # -------------------------------------------------------------- backwards
 
     def go_back(self, seconds: float) -> None:
-        """Goes back to a time, before the steps of that instant.
+        """Rewinds the story to the time `seconds`, just before any step that began at that time.
 
         Raises:
-            UsageError: it is not in the past.
+            UsageError: that time is not in the past.
         """
         if not 0 <= seconds <= self.now / 1e9 + 1e-4:
             raise UsageError(f"cannot go back to {seconds:g} s; choose 0 to {self.now / 1e9:.4f} s")
@@ -185,7 +187,7 @@ class Session:
         self.ahead, self._cut = deque(ahead), cut
 
     def skip_to(self, seconds: float) -> None:
-        """Begins again, and lets so much time pass."""
+        """Restarts the story without its steps, and waits until the time `seconds`."""
         self._retell([step("wait", round(seconds, 4))], round(seconds * 1e9))
 
     def reload(self) -> None:
@@ -201,7 +203,7 @@ class Session:
         self.run.discard()
         self.run = Run(self.run.seed, self._options, plan=replace(self._plan, records_code=stretch))
         self.steps: list[tuple[int, Step]] = []
-        """(when it began, the step)"""
+        """The steps taken so far, each after the time in ns at which it began."""
         self.verdict = self._cut = None
         self.story = self._open.enter_context(self.opening.begin(self.run))
         self.reader, self._deeds = Reader(), 0

@@ -1,9 +1,9 @@
-"""What can be done to a cluster by hand. A sequence of such steps is a story, which runs on any solution.
+"""The steps with which a user drives a cluster by hand. A sequence of steps is a story, which runs on any solution.
 
     story.fire_timer(0); story.wait(0.05); story.submit(0, "a"); story.drop("append_entries", 0, to=2)
 
-Steps name servers and kinds of messages, never a message's number. A step that does not apply to a solution is left out
-with a warning: no such message is in flight, say. Only the judge's rules of safety can fail a story.
+Steps name servers and kinds of messages, never a message's number. A step that does not apply is skipped with a
+warning, for example if no such message is in flight. Only the judge's safety rules can fail a story.
 """
 
 from __future__ import annotations
@@ -37,20 +37,24 @@ STEPS = (
 """The methods of `Story` that are steps."""
 
 TICK_NS = 100_000
-"""Every step ends at a multiple of this time, so that a story's waits are short to write. A step that gives a
-server something to do takes so long."""
+"""Every step ends at a multiple of this time, so that the waits in a saved story are round numbers.
+
+A step that gives a server work to do takes one tick.
+"""
 
 _MOST_TIMERS = 400
 _MOST_CLERKS = 8
 
 
 def kind_of(flight: Flight) -> str:
-    """What a story calls a message: `append_entries`, or `append_entries reply`."""
+    """Returns the name by which steps refer to a message, such as `append_entries` or `append_entries reply`."""
     return flight.rpc.method.rpartition(".")[2] + " reply" * flight.is_reply
 
 
 class Story:
-    """Drives `cluster`. Times are in seconds. A test that is under way goes on until the first step but `wait`.
+    """Drives `cluster` step by step. Times are in seconds.
+
+    If a test is running on the cluster, it continues until the first step that acts on the cluster.
 
     Raises:
         AssertionError: from any step: the judge has found a violation.
@@ -66,7 +70,7 @@ class Story:
         self._idle: list[Clerk] = []
         self._clerks = 0
         self._requests: dict[str, list[str]] = {}
-        """host -> the methods that it has called since the test last looked."""
+        """The RPC methods that each host has called. Only hosts whose timer has been fired are tracked."""
         cluster.journal.subscribe(self._on_sent, [Sent])
 
     def _on_sent(self, event: Sent) -> None:
@@ -82,13 +86,13 @@ class Story:
         self._run_until(self._clock.now + round(seconds * 1e9 / TICK_NS) * TICK_NS)
 
     def _run_until(self, due: int) -> None:
-        """All that is due by then happens, so two short waits are the same as one long one."""
+        """Runs everything that is due up to and including `due` ns, so that two short waits equal one long wait."""
         self._coordinator.sleep_ns(max(0, due - self._clock.now))
         while self._clock.queue and self._clock.queue[0][0] <= self._clock.now:
             self._coordinator.sleep_ns(0)
 
     def say(self, caption: str) -> None:
-        """Tells the reader what is about to happen."""
+        """Sets the caption that the page shows."""
         self.caption = caption
 
     def slow_timers(self, on: bool = True) -> None:
@@ -99,7 +103,7 @@ class Story:
             self.cluster.network.set_clock(name, drift=-0.9 if on else 0)
 
     def fire_timer(self, server: Host, *, within: float = 0.01) -> None:
-        """Moves the server's clock from one of its timers to the next, until it sends a request."""
+        """Advances the server's clock from timer to timer, until it sends a request or `within` seconds have passed."""
         if (name := self._running(server, "fire a timer of")) is None:
             return
         self._take_over(upsets_timers=True)
@@ -112,7 +116,7 @@ class Story:
         self._run_until(-(-self._clock.now // TICK_NS) * TICK_NS)
 
     def elect(self, server: Host, *, within: float = 10.0) -> None:
-        """Fires the server's timer, and drops the requests of all other Rafts, until it has just become the leader."""
+        """Makes `server` the leader by firing its timer and dropping other servers' Raft requests until it wins."""
         if (name := self._running(server, "elect")) is None:
             return None
         end, fire_at = self._clock.now + round(within * 1e9), 0
@@ -133,7 +137,7 @@ class Story:
     # -------------------------------------------------------------- work
 
     def submit(self, server: Host, command: str) -> None:
-        """Gives a command to a server of Raft, by `start`, or to a replicated counter. The answer is not waited for."""
+        """Submits a command to a Raft server (by `start`) or a replicated counter. Does not wait for the answer."""
         if not isinstance(self.cluster, RaftCluster) or isinstance(self.cluster, WithClerks):
             raise UsageError("these servers take no commands; a store takes put and get")
         if (name := self._running(server, "give a command to")) is not None:
@@ -144,11 +148,11 @@ class Story:
                 self._spawn(handle.start_surely, command)
 
     def put(self, key: str, value: str) -> None:
-        """A clerk gets `key`, and then puts `value` at the version that it has got. The result is not waited for."""
+        """Makes a clerk get `key`, and then put `value` at the version it read. Does not wait for the result."""
         self._operate(lambda clerk: clerk.put(key, value, clerk.get(key)[1]))
 
     def get(self, key: str) -> None:
-        """A clerk gets `key`. The result is not waited for."""
+        """Makes a clerk get `key`. Does not wait for the result."""
         self._operate(lambda clerk: clerk.get(key))
 
     def _operate(self, operation: Callable[[Clerk], object]) -> None:
@@ -176,7 +180,7 @@ class Story:
     # -------------------------------------------------------------- servers and links
 
     def crash(self, server: Host) -> None:
-        """The server stops, and keeps only what is durable."""
+        """Crashes the server. It keeps only its durable state."""
         if self._coordinator.is_up(name := self._name(server)):
             self._take_over()
             self._coordinator.crash(name)
@@ -193,45 +197,48 @@ class Story:
             self._run_until(self._clock.now + TICK_NS)
 
     def pause(self, server: Host) -> None:
-        """The server does nothing until `resume`, and messages for it wait."""
+        """Freezes the server until `resume`. Messages to it are queued meanwhile."""
         if (name := self._running(server, "pause")) is not None:
             self._take_over(upsets_timers=True)
             self.cluster.network.pause(name)
 
     def resume(self, server: Host) -> None:
-        """Ends `pause`."""
+        """Resumes a server that `pause` has frozen."""
         if self._coordinator.is_paused(name := self._name(server)):
             self._take_over()
             self.cluster.network.resume(name)
 
     def partition(self, *sides: Sequence[Host]) -> None:
-        """Servers talk only within their side. Those that are on none of `sides` form one more."""
+        """Splits the network so that servers reach only their own side. Servers not in `sides` form one more side."""
         named = [[self._name(each) for each in side] for side in sides]
         rest = [name for name in self.cluster.names if not any(name in side for side in named)]
         self._take_over()
         self.cluster.network.partition(*filter(None, (*named, rest)))
 
     def heal(self) -> None:
-        """Opens all links."""
+        """Ends any partition, so that all hosts can reach each other."""
         self._take_over()
         self.cluster.network.heal()
 
     # -------------------------------------------------------------- messages
 
     def hold(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
-        """Holds the oldest message of `kind` that is in flight from `source`, or the `nth` after it; see `kind_of`."""
+        """Holds back the oldest message of `kind` (see `kind_of`) that is in flight from `source` to `to`.
+
+        `nth` selects a later message: 1 is the second oldest, and so on.
+        """
         self._with_flight(self.in_flight.hold, kind, source, to, nth)
 
     def deliver(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
-        """Has a message arrive now, whether it is held or not. The arguments are those of `hold`."""
+        """Delivers a message now, whether it is held or not. The arguments are those of `hold`."""
         self._with_flight(self.in_flight.deliver, kind, source, to, nth)
 
     def drop(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
-        """Loses a message. The arguments are those of `hold`."""
+        """Drops a message. The arguments are those of `hold`."""
         self._with_flight(self.in_flight.drop, kind, source, to, nth)
 
     def double(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
-        """Makes a copy of a message, which is held until it is delivered. The arguments are those of `hold`."""
+        """Duplicates a message, and holds the copy until `deliver`. The arguments are those of `hold`."""
         if str(source).startswith("c") and not kind.endswith(" reply"):
             raise UsageError("a clerk's request is never doubled: the lab's stores would do it twice")
         self._with_flight(self.in_flight.double, kind, source, to, nth)

@@ -1,4 +1,4 @@
-"""What the page shows of a session: the timeline's data for its latest events, and the state of the controls."""
+"""Builds the data that the page shows: the timeline of a session's latest events, and the state of the controls."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _MOST_FLIGHTS = 60
 
 
 def view_of(session: Session) -> dict[str, Any]:
-    """Ready for JSON. `run` is for the timeline's `showRun`."""
+    """Returns the session's state as JSON data for the page. The item "run" is for the timeline's `showRun`."""
     story, verdict, recorder, now = session.story, session.verdict, session.run.code_recorder, session.now
     assert recorder is not None
     cluster, reading = story.cluster, session.reader.so_far(now)
@@ -96,7 +96,7 @@ def _argument(host: str) -> int | str:
 
 
 def _recent(recording: Recording, reading: Reading) -> Recording:
-    """Drops for good what is older than `reading`, except for the value that each field had then."""
+    """Trims `recording` in place to the period that `reading` covers. Each field's last earlier change is kept."""
     older: dict[tuple[str, str], Change] = {}
     for change in recording.changes:
         if change.origin.at < reading.begin:

@@ -1,1 +1,1 @@
-"""Repeats a run so that one can look into it: up to an instant, under pdb, or with one server alone."""
+"""Repeats a run for inspection: up to a given time, under pdb, or with one server alone."""

@@ -64,6 +64,9 @@ def parse_time(option: str, text: str) -> int:
 
 
 def parse_end(option: str, text: str) -> int:
-    """As `parse_time`, but includes all that a timeline shows at `text`: it rounds times to 3 or 4 decimals."""
+    """Parses an end time like `parse_time`, but adds half a unit of its last digit if it has 3 to 9 decimals.
+
+    Timelines round times to 3 or 4 decimals. This way the end includes every event that a timeline shows at `text`.
+    """
     decimals = len(text.strip().partition(".")[2])
     return parse_time(option, text) + (10 ** (9 - decimals) // 2 if 3 <= decimals <= 9 else 0)

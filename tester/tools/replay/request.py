@@ -25,8 +25,6 @@ HARNESS_FAULT = 3
 
 @dataclass(frozen=True, kw_only=True)
 class ReplayRequest:
-    """The run to repeat, with its options."""
-
     test: str
     name: str
     seed: int
@@ -38,7 +36,7 @@ class ReplayRequest:
 
     @property
     def world(self) -> str:
-        """Describes what the run depends on besides test and seed. A recorded inbox is reused only if this is equal."""
+        """Describes the code folder, schedule and shrunk file. A recorded inbox is reused only if this is unchanged."""
         solution, schedule = self.options.solution, self.options.schedule
         parts = [
             "the repository's code" if solution is None else f"the code in {solution.resolve()}",
@@ -48,7 +46,7 @@ class ReplayRequest:
         return ", ".join(part for part in parts if part)
 
     def run(self, console: Console, arguments: Sequence[str]) -> int:
-        """Repeats the whole run under pytest; 0 if it passed, 1 if it failed."""
+        """Repeats the whole run under pytest. Returns 0 if it passed, and 1 if it failed."""
         colour = "yes" if console.is_terminal and not console.no_color else "no"
         command = [
             *RunSpec(self.test, self.seed, self.options, shrunk=self.shrunk).arguments(),

@@ -44,10 +44,10 @@ class _Line(NamedTuple):
 
 
 def print_incarnation(console: Console, inbox: Inbox, lived: Iterator[Lived], *, is_bounded: bool = False) -> Told:
-    """Prints each step as it is replayed.
+    """Prints each step of the server as it is replayed. Returns the counts, and any difference from the recording.
 
     Args:
-        is_bounded: whether to leave out the middle of what is too long for a terminal.
+        is_bounded: whether to shorten long output for a terminal, by clipping lines and omitting the middle.
     """
     teller = _Teller(inbox.head.host)
     steps = messages = 0
@@ -77,7 +77,7 @@ def _print_line(console: Console, line: _Line, *, is_bounded: bool) -> None:
 
 
 class _Teller:
-    """Describes messages. It remembers which call a reply answers, and which request an answer belongs to."""
+    """Describes a server's inputs and effects as lines of text. It remembers calls, so it can name them in replies."""
 
     def __init__(self, host: str) -> None:
         self._title = host_title(host)
@@ -125,7 +125,7 @@ class _Teller:
         return "in", "its threads are counted"
 
     def effect_text(self, incarnation: int, effect: frames.Effect) -> tuple[str, str]:
-        """The kind and the words of `effect`; no words for what need not be said."""
+        """Returns the style (a key of `_STYLES`) and the text for `effect`. The text is "" if it is not shown."""
         if isinstance(effect, frames.Call):
             self._calls[incarnation, effect.call] = (effect.target, effect.method)
             return "out", f"-> {effect.target} {effect.method} {_said(effect.payload)}"
@@ -156,7 +156,7 @@ class _Teller:
 
 
 def both_in_words(host: str, difference: Difference) -> tuple[str, str]:
-    """(what the server did in the recorded run, what it does now), in full if the short texts are equal."""
+    """Describes the server's recorded action and its new action. Adds the full data if the two would read the same."""
     was, now = (_in_words(host, action, whole=False) for action in (difference.was, difference.now))
     if was != now:
         return was, now

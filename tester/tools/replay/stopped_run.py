@@ -21,9 +21,9 @@ _MOST_EVENTS = 200_000
 
 
 def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
-    """The state of a run that was stopped at `at` ns and is not closed, as text for the terminal.
+    """Returns the timeline and the state of each host as terminal text, for a run that was stopped at `at` ns.
 
-    It does not call the servers: their roles and terms are inferred from their messages.
+    The cluster must still be open. The servers are not called: their roles and terms are inferred from their messages.
     """
     width = max(80, min(shutil.get_terminal_size((110, 40)).columns, 160))
     out = io.StringIO()

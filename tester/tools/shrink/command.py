@@ -24,11 +24,10 @@ Solution = Annotated[
 ]
 
 _NOT_FOUND = (4, 5)
-"""Exit codes with which pytest says that there is no such test."""
+"""pytest's exit codes for a test that does not exist."""
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "shrink",
         epilog="Exit codes: 0 shrunk, 1 the run fails but could not be shrunk, 2 a usage error, 3 a harness error.",
@@ -80,5 +79,4 @@ def shrink(
 
 
 def _changed_at(file: Path) -> int:
-    """When `file` was last changed, in ns; 0 if it does not exist."""
     return file.stat().st_mtime_ns if file.exists() else 0

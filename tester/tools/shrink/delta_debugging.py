@@ -9,7 +9,7 @@ In some runs, such as a race of elections, every change leads to a completely di
 then no safer than leaving out most of them. So the search also tries random samples, the smallest ones first.
 
 The search is deterministic: the same items and the same answers lead to the same result. The result is always a set
-that has failed. If the budget ends the search, it is the smallest one so far. The module does not depend on runs.
+that has failed. If the budget ends the search, it is the smallest such set so far. Items can be any hashable values.
 """
 
 from __future__ import annotations
@@ -29,17 +29,17 @@ __all__ = ["Budget", "Shrinker", "parse_budget"]
 T = TypeVar("T", bound=Hashable)
 
 _FEW = 16
-"""With at most this many groups, each group is tried alone."""
+"""If there are at most this many groups, the search tries keeping each group alone."""
 
 _MANY = 24
-"""Samples are tried only of at least this many items."""
+"""The smallest group from which random samples are drawn."""
 
 _SHARES = (16, 8, 4, 2)
 """A sample contains about one item in 16, then one in 8, and so on."""
 
 _SAMPLES = 12
 _MORE_SAMPLES = 100
-"""How many samples of each size are tried: at first, and when nothing else helps any more."""
+"""How many samples of each size are tried: `_SAMPLES` early in the search, and `_MORE_SAMPLES` when it is stuck."""
 
 
 @dataclass(frozen=True)
@@ -49,8 +49,8 @@ class Budget:
     Attributes:
         seconds: the longest time, measured by `clock`.
         runs: the largest number of tries.
-        clock: returns the current time in seconds; by default this process's CPU time, which a busy machine leaves
-            alone.
+        clock: returns the current time in seconds. The default is this process's CPU time, which does not depend on how
+            busy the machine is.
     """
 
     seconds: float = 60.0
@@ -83,11 +83,11 @@ class _Spent(Exception):
 
 
 class Shrinker(Generic[T]):
-    """One search.
+    """Searches for a minimal subset of `items` that still causes the same failure.
 
     Args:
-        items: what can be left out, in the order in which it happened.
-        is_same_failure: whether a run with only these items fails in the same way. With all items it does.
+        items: the items that may be left out, in the order in which they happened.
+        is_same_failure: returns whether a run with only the given items fails in the same way. It must for all items.
         levels: functions that group the items, from coarse to fine. Items with the same key are left out together.
         in_effect: after a try that failed in the same way, returns the items that had an effect. The others are left
             out without another try. None: all items have an effect.
@@ -114,7 +114,7 @@ class Shrinker(Generic[T]):
         self.runs = 0
         """The number of tries so far."""
         self.is_complete = False
-        """Whether the search has ended by itself: then no single item of `kept` can be left out."""
+        """Whether the search has finished within its budget. If so, no single item of `kept` can be left out."""
         self._is_same_failure = is_same_failure
         self._levels = levels
         self._in_effect = in_effect
@@ -127,7 +127,7 @@ class Shrinker(Generic[T]):
         self._deadline = self._budget.clock() + self._budget.seconds
 
     def shrink(self) -> list[T]:
-        """Searches until the end or until the budget is used up; returns the items that the failure needs."""
+        """Searches until it is finished or the budget is used up. Returns the items that the failure needs."""
         try:
             self._search()
             self.is_complete = True
@@ -163,7 +163,10 @@ class Shrinker(Generic[T]):
         return list(groups.values())
 
     def _sample(self, samples: int) -> bool:
-        """Tries random parts of the coarsest level's largest group, with all other items; whether one was enough."""
+        """Tries keeping only a random sample of the largest top-level group, plus all items outside that group.
+
+        Tries up to `samples` samples of each size. Returns whether any of them kept the failure.
+        """
         progress = False
         shares = list(_SHARES)
         while shares:
@@ -180,13 +183,16 @@ class Shrinker(Generic[T]):
         return progress
 
     def _keep_one_of(self, groups: list[list[T]]) -> None:
-        """Tries each group alone, the smallest first, until one is enough."""
+        """Tries each group alone, the smallest first, until one of them causes the same failure."""
         for group in sorted(groups, key=len):
             if self._keep_only(group):
                 return
 
     def _leave_out(self, units: list[list[T]]) -> bool:
-        """Leaves out halves of the units, then quarters, and so on; whether it could leave out a single unit last."""
+        """Tries leaving out halves of `units`, then quarters, and so on down to single units.
+
+        Returns whether the last pass, over single units, removed anything.
+        """
         size = max(1, len(units) // 2)
         while True:
             progress = False
@@ -206,7 +212,7 @@ class Shrinker(Generic[T]):
             size = max(1, min(size // 2, len(units) // 2))
 
     def _keep_only(self, items: list[T]) -> bool:
-        """Tries only `items`. If the failure is the same, they become `kept`."""
+        """Tries a run with only `items`, and returns whether it fails in the same way. If so, updates `kept`."""
         candidate = frozenset(items)
         if candidate in self._tried:
             return False

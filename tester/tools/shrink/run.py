@@ -7,7 +7,7 @@ A smaller run may replace the failing one only if it breaks the same rule at the
 always are. But a test's assertion may depend on what the test did before. For example, if the shrunk run
 leaves out the partition, "nothing was applied without a majority" accuses a correct Raft.
 
-So the kind of failure decides what may be left out. Random disturbances are those of messages, threads and disks:
+So the kind of failure decides what may be left out. Random disturbances below are those of messages, threads and disks:
 
     a violation of the judge's rules, or a diagnosis     everything
     any failure of a storm                               everything
@@ -42,7 +42,7 @@ from tester.tools.shrink.delta_debugging import Budget, Shrinker
 __all__ = ["CannotShrink", "Shrunk", "failure_kind", "shrink_run"]
 
 Key = tuple[str, int]
-"""(stream, decision number)"""
+"""Identifies a random decision of a run: (name of the random stream, number of the decision in that stream)."""
 
 _HARNESS = tuple(f"{Path(package.__file__ or '').parent}{os.sep}" for package in (labrpc, tester))
 
@@ -50,24 +50,24 @@ _SLICES = 16
 
 _SLACK = 1.5
 _SLACK_S = 2.0
-"""A candidate is rejected after `_SLACK` times the failing run's time plus `_SLACK_S` seconds."""
+"""A smaller run is rejected if it lasts longer than `_SLACK` times the failing run, plus `_SLACK_S` seconds."""
 _STORM_SLACK, _STORM_SLACK_S = 1.1, 0.5
-"""The same for a storm, whose steps keep their times whatever is left out."""
+"""The tighter limits for a storm, whose steps happen at the same times whatever is left out."""
 
 
 class CannotShrink(Exception):
-    """The run cannot be shrunk. The text says why."""
+    """The run cannot be shrunk. The exception's message gives the reason."""
 
 
 @dataclass(frozen=True)
 class Shrunk:
-    """The result of shrinking. The shrunk run itself is that of the attempt that was passed to `shrink_run`.
+    """The result of `shrink_run`. The shrunk run itself is in the attempt that was passed to that function.
 
     Attributes:
         error: the exception that the shrunk run raised.
         before, after: the decisions that differ from a fault-free run, in the failing run and in the shrunk one.
         runs, seconds: how many runs the search tried, and how many seconds it took, by the clock of its budget.
-        is_complete: whether every decision that is left is needed; else the budget ended the search.
+        is_complete: whether every remaining decision is needed. It is False if the search was cut short.
     """
 
     error: BaseException
@@ -79,14 +79,14 @@ class Shrunk:
 
     @property
     def decisions(self) -> dict[Key, int]:
-        """The decisions that are left: (stream, number) -> value."""
+        """The value of each remaining decision, by (stream, number)."""
         return _values(self.after)
 
 
 def shrink_run(
     attempt: Attempt, *, budget: Budget | None = None, on_try: Callable[[int, int], None] | None = None
 ) -> Shrunk:
-    """Shrinks the run of an attempt that has failed. Afterwards `attempt.run` is the shrunk run, at its end.
+    """Shrinks the run of an attempt that has failed. Afterwards `attempt.run` is the finished shrunk run.
 
     Args:
         on_try: called after each run with the number of runs so far and the number of decisions that are left.
@@ -117,9 +117,9 @@ def shrink_run(
 
 
 def failure_kind(error: BaseException) -> Hashable:
-    """What a smaller run's failure must have in common with `error`.
+    """Returns a key that is equal for two errors if shrinking counts them as the same failure.
 
-    Beside the verdict's kind, that is which exception a thread died of, and which call or operation failed.
+    It holds the error's type, the verdict's kind, the exception that a thread died of, and the call that failed.
     """
     verdict = Verdict.of(error)
     return type(error), verdict.kind, verdict.facts.get("type"), verdict.facts.get("call")
@@ -130,7 +130,7 @@ class _TooSlow(AssertionError):
 
 
 class _Search:
-    """The recorded failing run. It tells whether a part of its decisions makes the test fail in the same way."""
+    """Records a failing run's decisions, and tests whether a subset of them makes the test fail in the same way."""
 
     def __init__(self, attempt: Attempt, budget: Budget) -> None:
         assert attempt.error is not None
@@ -139,17 +139,17 @@ class _Search:
             raise CannotShrink("it was stopped at its time limit, and each try could take as long")
         self._attempt = attempt
         self._patience: float | None = None
-        """Seconds that a run may take; None: no limit."""
+        """The time limit of one try, in seconds, or None for no limit."""
         self._clock = budget.clock
         self.expected_tries = math.inf
         self.deadline = budget.clock() + budget.seconds
         self._wanted = failure_kind(error)
-        self._options = dataclasses.replace(run.options, servers="threads")  # the same run, and one that is recorded
+        self._options = dataclasses.replace(run.options, servers="threads")  # the same run, but it can be recorded
         self._reference: Options | None = None
-        """The options to run the reference Raft with, if it must not fail in the same way; else None."""
+        """The options for running the reference Raft, which must not fail in the same way. None skips that check."""
         self._decisions: list[Decision] = []
         self._journal_hash = ""
-        """Both are those of the latest repetition."""
+        """`_decisions` and `_journal_hash` belong to the most recent try."""
         longest_s = max((cluster.now for cluster in run.clusters), default=0.0)
         began = budget.clock()
         found = self._fails(dataclasses.replace(run.plan, recorded=True), self._options)
@@ -165,7 +165,7 @@ class _Search:
         self._order = {key: place for place, key in enumerate(self.optional)}
         self._effects: list[Key] = []
         self._last: frozenset[Key] = frozenset(self.optional)
-        """The latest part of the decisions with which the run failed in the same way."""
+        """The most recent subset of the decisions with which the run failed in the same way."""
         if self._fails(self._plan(self._last), self._options) != self._wanted:
             raise CannotShrink("what was recorded of the run does not make it fail again")
         if math.isfinite(budget.seconds):
@@ -185,15 +185,15 @@ class _Search:
         return True
 
     def slice_of(self, key: Key) -> int:
-        """The number of the slice of the run, in the order of time, that the decision `key` belongs to."""
+        """Returns the number of the time slice that contains `key`. The decisions form `_SLICES` equal slices."""
         return self._order[key] * _SLICES // len(self._order)
 
     def in_effect(self) -> list[Key]:
-        """The decisions of the latest run that differ from a fault-free run."""
+        """Returns the decisions that differed from a fault-free run in the latest try that failed in the same way."""
         return self._effects
 
     def replay(self, kept: list[Key]) -> BaseException:
-        """Replaces the attempt's run by one with the decisions in `kept`, and returns what that raised."""
+        """Repeats the run with the decisions in `kept`, stores that run in the attempt, and returns its error."""
         self._patience = None
         for decisions in (frozenset(kept), self._last):  # a decision that seemed to have no effect may be needed
             made = self._execute(self._plan(decisions), self._options)
@@ -204,10 +204,10 @@ class _Search:
         raise CannotShrink("the shrunk run does not fail again")
 
     def _what_may_go(self, error: BaseException) -> Callable[[Key], bool]:
-        """Tells for each decision whether it may be left out, as the module's docstring explains."""
+        """Returns a predicate for whether a decision may be left out. The module's docstring gives the rules."""
         if isinstance(error, InvariantViolation | CodeFault) or self._attempt.run.is_stormy:
             return lambda key: True
-        # `Clerk.demand` only raises what its caller has found.
+        # Skip the frame of `Clerk.demand`, which only raises a failure that its caller has found.
         innermost = [each for each in traceback.extract_tb(error.__traceback__) if each.name != "demand"][-1]
         if innermost.filename.startswith(_HARNESS) and innermost.name != "no_leader":
             return lambda key: _kind(key) not in COMMANDS
@@ -233,7 +233,7 @@ class _Search:
             return execute(spec, self._attempt.test, during=self._limited)
 
     def _limited(self, run: Run) -> contextlib.AbstractContextManager[None]:
-        """Ends a run that takes longer than it may, or longer than the budget allows."""
+        """Returns a context manager that ends `run` at the time limit of one try, or at the end of the budget."""
         if self._patience is None:
             return contextlib.nullcontext()
         seconds = min(self._patience, self.deadline - self._clock())

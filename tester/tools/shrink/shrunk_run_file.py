@@ -1,4 +1,4 @@
-"""The file of a shrunk run: the decisions that are left of a failing run, which are enough to repeat it.
+"""Reads and writes the file of a shrunk run. It holds the remaining decisions, which suffice to repeat the failure.
 
     {"format": "raftlab-shrunk", "version": 1,
      "test": "test_many_elections", "seed": 2, "of": 312,
@@ -6,9 +6,9 @@
 
 Each decision is a stream, a number in it, and a value, as in `labrpc.base.random_streams`. All other decisions are
 fault-free: they disturb nothing. For an event such as a crash, the value 1 means that it happens. `of` is the number of
-decisions that the run had before it was shrunk, and may be missing. "schedule" may be missing if the run has the usual
-one. `"breaches_fail": true` says that a breach of a watched variable ends the run.
-"revision" is that of the test, and is missing for its first.
+decisions that the run had before it was shrunk, and may be missing. "schedule" may be missing if the run uses the
+default schedule. `"breaches_fail": true` means that a breach of a watched variable ends the run. "revision" is the
+revision of the test, and is missing for revision 1.
 
 `pytest TEST --shrunk FILE` repeats the run.
 """
@@ -41,13 +41,13 @@ _REVISIONS = dict.fromkeys(
     """.split(),  # noqa: SIM905 - a table of words
     2,
 )
-"""The graded tests whose runs have changed since a release. A decision of an earlier run may mean another thing now."""
+"""The revision of each graded test that has changed since a release. Older decisions may no longer mean the same."""
 
 _Count = Annotated[int, Meta(ge=0)]
 
 
 class _Head(Struct):
-    """What every version of the file has."""
+    """The fields that every version of the file has."""
 
     format: str
     version: int
@@ -71,7 +71,7 @@ class _File(_Head, forbid_unknown_fields=True):
 
 @dataclass(frozen=True)
 class ShrunkRun:
-    """A test, a seed, and the run's decisions that differ from a fault-free run: (stream, number) -> value."""
+    """A shrunk run: a test, a seed, and the decisions that differ from a fault-free run, by (stream, number)."""
 
     test: str
     seed: int
@@ -81,10 +81,9 @@ class ShrunkRun:
     schedule: str = Options.schedule
     breaches_fail: bool = False
     has_test_changed: bool = False
-    """Whether it was shrunk under another revision of its test."""
+    """Whether the run was shrunk under another revision of its test."""
 
     def plan(self, *, recorded: bool = False, longest_s: float = math.inf) -> Plan:
-        """The plan that repeats this run."""
         return Plan(self.decisions, calm=True, recorded=recorded, longest_s=longest_s)
 
     def save(self, path: Path) -> None:

@@ -1,4 +1,4 @@
-// Sends the reader's steps to the server, and shows each answer with the timeline's `showRun`.
+// Sends the user's steps to the server, and shows each answer with the timeline's `showRun`.
 
 const SIDES = ["A", "B", "C"];
 const PLACES_IN_VIEW = 50;
@@ -96,7 +96,7 @@ function partition() {
   return taken.length > 1 ? act("partition", taken) : act("heal");
 }
 
-/** The command in its field, which then counts on: a, b, c, … */
+/** Returns the text of the command field, and advances a single letter there to the next one: a, b, c, … */
 function nextCommand() {
   const { value } = element("command");
   if (/^[a-y]$/.test(value)) element("command").value = String.fromCharCode(value.charCodeAt(0) + 1);
