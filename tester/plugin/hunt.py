@@ -119,7 +119,7 @@ class HuntUnderPytest:
             remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
             raise pytest.UsageError(f"no test is left to hunt in{remedy}")
         elif not hunt.passed:
-            raise pytest.UsageError("nothing was checked: no run came to its end in time; give the hunt more --seconds")
+            raise pytest.UsageError("nothing was checked: no run finished in time; give the hunt more --seconds")
         else:
             self._report_no_failure(hunt)
         self._list_suspects(hunt)
@@ -214,7 +214,7 @@ class HuntUnderPytest:
         elif hunt.strategy.is_finished:
             _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")
         else:
-            _say("NOT finished: the budget has ended the search; give it more --seconds")
+            _say("NOT finished: the search ran out of time; give it more --seconds")
 
     def _report(self, hunt: Hunt, trial: Trial, result: TrialResult) -> None:
         how = f"under seed {trial.seed}"

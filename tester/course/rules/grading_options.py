@@ -26,7 +26,7 @@ ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
 def why_not_sandboxed() -> str:
     """Returns the protections that this machine cannot provide, with the reasons, or "" if the sandbox is complete."""
     if not CAN_FORK:
-        return "Windows has none, and its servers are threads; WSL has the sandbox"
+        return "Windows has no sandbox, so servers run as threads; use WSL to get one"
     return "; ".join(f"{name}: {reason}" for name, reason in protections().items() if reason)
 
 

@@ -159,7 +159,7 @@ def _tree(task: Task, trees: Path) -> Path:
             (path / name).parent.mkdir(parents=True, exist_ok=True)
             (path / name).write_bytes(content)
     elif not path.is_dir():
-        raise HarnessError(f"the files of {task.job.digest} are not here")
+        raise HarnessError(f"the files of {task.job.digest} are not in this worker's folder")
     return path
 
 

@@ -30,7 +30,7 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     yield from _listed("removed", changes.removed)
     yield from _kept(tree, release, changes)
     settings = [f"{file}, to compare with {file}{BESIDE}" for file in changes.beside]
-    yield from _paragraph("settings that you changed stay as they are, and the release has others:", settings)
+    yield from _paragraph("your edited settings are kept, but the release has changed them too:", settings)
     yield from _paragraph("still as you edited them, as the release does not change them:", changes.still_edited)
     if graded := [file for file in (*changes.still_edited, *changes.beside) if _decides_points(file)]:
         yield f"a grading does not use the edits in {some(graded)}, so its points may differ from those in this lab"
@@ -42,7 +42,7 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     for folder in changes.begun:
         missing = missing_methods(_below(folder, release.files), _below(folder, tree.files))
         lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
-        yield from _paragraph(f"tests may need what the release's skeletons have and your {folder}/ does not:", lines)
+        yield from _paragraph(f"tests may need these names from the skeletons, which your {folder}/ lacks:", lines)
     added = {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}
     if any(not requirement.startswith("raftlab @") for requirement in added):
         yield f"the lab needs more packages now: {INSTALL}"
@@ -57,7 +57,7 @@ def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator
     place = kept_folder(release)
     if not tree.has_marker:
         count = len(changes.kept_aside)
-        yield f"the tree has no {MARKER}, so nobody knows what you edited: {count} replaced files are kept in {place}/"
+        yield f"the tree has no {MARKER}, so your edits cannot be detected: {count} replaced files are kept in {place}/"
     elif tree.base != new_marker(tree, release, changes).files:  # else this update was finished before
         before = (path for path in (tree.folder / place).rglob("*") if path.is_file())
         kept = {*changes.kept_aside, *(path.relative_to(tree.folder / place).as_posix() for path in before)}

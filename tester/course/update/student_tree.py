@@ -94,7 +94,7 @@ def _content(folder: Path, file: str) -> bytes | None:
         return None
     except (IsADirectoryError, NotADirectoryError):
         raise UsageError(
-            f"the lab has a file {file}, but in {folder} something else is in its place; move that"
+            f"the lab has a file {file}, but a folder or file in {folder} blocks that path; move it away"
         ) from None
     except OSError as error:
         raise UsageError(f"{folder / file} cannot be read: {error.strerror}") from None

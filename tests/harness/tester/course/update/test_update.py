@@ -136,7 +136,7 @@ def test_what_the_student_wrote_stays(tree):
     assert {file: after[file] for file in own} == own
     assert after["kvraft/server.py"] == NEXT["kvraft/server.py"]
     assert not any(file.startswith("kept-edits") for file in after)
-    assert "your raft/ does not:\n  Raft.transfer  2E: let `to` lead\n" in told
+    assert "your raft/ lacks:\n  Raft.transfer  2E: let `to` lead\n" in told
 
 
 def test_skeletons_are_not_replaced_for_a_docstring_alone(tree, monkeypatch):
@@ -254,7 +254,7 @@ def test_without_a_marker_everything_that_is_replaced_is_kept(tree):
     [kept] = (tree / "kept-edits").iterdir()
     assert contents(kept)["labrpc/network.py"] == "print()\n"
     assert "labrpc/old/clock.py" in contents(kept)
-    assert f"nobody knows what you edited: {len(contents(kept))} replaced files are kept in" in told
+    assert f"your edits cannot be detected: {len(contents(kept))} replaced files are kept in" in told
     assert "has everything" in update(tree)
 
 
@@ -369,7 +369,7 @@ def test_setup_py_stays_as_long_as_an_edited_pyproject_needs_it(tree_with_setup_
 
 def test_something_else_in_the_place_of_a_file_is_an_error(tree):
     write(tree, {"labrpc/clock.py/x": ""})
-    with pytest.raises(UsageError, match=r"the lab has a file labrpc/clock.py, but in .* something else"):
+    with pytest.raises(UsageError, match=r"the lab has a file labrpc/clock.py, but .* blocks that path"):
         update(tree)
 
 
