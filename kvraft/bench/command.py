@@ -138,7 +138,7 @@ def _is_given(context: typer.Context, name: str) -> bool:
 
 def _cpu_seconds(cluster: Cluster) -> list[float] | None:
     found = [cpu_seconds(process.pid) for process in cluster.processes]
-    return None if not found or None in found else [each for each in found if each is not None]
+    return None if not found or None in found else [seconds for seconds in found if seconds is not None]
 
 
 @contextlib.contextmanager
@@ -161,17 +161,17 @@ def _cluster(nodes: int | None, nodes_at: str | None, data: Path | None, options
 
 def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: threading.Event, *, is_plain: bool) -> Result:
     """Runs the load, and adds facts about the machine and the cluster to its result."""
-    nodes, absent = _look(cluster, options, stop)
+    nodes, absent = _wait_for_nodes(cluster, options, stop)
     facts: dict[str, Any] = {"machine": machine_facts()}
     if cluster.folder is not None:
         facts["fsync"] = fsync_times(cluster.folder)
     counted: list[list[float] | None] = []
-    with report.progress(load, report.console(is_plain=is_plain, stderr=True)) as tell:
+    with report.progress(load, report.console(is_plain=is_plain, stderr=True)) as show_progress:
 
         def on_second(second: Any) -> None:
             if second.second == -1:  # the end of the warm-up; without one, the nodes' CPU time is not measured
                 counted.append(_cpu_seconds(cluster))
-            tell(second)
+            show_progress(second)
 
         try:
             result = run(load, cluster.addresses, on_second=on_second, stop=stop, options=options)
@@ -182,7 +182,7 @@ def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: thread
     if problem := cluster.problem() or absent:
         facts["cluster"]["problem"] = problem
     if cluster.processes:
-        facts["cluster"]["memory_bytes"] = max(memory_bytes(each.pid) or 0 for each in cluster.processes)
+        facts["cluster"]["memory_bytes"] = max(memory_bytes(process.pid) or 0 for process in cluster.processes)
     after = _cpu_seconds(cluster)
     if after is not None and counted and counted[0] is not None and result.answered:
         spent = [late - early for late, early in zip(after, counted[0], strict=True)]
@@ -191,7 +191,7 @@ def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: thread
     return replace(result, facts=facts)
 
 
-def _look(cluster: Cluster, options: dict[str, Any], stop: threading.Event) -> tuple[int, str]:
+def _wait_for_nodes(cluster: Cluster, options: dict[str, Any], stop: threading.Event) -> tuple[int, str]:
     """Waits until every node of a local cluster answers. In a remote cluster, one node must answer at the first try.
 
     Returns:

@@ -44,7 +44,7 @@ def progress(load: Load, out: Console) -> Iterator[Any]:
         task = bars.add_task("", total=whole, phase="connects")
         rates: list[int] = []
 
-        def tell(second: Second) -> None:
+        def update(second: Second) -> None:
             rates.append(second.done)
             bars.update(
                 task,
@@ -53,12 +53,12 @@ def progress(load: Load, out: Console) -> Iterator[Any]:
                 phase="warms up" if second.second < -1 else "measures",
             )
 
-        yield tell
+        yield update
 
 
 def _line(second: Second) -> str:
-    what = f"{second.second:4} s" if second.second >= 0 else "warm-up"
-    return f"{what:>8}  {_figures(second)}"
+    label = f"{second.second:4} s" if second.second >= 0 else "warm-up"
+    return f"{label:>8}  {_figures(second)}"
 
 
 def _figures(second: Second) -> str:
@@ -185,10 +185,10 @@ def compare(old: Result, new: Result, names: tuple[str, str], out: Console) -> N
     table = display.new_table("", "", *names, "ratio", left=[""])
     for name in sorted({*old.kinds, *new.kinds}):
         if name not in old.kinds or name not in new.kinds:
-            table.add_row(name, "only in one", *("yes" if name in each.kinds else "no" for each in (old, new)), "")
+            table.add_row(name, "only in one", *("yes" if name in run.kinds else "no" for run in (old, new)), "")
             continue
         before, after = old.kinds[name], new.kinds[name]
-        rates = [kind.answered / each.elapsed if each.elapsed else 0.0 for kind, each in ((before, old), (after, new))]
+        rates = [kind.answered / run.elapsed if run.elapsed else 0.0 for kind, run in ((before, old), (after, new))]
         table.add_row(name, "op/s", *(f"{rate:,.0f}" for rate in rates), _ratio(*rates))
         for percent in PERCENTILES:
             times = before.times.percentile(percent), after.times.percentile(percent)
@@ -199,8 +199,8 @@ def compare(old: Result, new: Result, names: tuple[str, str], out: Console) -> N
         if any(errors):
             table.add_row("", "errors", *(f"{count:,}" for count in errors), _ratio(*map(float, errors)))
     out.print(table)
-    for name, each in zip(names, (old, new), strict=True):
-        for line in shortcomings(each):
+    for name, result in zip(names, (old, new), strict=True):
+        for line in shortcomings(result):
             out.print(f"{name}: {line}", soft_wrap=True)
     differences = list(_differences(old, new))
     out.print("the same settings and the same machine" if not differences else "what differs:")
@@ -228,6 +228,6 @@ def _differences(old: Result, new: Result) -> Iterator[str]:
         for name in sorted({*first, *second} - left_out):
             if first.get(name) != second.get(name):
                 yield f"{name}: {first.get(name)} -> {second.get(name)}"
-    fsyncs = [each.facts.get("fsync", {}).get("p50") for each in (old, new)]
+    fsyncs = [result.facts.get("fsync", {}).get("p50") for result in (old, new)]
     if None not in fsyncs:
         yield f"fsync: {_ms(fsyncs[0])} -> {_ms(fsyncs[1])} ms"

@@ -146,7 +146,7 @@ class LoadClients:
         ]
         self._process = process
         # Unused client numbers; see `next_number`.
-        self._fresh: Iterator[int] = itertools.count(load.clients + process, load.processes)
+        self._unused_numbers: Iterator[int] = itertools.count(load.clients + process, load.processes)
         self.key_names = [f"{load.prefix}-{load.seed}-{number}" for number in range(load.key_count)]
         self.tally = Tally(0.0, is_recorded)
         self.schedule: Schedule | None = None
@@ -186,7 +186,7 @@ class LoadClients:
         for task in self._tasks:
             task.result()
 
-    def asks_on(self) -> bool:
+    def may_begin(self) -> bool:
         """Whether clients may still begin operations. An open loop gets one extra timeout to clear its backlog."""
         if self._is_stopped:
             return False
@@ -200,7 +200,7 @@ class LoadClients:
 
     def next_number(self) -> int:
         """Returns an unused client number, for a client whose last operation may still take effect."""
-        return next(self._fresh)
+        return next(self._unused_numbers)
 
     async def stop(self, grace: float = 0.5) -> None:
         """Stops starting operations, waits up to `grace` seconds for those in progress, and closes the connections."""
@@ -227,7 +227,7 @@ class _Client:
         # The version of each key that this client may write, or None if the version is unknown.
         self.versions: dict[int, int | None] = {}
         self._puts = 0
-        self._filling = "v" * load.value_bytes
+        self._padding = "v" * load.value_bytes
 
     async def set_up(self, limit: asyncio.Semaphore) -> None:
         for key in self.own:
@@ -248,13 +248,13 @@ class _Client:
                         break
 
     async def run(self, schedule: Schedule | None) -> None:
-        while self.clients.asks_on():
+        while self.clients.may_begin():
             due = time.monotonic() if schedule is None else await schedule.take()
             if due is None:
                 return
-            await self._one(due)
+            await self._operate(due)
 
-    async def _one(self, due: float) -> None:
+    async def _operate(self, due: float) -> None:
         """Performs one get or put. Its duration is measured from `due`."""
         load = self.clients.load
         key, version = self._choose(load)
@@ -332,5 +332,5 @@ class _Client:
         """Returns the value for the next put. It is unique if `value_bytes` is large enough."""
         self._puts += 1
         name = f"{self.first_number}.{self._puts}."
-        size = len(self._filling)
-        return (name + self._filling[len(name) :])[-size:] if len(name) <= size else name[-size:]
+        size = len(self._padding)
+        return (name + self._padding[len(name) :])[-size:] if len(name) <= size else name[-size:]

@@ -105,8 +105,8 @@ class Histogram:
 
 def merged(histograms: Iterable[Histogram]) -> Histogram:
     result = Histogram()
-    for each in histograms:
-        result.merge(each)
+    for histogram in histograms:
+        result.merge(histogram)
     return result
 
 

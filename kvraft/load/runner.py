@@ -148,7 +148,7 @@ class _Run:
             except queue.Empty:
                 continue
             self._take(number, frame)
-            self._tell_seconds()
+            self._report_seconds()
 
     def _take(self, number: int, frame: Any) -> None:
         if isinstance(frame, Ready):
@@ -159,8 +159,8 @@ class _Run:
                     worker.send(Go(self._at))
         elif isinstance(frame, SecondPart):
             if self._record is not None:
-                for each in frame.records:
-                    self._record(Recorded(*each))
+                for fields in frame.records:
+                    self._record(Recorded(*fields))
             self._parts.setdefault(frame.second, {})[number] = frame
         elif isinstance(frame, Ended):
             self._ended[number] = frame
@@ -172,7 +172,7 @@ class _Run:
                 raise LoadFailed(f"a process of clients has ended with exit code {code}")
             self._ended[number] = Ended({}, 0.0, 0, 0.0)
 
-    def _tell_seconds(self) -> None:
+    def _report_seconds(self) -> None:
         """Merges and reports each second for which all running workers have sent their results."""
         for second in sorted(self._parts):
             parts = self._parts[second]
@@ -180,7 +180,7 @@ class _Run:
                 return
             del self._parts[second]
             times = merged(part.times for part in parts.values())
-            told = Second(
+            totals = Second(
                 second=second,
                 began_at=self._at + self._load.warm_up + second,
                 done=sum(part.done for part in parts.values()),
@@ -190,9 +190,9 @@ class _Run:
                 largest=times.largest,
                 late=sum(part.late for part in parts.values()),
             )
-            self._series.append(told)
+            self._series.append(totals)
             if self._on_second is not None:
-                self._on_second(told)
+                self._on_second(totals)
 
     def result(self, addresses: tuple[str, ...]) -> Result:
         kinds = {}

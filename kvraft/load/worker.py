@@ -44,7 +44,7 @@ class _Process:
             load = Load.from_json(order.load)
             options = {name: Path(value) if name in FILES and value else value for name, value in order.options.items()}
             clients = LoadClients(
-                load, order.addresses, options, order.process, order.is_recorded, _named(order.connect)
+                load, order.addresses, options, order.process, order.is_recorded, _import_object(order.connect)
             )
         except (UsageError, TypeError) as error:
             self._writer.write(encode_frame(Failed(str(error))))
@@ -81,7 +81,7 @@ class _Process:
         self._writer.write(encode_frame(Ready()))
         return True
 
-    async def _drive(self, clients: LoadClients, at: float, told: asyncio.Future[Any]) -> None:
+    async def _drive(self, clients: LoadClients, at: float, stop: asyncio.Future[Any]) -> None:
         load = clients.load
         cpu_before = time.process_time()
         running: asyncio.Future[Any] = asyncio.ensure_future(clients.run(at))
@@ -89,13 +89,13 @@ class _Process:
         start = at + load.warm_up
         end = start + load.seconds
         second = -int(-(-load.warm_up // 1))
-        is_told = False
+        is_stopped = False
         while not running.done():
             pause = max(start + second + 1 + GATHER_SECONDS - time.monotonic(), 0.001)
-            waits = [running] if is_told else [running, told]
+            waits = [running] if is_stopped else [running, stop]
             await asyncio.wait(waits, timeout=pause, return_when=asyncio.FIRST_COMPLETED)
-            if told.done() and not is_told:
-                is_told, end = True, min(end, time.monotonic())
+            if stop.done() and not is_stopped:
+                is_stopped, end = True, min(end, time.monotonic())
                 await clients.stop()
             if not running.done() and time.monotonic() >= start + second + 1 + GATHER_SECONDS:
                 self._writer.write(encode_frame(clients.tally.take_second(second, clients.late)))
@@ -116,7 +116,7 @@ class _Process:
         return None if body is None else decode_frame(body)
 
 
-def _named(place: str) -> Any:
+def _import_object(place: str) -> Any:
     """Imports and returns the object that "module:name" names. Raises `UsageError` if there is none."""
     module, _, name = place.partition(":")
     try:

@@ -63,9 +63,9 @@ def contrast(failing: Sequence[Executed], passing: Sequence[Executed]) -> Contra
     counted = (
         Suspect(*key, sum(key in run for run in failed), sum(key in run for run in passed)) for key in failing[0]
     )
-    telling = [line for line in counted if line.failing * len(passing) > line.passing * len(failing)]
-    telling.sort(key=lambda line: (-line.failing / math.sqrt(line.failing + line.passing), line.outcome is None))
+    suspects = [line for line in counted if line.failing * len(passing) > line.passing * len(failing)]
+    suspects.sort(key=lambda line: (-line.failing / math.sqrt(line.failing + line.passing), line.outcome is None))
     best: dict[str, Suspect] = {}
-    for line in telling:
+    for line in suspects:
         best.setdefault(line.site, line)
     return Contrast(list(best.values())[:_MOST], len(failing), len(passing))

@@ -226,7 +226,7 @@ class Dialogue:
             talk.wait(0.002)
             order = [peer.number for peer in self._peers.starting_at(step.who)]
             asked = min(
-                (each.output.at for each in talk.calls if each.request and each.request.term == term), default=0
+                (call.output.at for call in talk.calls if call.request and call.request.term == term), default=0
             )
             for call in sorted(talk.calls, key=lambda call: order.index(call.output.peer)):
                 if call in talk.calls and call.request and call.request.term == term and not model.is_elected(term):

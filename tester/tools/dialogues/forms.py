@@ -54,7 +54,7 @@ class Form:
                 continue
             formulas = [(fact, offset) for fact in rows[0][1] for offset in (0, 1, -1)]
             form.formulas[name] = [
-                each for each in formulas if all(row[name] == _value(facts, *each) for row, facts in rows)
+                formula for formula in formulas if all(row[name] == _value(facts, *formula) for row, facts in rows)
             ]
         return form
 
@@ -67,7 +67,7 @@ class Form:
         """Builds a message from the `given` fields. Returns None if the other fields cannot be derived from `facts`."""
         fields = {**given, **self.constants}
         for name, formulas in self.formulas.items():
-            values = [_value(facts, *each) for each in formulas]
+            values = [_value(facts, *formula) for formula in formulas]
             if not values or values[0] is NotImplemented or values.count(values[0]) < len(values):
                 return None
             fields[name] = values[0]

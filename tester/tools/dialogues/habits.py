@@ -98,7 +98,7 @@ class Habits:
             return None
         if request.method == APPEND:
             numbered = enumerate(fields["entries"], request.previous + 1)
-            fields["entries"] = [self.requests[ENTRY].make(each._asdict(), {"index": at}) for at, each in numbered]
+            fields["entries"] = [self.requests[ENTRY].make(entry._asdict(), {"index": at}) for at, entry in numbered]
         return form.make(fields, facts_of(fields))
 
     def reply(self, method: str, outcome: Outcome, request: Facts, peer: Peer) -> Any:

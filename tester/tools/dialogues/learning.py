@@ -92,13 +92,13 @@ class _Learner:
         habits.leads = habits.stands and HEARTBEAT in habits.readable and not self._has_own_entries
         habits.saves = part >= "2C" and self._has_saved
         self._is_implemented(self._probe_stickiness)
-        self._list_the_rest()
+        self._list_other_omissions()
         return habits
 
     def _leave_out(self, what: str, why: str) -> None:
         self._habits.left_out.append(f"{what}: {why}")
 
-    def _list_the_rest(self) -> None:
+    def _list_other_omissions(self) -> None:
         habits = self._habits
         if not habits.stands:
             self._leave_out("its candidate and its leader", "a short run showed no election as in Figure 2")
@@ -122,7 +122,7 @@ class _Learner:
         if self._spins:  # every further run would take seconds
             return True
         with run_body(body, self._options, plan=Plan(most_events=_MOST_EVENTS)) as made:
-            self._has_saved |= any(type(event) is Saving for each in made.run.clusters for event in each.journal)
+            self._has_saved |= any(type(event) is Saving for cluster in made.run.clusters for event in cluster.journal)
             self._spins = made.error is not None and Verdict.of(made.error).breaks(NO_SPIN)
             return made.error is None or not Verdict.of(made.error).breaks(IS_IMPLEMENTED)
 
@@ -136,9 +136,9 @@ class _Learner:
         cluster.journal.subscribe(sent.append, [Sent])
 
         def leaders() -> list[int]:
-            recent = (each for each in sent[-20:] if each.at > (cluster.now - 0.1) * 1e9 and not each.reply_to)
-            return [int(each.source) for each in recent if each.method != VOTE and each.method in METHODS
-                    and cluster.is_reachable(each.source)]  # fmt: skip
+            recent = (event for event in sent[-20:] if event.at > (cluster.now - 0.1) * 1e9 and not event.reply_to)
+            return [int(event.source) for event in recent if event.method != VOTE and event.method in METHODS
+                    and cluster.is_reachable(event.source)]  # fmt: skip
 
         try:
             cluster.start_all()
@@ -189,7 +189,7 @@ class _Learner:
 
     def _read_request(self, kind: str, body: Any) -> None:
         fields = fields_of(body)
-        paper = {name: value for name, value in fields.items() if any(name in each for each in FIELDS.values())}
+        paper = {name: value for name, value in fields.items() if any(name in names for names in FIELDS.values())}
         self._requests[kind].append((body, facts_of(paper)))
         if kind != PRE_VOTE and any(type(value) is int and value < 0 for value in paper.values()):
             self._unreadable |= {kind} if kind == VOTE else {HEARTBEAT, APPEND, INSTALL}  # it uses another first index
@@ -220,13 +220,13 @@ class _Learner:
             return ""
         if kind == INSTALL and not habits.has_log:
             return "they need entries"
-        for each in (ENTRY, APPEND) if kind == APPEND else (kind,):
-            given = Entry._fields if each == ENTRY else FIELDS.get(each, FIELDS[APPEND])
-            form = Form.learn(self._requests[each], given)
+        for needed in (ENTRY, APPEND) if kind == APPEND else (kind,):
+            given = Entry._fields if needed == ENTRY else FIELDS.get(needed, FIELDS[APPEND])
+            form = Form.learn(self._requests[needed], given)
             if form is None or form.unexplained:
                 habits.readable -= {kind} & {VOTE, INSTALL}  # the request may be a pre-vote, or a chunk of a snapshot
                 return f"the test cannot fill in {listed(form.unexplained) if form else 'their fields'}"
-            habits.requests[each] = form
+            habits.requests[needed] = form
         return ""
 
     # -------------------------------------------------------------- replies
@@ -239,7 +239,7 @@ class _Learner:
         why = ""
         if kinds and not all(self._is_implemented(partial(self._probe, method, me, probed)) for me in (0, 1)):
             why = "it is not implemented yet"
-        elif probed and not any(fields_of(body).keys() >= {*given} for each in probed.values() for body, _ in each):
+        elif probed and not any(fields_of(body).keys() >= {*given} for group in probed.values() for body, _ in group):
             why = f"it is no @rpc that takes the paper's request and returns a reply with {listed(sorted({*given}))}"
         if why:
             self._leave_out(name, why)

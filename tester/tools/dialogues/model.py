@@ -113,7 +113,7 @@ class Model:
         if not self._habits.has_own_messages:
             self._saved_logs = {log for log in self._saved_logs if starts_with(log, prefix)} | self.logs
 
-    def _its_log(self) -> str:
+    def _log_text(self) -> str:
         ends = sorted(map(last_of, self.logs))
         return "its log ends at " + " or ".join(f"index {index} of term {term}" for term, index in ends)
 
@@ -168,7 +168,7 @@ class Model:
         self._votes[request.term] = request.sender
         term, index = last_of(request.log)
         if all((term, index) < last_of(log) for log in self.logs):
-            self.fail(UP_TO_DATE, f"votes for a log that ends at index {index} of term {term}; {self._its_log()}")
+            self.fail(UP_TO_DATE, f"votes for a log that ends at index {index} of term {term}; {self._log_text()}")
 
     def owes_vote(self, request: Request, reply: Facts) -> Rule | None:
         """Returns the rule that `reply` breaks by refusing a vote, or None if the vote was granted or may be refused.
@@ -186,12 +186,12 @@ class Model:
         fitting = [log for log in self.logs if request.fits(log)]
         if not fitting:
             entry = f"index {previous} of term {term_at(request.log, previous)}"
-            self.fail(CONSISTENCY_CHECK, f"accepts what follows {entry}, which it does not have; {self._its_log()}")
+            self.fail(CONSISTENCY_CHECK, f"accepts what follows {entry}, which it does not have; {self._log_text()}")
         ends = {end}
         if request.method == APPEND:
-            ends |= {each for each in self._ends_named(request, reply) if previous <= each < end}
-        logs = {request._replace(log=request.log[:each]).merged(log) for each in ends for log in fitting}
-        for early in sorted(self._refused, key=lambda each: each.previous):  # the server may have buffered them
+            ends |= {index for index in self._ends_named(request, reply) if previous <= index < end}
+        logs = {request._replace(log=request.log[:index]).merged(log) for index in ends for log in fitting}
+        for early in sorted(self._refused, key=lambda refused: refused.previous):  # the server may have buffered them
             logs |= {early.merged(log) for log in logs if early.term == request.term and early.fits(log)}
         if request.method == APPEND and end:
             self.due = max(self.due, min(request.commit, *ends))
@@ -254,7 +254,7 @@ class Model:
         for name, right in request.fields().items():
             if fields[name] != right:
                 sent, right = (
-                    short_repr(value_of(each) if name == "data" else each, 80) for each in (fields[name], right)
+                    short_repr(value_of(value) if name == "data" else value, 80) for value in (fields[name], right)
                 )
                 self.fail(SENDS_ITS_LOG, f"sends {name}={sent}, but by its log that is {right}")
         self._commits(request.commit, "announces")
@@ -267,7 +267,7 @@ class Model:
         logs = self.logs | {log for log, until in self._former_logs.items() if until >= term}
         offered = [log for log in logs if last_of(log) == offer]
         if not offered:
-            self.fail(OFFERS_ITS_LOG, f"asks for votes with index {offer[1]} of term {offer[0]}; {self._its_log()}")
+            self.fail(OFFERS_ITS_LOG, f"asks for votes with index {offer[1]} of term {offer[0]}; {self._log_text()}")
         self.candidacies[term], self.term = offered[0], max(self.term, term)
         self._taken_terms.add(term)
         if self._habits.has_own_messages or PRE_VOTE in self._habits.readable:
@@ -304,12 +304,12 @@ class Model:
         elif agrees:
             log, matches = self.candidacies[request.term], self._matches[request.term]
             matches[peer] = max(matches.get(peer, 0), len(request.log))
-            index = self._copied(request.term, self._majority - 1)
+            index = self._acked(request.term, self._majority - 1)
             if term_at(log, index) == request.term:  # §5.4.2
                 self.may_know(log[:index])
-            self.may_know(log[: self._copied(request.term, self._size - 1)])  # an entry on every server is safe too
+            self.may_know(log[: self._acked(request.term, self._size - 1)])  # an entry on every server is safe too
 
-    def _copied(self, term: int, copies: int) -> int:
+    def _acked(self, term: int, copies: int) -> int:
         """Returns the highest index that at least `copies` peers have acknowledged to the server in `term`."""
         return sorted([*self._matches[term].values(), *[0] * copies])[-copies]
 
@@ -318,7 +318,7 @@ class Model:
             known = f"only the entries up to index {len(self._committed)}" if self._committed else "no entry"
             self.fail(ON_A_MAJORITY, f"{verb} index {index} as committed, but it can know that of {known} (§5.4.2)")
         is_own = index > 0 and self._committed[index - 1].term == self.led == self.term
-        if is_own and index > self._copied(self.led, self._majority):  # the server has counted its own copy
+        if is_own and index > self._acked(self.led, self._majority):  # the server has counted its own copy
             self._has_saved(self._committed[:index])
 
     # -------------------------------------------------------------- the service

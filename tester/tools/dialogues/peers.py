@@ -90,7 +90,7 @@ class Peers:
         return winner
 
     def _has_led(self, term: int) -> bool:
-        return any(each.term == term for each in self.leaderships)
+        return any(leadership.term == term for leadership in self.leaderships)
 
     def _wins(self, candidate: Peer) -> bool:
         request, votes = Request(VOTE, candidate.term, candidate.number, candidate.log), 1

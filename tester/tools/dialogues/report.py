@@ -25,7 +25,7 @@ _MOST_ENTRIES = 6
 def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lists_omissions: bool = True) -> str:
     """Returns the report on a search: the checks that it skipped, and its finding, which is first shrunk."""
     effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
-    lines = [f"dialogues leave out {each}" for each in search.habits.left_out if lists_omissions]
+    lines = [f"dialogues leave out {note}" for note in search.habits.left_out if lists_omissions]
     if finding is None:
         result = f"no rule broken in {effort}"
         if not search.exchanges:

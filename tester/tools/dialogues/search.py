@@ -72,9 +72,9 @@ class Search:
 
     def find(self, seed: int, runs: int, seconds: float = math.inf) -> Finding | None:
         """Plays up to `runs` seeds from `seed` on, until `cpu_s` reaches `seconds`. Returns the first failure."""
-        for each in range(seed, seed + runs):
+        for number in range(seed, seed + runs):
             self.runs += 1
-            finding = self.play(each, draw_script(each))
+            finding = self.play(number, draw_script(number))
             if finding or self.cpu_s >= seconds or self.is_pointless or self._is_too_slow:
                 return finding
         return None

@@ -31,19 +31,19 @@ def never_ran(
     for project, hit in branches.items():
         coverage = replace(options, project=project, covers=True).coverage()
         # A server class may be defined in a test file. The tests in that file never run on a host, so skip them.
-        unreached = [each for each in coverage.never_ran(hit) if not each.function.startswith("test_")]
+        unreached = [span for span in coverage.never_ran(hit) if not span.function.startswith("test_")]
         for file in coverage.files:
             if any(probe in hit for probe in coverage.probes_in(file)):
-                own = (each for each in unreached if each.file == file)
-                lines = {line: each.function for each in own for line in range(each.first, each.last + 1)}
+                own = (span for span in unreached if span.file == file)
+                lines = {line: span.function for span in own for line in range(span.first, span.last + 1)}
                 missed[file] = {line: lines[line] for line in missed.get(file, lines) if line in lines}
     files = sorted(missed, key=lambda file: (_depth(file.partition("/")[0], parts), file))
-    return [each for file in files for each in _stretches(file, missed[file])]
+    return [span for file in files for span in _stretches(file, missed[file])]
 
 
 def _depth(package: str, parts: Collection[str]) -> float:
     """Returns the sort rank of `package`: 0 if it is a part's own package, 1 if that builds on it, and so on."""
-    return min((each[::-1].index(package) for each in map(packages_of, parts) if package in each), default=math.inf)
+    return min((stack[::-1].index(package) for stack in map(packages_of, parts) if package in stack), default=math.inf)
 
 
 def _stretches(file: str, lines: Mapping[int, str]) -> Iterator[Lines]:
@@ -57,8 +57,8 @@ def never_ran_lines(missed: list[Lines]) -> list[str]:
     if not missed:
         return ["every line has run, in the files that these tests use"]
     rows = []
-    for (file, function), group in itertools.groupby(missed, lambda each: (each.file, each.function)):
-        spans = (f"{each.first}-{each.last}" if each.last > each.first else str(each.first) for each in group)
+    for (file, function), group in itertools.groupby(missed, lambda span: (span.file, span.function)):
+        spans = (f"{span.first}-{span.last}" if span.last > span.first else str(span.first) for span in group)
         rows.append((f"{file}:{', '.join(spans)}", function))
     more = [f"    and lines of {len(rows) - _MOST_FUNCTIONS} more functions"] if len(rows) > _MOST_FUNCTIONS else []
     rows = rows[:_MOST_FUNCTIONS]

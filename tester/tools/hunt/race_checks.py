@@ -34,11 +34,11 @@ class RaceChecks:
         """Returns an earlier run of one of `targets` to repeat with the detector, or None if no repeat is due."""
         if self._credit < -_ADVANCE:
             return None
-        self._waiting = [each for each in self._waiting if each[0].target in targets and self._unseen(each[1])]
-        ready = [each for each in self._waiting if self._may_check(each[0])]
+        self._waiting = [run for run in self._waiting if run[0].target in targets and self._unseen(run[1])]
+        ready = [run for run in self._waiting if self._may_check(run[0])]
         if not ready:
             return None
-        trial, result = max(ready, key=lambda each: self._unseen(each[1]) / max(1, each[1].cost))
+        trial, result = max(ready, key=lambda run: self._unseen(run[1]) / max(1, run[1].cost))
         self._see(result)
         return self._checked(replace(trial, is_repeated=True))
 

@@ -47,7 +47,7 @@ class FoundRace:
     def includes(self, race: Race) -> bool:
         """Whether `race` is due to the same missing lock as the races of this group."""
         race = replace(race, host="")  # a host of the same name in another run is another host
-        return any(len(distinct([each, race])) == 1 for each in self.met.values())
+        return any(len(distinct([known, race])) == 1 for known in self.met.values())
 
 
 class Races:
@@ -61,14 +61,14 @@ class Races:
 
     def next(self, targets: Collection[Target]) -> Trial | None:
         """Returns the next aimed run of one of `targets`, or None if no aimed run is due."""
-        among = [each for each in self.found if any(target in targets for target in each.seeds)]
+        among = [group for group in self.found if any(target in targets for target in group.seeds)]
         if not among or self._credit <= 0:
             return None
-        found = min(among, key=lambda each: each.aimed)
-        target = min((each for each in found.seeds if each in targets), key=self._work.__getitem__)
+        found = min(among, key=lambda group: group.aimed)
+        target = min((test for test in found.seeds if test in targets), key=self._work.__getitem__)
         # The thread that holds the lock is stalled too, since the other thread may then see a half-done change.
-        accesses = [*(each.first for each in found.met.values()), found.race.first, found.race.second]
-        lines = [(each.file, each.line) for each in accesses]
+        accesses = [*(race.first for race in found.met.values()), found.race.first, found.race.second]
+        lines = [(access.file, access.line) for access in accesses]
         rounds, place = divmod(found.aimed, len(lines))
         found.aimed += 1
         self._credit -= USUAL_COST
@@ -84,10 +84,10 @@ class Races:
             self._credit += USUAL_COST - result.cost
             self._work[trial.target] += result.cost // (_STORM_SHARE if result.is_stormy else 1)
         elif self.found:
-            self._credit += result.cost // (_SHARE + min(each.aimed for each in self.found) // _EAGER_RUNS)
+            self._credit += result.cost // (_SHARE + min(group.aimed for group in self.found) // _EAGER_RUNS)
 
     def _add(self, race: Race, trial: Trial) -> None:
-        found = next((each for each in self.found if each.includes(race)), None)
+        found = next((group for group in self.found if group.includes(race)), None)
         if found is None:
             self.found.append(found := FoundRace(race, trial))
         found.met.setdefault(race.first.site, race)

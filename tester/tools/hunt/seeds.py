@@ -49,7 +49,7 @@ class Seeds:
     def __init__(self, targets: Sequence[Target], seed: int) -> None:
         self._seed = seed
         # Only a run shows whether a test is a storm. Until then its name is the best guess.
-        self._accounts = {each: _Account("storm" in each.name.rpartition("::")[2]) for each in _in_turns(targets)}
+        self._accounts = {target: _Account("storm" in target.name.rpartition("::")[2]) for target in _in_turns(targets)}
 
     def next(self) -> Trial | None:
         """Returns the next run, or None if no target is left."""
@@ -78,21 +78,23 @@ class Seeds:
         work: Counter[Target] = Counter()
         for target, account in self._accounts.items():
             work[account.lender or target] += account.cost
-        storms = [each for each, account in self._accounts.items() if account.is_stormy]
-        others = [each for each, account in self._accounts.items() if not account.is_stormy]
-        is_a_storms_turn = sum(work[each] for each in storms) <= _STORM_SHARE * sum(work[each] for each in others)
-        is_a_storms_turn |= not others or any(not self._accounts[each].runs for each in storms)
+        storms = [test for test, account in self._accounts.items() if account.is_stormy]
+        others = [test for test, account in self._accounts.items() if not account.is_stormy]
+        is_a_storms_turn = sum(work[test] for test in storms) <= _STORM_SHARE * sum(work[test] for test in others)
+        is_a_storms_turn |= not others or any(not self._accounts[test].runs for test in storms)
         return min(storms if storms and is_a_storms_turn else others, key=work.__getitem__)
 
     def _borrower(self, due: Target) -> Target | None:
         """Returns the test to which the storm `due` lends its turn, or None if `due` runs itself."""
         if not (due.part in _HEAD_START and self._accounts[due].is_stormy):
             return None
-        tests = {each: its for each, its in self._accounts.items() if each.part == due.part and not its.is_stormy}
+        tests = {
+            test: account for test, account in self._accounts.items() if test.part == due.part and not account.is_stormy
+        }
         allowed = _HEAD_START[due.part] + _EARLY_TEST_SHARE * self._accounts[due].cost
-        if sum(its.cost for its in tests.values()) >= allowed:
+        if sum(account.cost for account in tests.values()) >= allowed:
             return None
-        return next((each for each, its in tests.items() if not its.runs), None)
+        return next((test for test, account in tests.items() if not account.runs), None)
 
 
 def _in_turns(targets: Sequence[Target]) -> list[Target]:

@@ -54,10 +54,10 @@ class Suspects:
 
     def next(self, targets: Collection[Target]) -> Trial | None:
         """Returns the next aimed run of one of `targets`, or None if no aimed run is due."""
-        among = [each for each in self.found.values() if each.base.target in targets and not each.base.plan.calm]
+        among = [found for found in self.found.values() if found.base.target in targets and not found.base.plan.calm]
         if not among or self._credit <= 0:
             return None
-        suspect = min(among, key=lambda each: each.aimed)
+        suspect = min(among, key=lambda suspect: suspect.aimed)
         suspect.aimed += 1
         self._runs += 1
         self._credit -= USUAL_COST
@@ -79,4 +79,4 @@ class Suspects:
         if trial.is_aimed:
             self._credit += USUAL_COST - result.cost
         elif self.found:
-            self._credit += result.cost // (1 + min(each.aimed for each in self.found.values()) // _EAGER_RUNS)
+            self._credit += result.cost // (1 + min(suspect.aimed for suspect in self.found.values()) // _EAGER_RUNS)

@@ -94,7 +94,7 @@ class Trial:
                 branches=run.options.coverage().take() if run.clusters else frozenset(),
                 suspects=tuple(map(storable, (*run.breaches, *run.waived))),
                 placements=tuple(run.placements),
-                decisions={(each.stream, each.number): each.value for each in run.decisions},
+                decisions={(decision.stream, decision.number): decision.value for decision in run.decisions},
             )
 
 

@@ -122,7 +122,7 @@ def _play_failure(
         raise UsageError("a run on the real clock cannot be repeated; make it fail on the virtual clock")
     at = max(0, failure.virtual_seconds - _BEFORE_THE_VERDICT_S) if at is None else at
     code = run_pytest([
-        *(each for each in arguments if each != "--check-determinism"), "--servers", "threads",
+        *(word for word in arguments if word != "--check-determinism"), "--servers", "threads",
         *([] if solution is None else [f"--solution={solution}"]),
         "-p", "raftlab.plain_imports", "-p", "tester.plugin.play", "-p", "no:xdist",
         f"--play={at},{failure.journal_hash.count('+')},{port},{int(browser)}",

@@ -42,7 +42,7 @@ def text_of_test(name: str, opening: Mapping[str, Any], steps: Sequence[Step], v
         f"def {name}(play_cluster):",
         f"    # {' '.join(about.split())}",
         f"    story = {_call('play_cluster', (), opening)}",
-        *(f"    story.{each}" for each in (*steps, *[step("wait", 0.5)] * bool(verdict))),
+        *(f"    story.{call}" for call in (*steps, *[step("wait", 0.5)] * bool(verdict))),
     ]
     return "\n".join(lines) + "\n"
 
@@ -68,7 +68,7 @@ def save_test(folder: Path, title: str, opening: Mapping[str, Any], steps: Seque
 
 
 def _call(name: str, args: Sequence[Any], options: Mapping[str, Any]) -> str:
-    return f"{name}({', '.join([*map(_literal, args), *(f'{key}={_literal(each)}' for key, each in options.items())])})"
+    return f"{name}({', '.join([*map(_literal, args), *(f'{key}={_literal(arg)}' for key, arg in options.items())])})"
 
 
 def _literal(value: Any) -> str:

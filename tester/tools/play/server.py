@@ -93,12 +93,12 @@ class PlayServer:
 
     def _answer(self, order: _Order) -> bytes:
         try:
-            answer = self._obey(order)
+            answer = self._execute(order)
         except (UsageError, TypeError, ValueError) as error:  # bad arguments of a step raise the last two
             answer = {"error": str(error)}
         return json.dumps({**answer, "view": view_of(self._session)}, separators=(",", ":")).encode("ascii")
 
-    def _obey(self, order: _Order) -> dict[str, Any]:
+    def _execute(self, order: _Order) -> dict[str, Any]:
         session = self._session
         match order.do:
             case "act" if order.step is not None:
@@ -126,7 +126,7 @@ class PlayServer:
         session = self._session
         if session.opening.arguments is None:
             raise UsageError("a story inside a test of your own cannot be saved; copy its steps from the list")
-        steps, verdict = [each for _, each in session.steps], str(session.verdict or "")
+        steps, verdict = [step for _, step in session.steps], str(session.verdict or "")
         path = relative(save_test(self._folder, name, session.opening.arguments, steps, verdict))
         solution = session.run.options.solution
         elsewhere = [] if solution is None or relative(solution) == "." else [f"--solution={relative(solution)}"]

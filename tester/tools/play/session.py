@@ -50,7 +50,7 @@ class Opening:
 
 
 def new_cluster(title: str, seed: int, servers: int, *, store: bool = False, snapshots: int = 0) -> Opening:
-    options: dict[str, Any] = {name: each for name, each in (("store", store), ("snapshots", snapshots)) if each}
+    options: dict[str, Any] = {name: value for name, value in (("store", store), ("snapshots", snapshots)) if value}
     arguments = {"servers": servers, **options, "seed": seed}
     return Opening(title, lambda run: contextlib.nullcontext(new_story(run, servers, **options)), arguments)
 
@@ -75,7 +75,7 @@ class Session:
     def start(self, opening: Opening, ahead: Iterable[Step] = ()) -> None:
         """Begins a new story, and takes the steps in `ahead` up to the first caption."""
         self.opening = opening
-        self._retell([], 0)
+        self._replay([], 0)
         self.ahead = deque(ahead)
         if self.ahead:
             self.go_to_caption()
@@ -135,15 +135,15 @@ class Session:
 
     def go_to_event(self) -> None:
         """Lets time pass until a message is sent or arrives, or something is applied."""
-        before, end = self._deeds, self.now + _LONGEST_STEP_S * 1e9
-        while self._deeds == before and self.now < end and self.advance(0.001):
+        before, end = self._visible_events, self.now + _LONGEST_STEP_S * 1e9
+        while self._visible_events == before and self.now < end and self.advance(0.001):
             pass
 
     def _finish_cut_step(self) -> None:
         """Completes a step that going back has cut short. A step cannot be resumed, so this replays the story."""
         if self._cut is not None:
             ahead = self.ahead
-            self._retell([*(each for _, each in self.steps[:-1]), self._cut], self.now)
+            self._replay([*(taken for _, taken in self.steps[:-1]), self._cut], self.now)
             self.ahead += ahead
 
     def _take(self, taken: Step) -> None:
@@ -171,8 +171,8 @@ class Session:
         if self._cut is not None:
             self.steps[-1] = self.steps[-1][0], self._cut
         cut = self._cut if at == self.now else None
-        kept = [each for began, each in self.steps if began < at]
-        later = [each for _, each in self.steps[len(kept) :]]
+        kept = [past for began, past in self.steps if began < at]
+        later = [past for _, past in self.steps[len(kept) :]]
         ends = [*(began for began, _ in self.steps[1:]), self.now]
         if kept and (cut or ends[len(kept) - 1] > at):
             last, taken = kept.pop(), at - self.steps[len(kept)][0]
@@ -183,21 +183,21 @@ class Session:
                 kept.append(step(last.name, *last.args, within=round(taken / 1e9, 4)))
                 cut = last
         ahead = [*later, *self.ahead]
-        self._retell(kept, at)
+        self._replay(kept, at)
         self.ahead, self._cut = deque(ahead), cut
 
     def skip_to(self, seconds: float) -> None:
         """Restarts the story without its steps, and waits until the time `seconds`."""
-        self._retell([step("wait", round(seconds, 4))], round(seconds * 1e9))
+        self._replay([step("wait", round(seconds, 4))], round(seconds * 1e9))
 
     def reload(self) -> None:
         """Reads the code under test again, and repeats the steps."""
         forget_compiled_code()
         ahead, cut = self.ahead, self._cut
-        self._retell([each for _, each in self.steps], self.now)
+        self._replay([taken for _, taken in self.steps], self.now)
         self.ahead, self._cut = self.ahead + ahead, None if self.verdict else cut
 
-    def _retell(self, steps: list[Step], until: int) -> None:
+    def _replay(self, steps: list[Step], until: int) -> None:
         self._open.close()
         stretch = Stretch(self.opening.cluster, max(0, until - _RECORDED_NS))
         self.run.discard()
@@ -206,7 +206,7 @@ class Session:
         """The steps taken so far, each after the time in ns at which it began."""
         self.verdict = self._cut = None
         self.story = self._open.enter_context(self.opening.begin(self.run))
-        self.reader, self._deeds = Reader(), 0
+        self.reader, self._visible_events = Reader(), 0
         journal = self.story.cluster.journal
         for event in journal:
             self._read(event)
@@ -219,7 +219,7 @@ class Session:
         if self.reader.unpruned >= 2 * SHOWN_EVENTS:
             self.reader.prune(SHOWN_EVENTS, event.at)
         self.reader.take(event)
-        self._deeds += type(event) not in (Annotated, Printed, Saved, Saving)
+        self._visible_events += type(event) not in (Annotated, Printed, Saved, Saving)
 
 
 def _wait(ns: int) -> Step:

@@ -210,7 +210,7 @@ class Story:
 
     def partition(self, *sides: Sequence[Host]) -> None:
         """Splits the network so that servers reach only their own side. Servers not in `sides` form one more side."""
-        named = [[self._name(each) for each in side] for side in sides]
+        named = [[self._name(server) for server in side] for side in sides]
         rest = [name for name in self.cluster.names if not any(name in side for side in named)]
         self._take_over()
         self.cluster.network.partition(*filter(None, (*named, rest)))
@@ -245,7 +245,7 @@ class Story:
 
     def _with_flight(self, act: Callable[[Flight], None], kind: str, source: Host, to: Host, nth: int) -> None:
         ends = str(source), str(to)
-        alike = [each for each in self.in_flight.all() if each.ends == ends and kind_of(each) == kind]
+        alike = [flight for flight in self.in_flight.all() if flight.ends == ends and kind_of(flight) == kind]
         if not 0 <= nth < len(alike):
             return self._leave_out(f"no {kind} is in flight from {host_title(ends[0])} to {host_title(ends[1])}")
         self._take_over()

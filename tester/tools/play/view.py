@@ -49,7 +49,7 @@ def view_of(session: Session) -> dict[str, Any]:
         "caption": story.caption,
         "has_slow_timers": story.has_slow_timers,
         "ahead": len(session.ahead),
-        "steps": [str(each) for _, each in session.steps[-100:]],
+        "steps": [str(step) for _, step in session.steps[-100:]],
         "work": "store" if isinstance(cluster, WithClerks) else "raft" if isinstance(cluster, RaftCluster) else "",
         "servers": [_server(session, name, reading) for name in cluster.names],
         "flights": _flights(session, reading),
@@ -72,7 +72,7 @@ def _server(session: Session, name: str, reading: Reading) -> dict[str, Any]:
 
 def _flights(session: Session, reading: Reading) -> list[dict[str, Any]]:
     in_flight, seen, found = session.story.in_flight, Counter[tuple[str, ...]](), []
-    held = {each.sequence for each in in_flight.held}
+    held = {flight.sequence for flight in in_flight.held}
     for flight in in_flight.all()[:_MOST_FLIGHTS]:
         (source, target), kind, message = flight.ends, kind_of(flight), reading.messages.get(flight.message)
         request = reading.messages.get(flight.rpc.message) if flight.is_reply else None
@@ -102,6 +102,6 @@ def _recent(recording: Recording, reading: Reading) -> Recording:
         if change.origin.at < reading.begin:
             older.pop(key := (change.origin.host, change.field), None)
             older[key] = change
-    recording.changes[:] = [*older.values(), *(each for each in recording.changes if each.origin.at >= reading.begin)]
-    recording.origins = {order: each for order, each in recording.origins.items() if order > reading.left_out}
+    recording.changes[:] = [*older.values(), *(new for new in recording.changes if new.origin.at >= reading.begin)]
+    recording.origins = {order: origin for order, origin in recording.origins.items() if order > reading.left_out}
     return recording

@@ -23,12 +23,12 @@ from tester.judge.trace.message_text import words
 from tester.judge.trace.packet_text import packet_text
 from tester.judge.trace.payload_decoding import value_of
 
-__all__ = ["Told", "both_in_words", "print_incarnation"]
+__all__ = ["Result", "both_in_words", "print_incarnation"]
 
 _STYLES = {"in": "cyan", "out": "green", "own": "bold", "life": "bold yellow", "fault": "bold red", "": ""}
 
 
-class Told(NamedTuple):
+class Result(NamedTuple):
     """The result of replaying one server."""
 
     steps: int
@@ -43,13 +43,13 @@ class _Line(NamedTuple):
     text: str
 
 
-def print_incarnation(console: Console, inbox: Inbox, lived: Iterator[Lived], *, is_bounded: bool = False) -> Told:
+def print_incarnation(console: Console, inbox: Inbox, lived: Iterator[Lived], *, is_bounded: bool = False) -> Result:
     """Prints each step of the server as it is replayed. Returns the counts, and any difference from the recording.
 
     Args:
         is_bounded: whether to shorten long output for a terminal, by clipping lines and omitting the middle.
     """
-    teller = _Teller(inbox.head.host)
+    describer = _Describer(inbox.head.host)
     steps = messages = 0
     difference = None
     shown = Excerpt[_Line](
@@ -57,18 +57,18 @@ def print_incarnation(console: Console, inbox: Inbox, lived: Iterator[Lived], *,
         lambda count: console.print(f"… {count:,} lines are left out: | less shows all"),
         is_bounded=is_bounded,
     )
-    for each in lived:
-        lines = list(teller.lines_of(each))
-        if each.difference is not None:  # the caller reports the difference
-            lines = [line for line in lines if line.at <= each.difference.at]
+    for step in lived:
+        lines = list(describer.lines_of(step))
+        if step.difference is not None:  # the caller reports the difference
+            lines = [line for line in lines if line.at <= step.difference.at]
         for line in lines:
             shown.add(line)
-        if isinstance(each.record, Stepped):
+        if isinstance(step.record, Stepped):
             steps += 1
-            messages += sum(isinstance(effect, frames.Call | frames.Answer) for effect in each.effects)
-        difference = each.difference
+            messages += sum(isinstance(effect, frames.Call | frames.Answer) for effect in step.effects)
+        difference = step.difference
     shown.close()
-    return Told(steps, messages, difference)
+    return Result(steps, messages, difference)
 
 
 def _print_line(console: Console, line: _Line, *, is_bounded: bool) -> None:
@@ -76,7 +76,7 @@ def _print_line(console: Console, line: _Line, *, is_bounded: bool) -> None:
     console.print(Text(f"{line.at / 1e9:11.6f}  "), text, sep="", soft_wrap=True)
 
 
-class _Teller:
+class _Describer:
     """Describes a server's inputs and effects as lines of text. It remembers calls, so it can name them in replies."""
 
     def __init__(self, host: str) -> None:
@@ -93,25 +93,25 @@ class _Teller:
             yield _Line(record.at, "life", f"{self._title} is gone, incarnation {record.incarnation}")
             return
         for item in record.inbox:
-            kind, text = self._came(record.incarnation, item)
+            kind, text = self._input_text(record.incarnation, item)
             yield _Line(record.now, kind, text)
         for effect in lived.effects:
             kind, text = self.effect_text(record.incarnation, effect)
             if text:
                 yield _Line(effect.at, kind, text)
 
-    def _came(self, incarnation: int, item: frames.InboxItem) -> tuple[str, str]:
+    def _input_text(self, incarnation: int, item: frames.InboxItem) -> tuple[str, str]:
         if isinstance(item, frames.Boot):
             size = f"{len(item.raft_state)} bytes of state and {len(item.snapshot)} of snapshot"
             disk = size if item.raft_state or item.snapshot else "nothing"
             return "life", f"{self._title} starts, incarnation {incarnation}, with {disk} on its disk"
         if isinstance(item, frames.Request):
             self._requests[incarnation, item.call] = item.method
-            return "in", f"<- {item.method} {_said(item.payload)}"
+            return "in", f"<- {item.method} {_text(item.payload)}"
         if isinstance(item, frames.Reply):
             target, method = self._calls.pop((incarnation, item.call), ("?", "?"))
-            what = item.error or (_said(item.payload) if item.payload is not None else "nothing comes back")
-            return "in", f"<- {target} to {method}: {what}"
+            reply = item.error or (_text(item.payload) if item.payload is not None else "nothing comes back")
+            return "in", f"<- {target} to {method}: {reply}"
         if isinstance(item, frames.Control):
             self._controls[incarnation, item.control] = item.name
             given = value_of(item.payload) or ()
@@ -128,15 +128,15 @@ class _Teller:
         """Returns the style (a key of `_STYLES`) and the text for `effect`. The text is "" if it is not shown."""
         if isinstance(effect, frames.Call):
             self._calls[incarnation, effect.call] = (effect.target, effect.method)
-            return "out", f"-> {effect.target} {effect.method} {_said(effect.payload)}"
+            return "out", f"-> {effect.target} {effect.method} {_text(effect.payload)}"
         if isinstance(effect, frames.Packet):
             return "out", f"-> {effect.peer or 'localhost'} {packet_text(effect.kind, effect.port, effect.data)}"
         if isinstance(effect, frames.Answer):
             method = self._requests.pop((incarnation, effect.call), "?")
-            said = effect.error or (_said(effect.payload) if effect.payload is not None else "its handler died")
-            return "out", f"-> answers {method}: {said}"
+            answer = effect.error or (_text(effect.payload) if effect.payload is not None else "its handler died")
+            return "out", f"-> answers {method}: {answer}"
         if isinstance(effect, frames.ControlResult):
-            return "out", f"-> {self._controls.pop((incarnation, effect.control), '?')} gives {_said(effect.payload)}"
+            return "out", f"-> {self._controls.pop((incarnation, effect.control), '?')} gives {_text(effect.payload)}"
         if isinstance(effect, frames.Save):
             snapshot = "" if effect.snapshot is None else f" and a snapshot of {size_of(effect.snapshot)}"
             return "", f"saves {size_of(effect.raft_state)} bytes{snapshot}, number {effect.number}"
@@ -145,7 +145,7 @@ class _Teller:
         if isinstance(effect, frames.DiskChange):
             return "", in_words(effect)
         if isinstance(effect, frames.Apply):
-            return "", f"applies {_said(effect.payload)}"
+            return "", f"applies {_text(effect.payload)}"
         if isinstance(effect, frames.Output):
             return "own", f"| {effect.text}"
         if isinstance(effect, frames.Annotation):
@@ -169,12 +169,12 @@ def _in_words(host: str, action: frames.Effect | Step | None, *, whole: bool) ->
     if isinstance(action, Step):
         wake = "when something comes" if action.wake is None else f"at {action.wake / 1e9:.9f} s"
         return f"its clock is at {action.clock / 1e9:.9f} s after this step, and it goes on {wake}"
-    text = _Teller(host).effect_text(0, action)[1]
+    text = _Describer(host).effect_text(0, action)[1]
     if whole:
         contents = [getattr(action, name, None) for name in ("raft_state", "snapshot", "payload")]
-        text += "".join(f": {value_of(each) or each!r}" for each in contents if each)
+        text += "".join(f": {value_of(data) or data!r}" for data in contents if data)
     return f"{action.at / 1e9:.9f} s  {text}"
 
 
-def _said(payload: bytes) -> str:
+def _text(payload: bytes) -> str:
     return words(value_of(payload))

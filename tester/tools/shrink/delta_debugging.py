@@ -78,7 +78,7 @@ def parse_budget(text: str) -> Budget:
     return Budget(seconds=float(match[1]) * (60 if match[2] == "m" else 1))
 
 
-class _Spent(Exception):
+class _BudgetSpent(Exception):
     """The budget is used up."""
 
 
@@ -121,7 +121,7 @@ class Shrinker(Generic[T]):
         self._budget = budget or Budget()
         self._samples = int(min(_SAMPLES, expected_tries / 10 / len(_SHARES)))
         self._on_try = on_try
-        self._chance = random.Random(0)
+        self._random = random.Random(0)
         """Draws the samples. Its seed is fixed, so that the search is deterministic."""
         self._tried: set[frozenset[T]] = {frozenset(items)}
         self._deadline = self._budget.clock() + self._budget.seconds
@@ -131,7 +131,7 @@ class Shrinker(Generic[T]):
         try:
             self._search()
             self.is_complete = True
-        except _Spent:
+        except _BudgetSpent:
             pass
         return self.kept
 
@@ -175,7 +175,7 @@ class Shrinker(Generic[T]):
                 break
             share = shares.pop(0)
             for _ in range(samples):
-                gone = {item for item in largest if self._chance.randrange(share)}
+                gone = {item for item in largest if self._random.randrange(share)}
                 if self._keep_only([item for item in self.kept if item not in gone]):
                     progress = True
                     shares = list(_SHARES)
@@ -217,7 +217,7 @@ class Shrinker(Generic[T]):
         if candidate in self._tried:
             return False
         if self.runs >= self._budget.runs or self._budget.clock() >= self._deadline:
-            raise _Spent
+            raise _BudgetSpent
         self._tried.add(candidate)
         self.runs += 1
         same = self._is_same_failure(candidate)

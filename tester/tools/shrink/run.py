@@ -100,7 +100,7 @@ def shrink_run(
     shrinker = Shrinker(
         search.optional,
         search.is_same_failure,
-        levels=(_family, _kind, _place, search.slice_of),
+        levels=(_is_event, _kind, _place, search.slice_of),
         in_effect=search.in_effect,
         budget=dataclasses.replace(budget, seconds=max(1e-9, search.deadline - budget.clock())),
         expected_tries=search.expected_tries,
@@ -138,7 +138,7 @@ class _Search:
         if isinstance(error, interrupts.TookTooLong):
             raise CannotShrink("it was stopped at its time limit, and each try could take as long")
         self._attempt = attempt
-        self._patience: float | None = None
+        self._timeout_s: float | None = None
         """The time limit of one try, in seconds, or None for no limit."""
         self._clock = budget.clock
         self.expected_tries = math.inf
@@ -159,7 +159,7 @@ class _Search:
         self._values = _values(self.before)
         factor, more = (_STORM_SLACK, _STORM_SLACK_S) if run.is_stormy else (_SLACK, _SLACK_S)
         self._longest_s = math.inf if isinstance(error, RunLimitExceeded) else factor * longest_s + more
-        allowed = self._what_may_go(error)
+        allowed = self._may_leave_out(error)
         self.optional = [key for key in self._values if allowed(key)]
         self.fixed = [key for key in self._values if not allowed(key)]
         self._order = {key: place for place, key in enumerate(self.optional)}
@@ -170,7 +170,7 @@ class _Search:
             raise CannotShrink("what was recorded of the run does not make it fail again")
         if math.isfinite(budget.seconds):
             twice = budget.clock() - began
-            self._patience = _SLACK_S + _SLACK * twice
+            self._timeout_s = _SLACK_S + _SLACK * twice
             self.expected_tries = 2 * budget.seconds / max(twice, 1e-3)
             self.deadline -= twice / 2  # for the replay at the end
 
@@ -194,7 +194,7 @@ class _Search:
 
     def replay(self, kept: list[Key]) -> BaseException:
         """Repeats the run with the decisions in `kept`, stores that run in the attempt, and returns its error."""
-        self._patience = None
+        self._timeout_s = None
         for decisions in (frozenset(kept), self._last):  # a decision that seemed to have no effect may be needed
             made = self._execute(self._plan(decisions), self._options)
             if made.error is not None and failure_kind(made.error) == self._wanted:
@@ -203,19 +203,19 @@ class _Search:
             made.run.discard()
         raise CannotShrink("the shrunk run does not fail again")
 
-    def _what_may_go(self, error: BaseException) -> Callable[[Key], bool]:
+    def _may_leave_out(self, error: BaseException) -> Callable[[Key], bool]:
         """Returns a predicate for whether a decision may be left out. The module's docstring gives the rules."""
         if isinstance(error, InvariantViolation | CodeFault) or self._attempt.run.is_stormy:
             return lambda key: True
         # Skip the frame of `Clerk.demand`, which only raises a failure that its caller has found.
-        innermost = [each for each in traceback.extract_tb(error.__traceback__) if each.name != "demand"][-1]
+        innermost = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.name != "demand"][-1]
         if innermost.filename.startswith(_HARNESS) and innermost.name != "no_leader":
             return lambda key: _kind(key) not in COMMANDS
         solution = self._options.solution
         if solution is not None and solution.resolve() != reference_root().resolve():
             self._reference = dataclasses.replace(self._options, solution=None)
             return lambda key: True
-        return lambda key: not _family(key)
+        return lambda key: not _is_event(key)
 
     def _plan(self, kept: frozenset[Key]) -> Plan:
         wanted = kept.union(self.fixed)
@@ -234,9 +234,9 @@ class _Search:
 
     def _limited(self, run: Run) -> contextlib.AbstractContextManager[None]:
         """Returns a context manager that ends `run` at the time limit of one try, or at the end of the budget."""
-        if self._patience is None:
+        if self._timeout_s is None:
             return contextlib.nullcontext()
-        seconds = min(self._patience, self.deadline - self._clock())
+        seconds = min(self._timeout_s, self.deadline - self._clock())
         return interrupts.ended_after(run, seconds, _TooSlow("it took too long to be tried"), clock=self._clock)
 
 
@@ -244,7 +244,7 @@ def _values(decisions: list[Decision]) -> dict[Key, int]:
     return {(decision.stream, decision.number): decision.value for decision in decisions}
 
 
-def _family(key: Key) -> bool:
+def _is_event(key: Key) -> bool:
     """Whether the decision is an event, such as a fault or a command, and not a random disturbance."""
     return origin_of(key[0]).family == "event"
 
