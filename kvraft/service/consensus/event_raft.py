@@ -149,9 +149,9 @@ class EventRaft(ProductionRaft):
         self._sequences = count(1)
         self._flush_is_due = False
         self._flush_timer: asyncio.TimerHandle | None = None
-        self._meet_members_locked()
+        self._update_peers_locked()
 
-    def _meet_members_locked(self) -> None:
+    def _update_peers_locked(self) -> None:
         self._make_room_locked(len(self.membership.addresses))
         # The other members, learners included.
         self.others = [peer for peer in self.membership.members if peer != self.me]
@@ -222,7 +222,7 @@ class EventRaft(ProductionRaft):
         first, entries = log.take_unsaved()
         self._follow_log_locked()
         if self.membership is not before:
-            self._meet_members_locked()
+            self._update_peers_locked()
             self.reads.check_locked()  # fewer answers may be a majority now
             self.loop.call_soon(self.service.members_changed)
         base = None if snapshot is None or self.memberships.base == self.founding else self.memberships.base
@@ -267,7 +267,7 @@ class EventRaft(ProductionRaft):
         if led or entered:
             self.catch_up = None
             self.leadership.lost(by_me=led)
-            self.loop.call_soon(self._tell_role)
+            self.loop.call_soon(self._report_role)
 
     def _become_candidate_locked(self) -> None:
         if self.is_sick:  # it became sick after it asked for pre-votes
@@ -276,7 +276,7 @@ class EventRaft(ProductionRaft):
         # Scheduled before the base class acts, which in a cluster of one wins the election at once.
         self.loop.call_soon(self.listeners.tell, "election_started", self.current_term + 1)
         super()._become_candidate_locked()
-        self.loop.call_soon(self._tell_role)
+        self.loop.call_soon(self._report_role)
 
     def _become_leader_locked(self) -> None:
         for progress in self.progress_of:
@@ -285,9 +285,9 @@ class EventRaft(ProductionRaft):
         self.leadership.won(self.me, self.current_term, self.leader_heard_at)
         super()._become_leader_locked()
         self._reset_election_timer_locked()  # a candidate's deadline may be far off
-        self.loop.call_soon(self._tell_role)
+        self.loop.call_soon(self._report_role)
 
-    def _tell_role(self) -> None:
+    def _report_role(self) -> None:
         if self.role is not Role.LEADER:
             self.reads.fail()
         self.service.role_changed()
@@ -306,7 +306,7 @@ class EventRaft(ProductionRaft):
                 self._reset_election_timer_locked()
             else:
                 self._election_timeout_locked()
-        self.loop.call_soon(self._tell_role)
+        self.loop.call_soon(self._report_role)
 
     # -------------------------------------------------------------- giving up the lead
 
@@ -485,8 +485,8 @@ class EventRaft(ProductionRaft):
                     self.loop.call_soon(self.transport.reset, peer)
                 while self._talks_to_locked(peer) and (request := self._due_locked(peer, now)) is not None:
                     self._dispatch_locked(peer, request, now)
-        if talks := [self.next_send[peer] for peer in connected if self._talks_to_locked(peer)]:
-            self._flush_timer = self.loop.call_later(max(min(talks) - now, 0.001), self._flush)
+        if times := [self.next_send[peer] for peer in connected if self._talks_to_locked(peer)]:
+            self._flush_timer = self.loop.call_later(max(min(times) - now, 0.001), self._flush)
 
     def _due_locked(self, peer: int, now: float) -> Any:
         """Returns the request that is due to be sent to `peer` now, or None."""

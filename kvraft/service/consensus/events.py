@@ -125,15 +125,15 @@ class Listeners:
     def __init__(self, listeners: Iterable[Listener] = ()) -> None:
         self._listeners = list(listeners)
         # A cache of the methods to call for each event.
-        self._hear: dict[str, list[Callable[..., None]]] = {}
+        self._methods: dict[str, list[Callable[..., None]]] = {}
 
     def append(self, listener: Listener) -> None:
         self._listeners.append(listener)
-        self._hear = {}
+        self._methods = {}
 
     def remove(self, listener: Listener) -> None:
         self._listeners.remove(listener)
-        self._hear = {}
+        self._methods = {}
 
     def __iter__(self) -> Iterator[Listener]:
         return iter(self._listeners)
@@ -143,9 +143,9 @@ class Listeners:
 
     def hear(self, event: str) -> list[Callable[..., None]]:
         """Returns the listeners' methods for `event`. If there are none, the caller need not compute the arguments."""
-        methods = self._hear.get(event)
+        methods = self._methods.get(event)
         if methods is None:
-            methods = self._hear[event] = self._that_hear(event)
+            methods = self._methods[event] = self._find_methods(event)
         return methods
 
     def tell(self, event: str, *arguments: Any) -> None:
@@ -156,7 +156,7 @@ class Listeners:
             except Exception:
                 log.exception("a listener failed at %s", event)
 
-    def _that_hear(self, event: str) -> list[Callable[..., None]]:
-        silent = getattr(Listener, event)
+    def _find_methods(self, event: str) -> list[Callable[..., None]]:
+        no_op = getattr(Listener, event)
         methods = [getattr(listener, event) for listener in self._listeners if hasattr(listener, event)]
-        return [method for method in methods if getattr(method, "__func__", None) is not silent]
+        return [method for method in methods if getattr(method, "__func__", None) is not no_op]

@@ -48,7 +48,7 @@ class Progress:
 
     def __init__(self, silence: float, now: float) -> None:
         # The initial timeout for a reply, and the current one, which doubles after each timeout.
-        self._silence = self._patience = silence
+        self._silence = self._timeout = silence
         # When the latest request, and the latest snapshot, was sent to the peer.
         self.asked_at = self.snapshot_sent_at = 0.0
         self.begin_term(now)
@@ -94,7 +94,7 @@ class Progress:
             self.answered_at, request = now, flight.request
             # Only a fast append with entries resets the timeout: a heartbeat is fast even on a slow link.
             if now - flight.sent_at < self._silence and isinstance(request, AppendEntriesArgs) and request.entries:
-                self._patience = self._silence
+                self._timeout = self._silence
         return flight
 
     def matched(self) -> None:
@@ -109,7 +109,7 @@ class Progress:
 
     def gives_up(self, now: float) -> bool:
         """Returns whether the peer's replies have timed out. If so, restarts the timeout at twice its length."""
-        if not self.flights or now - self.answered_at <= self._patience:
+        if not self.flights or now - self.answered_at <= self._timeout:
             return False
-        self.answered_at, self._patience = now, min(2 * self._patience, LONGEST_SILENCE)
+        self.answered_at, self._timeout = now, min(2 * self._timeout, LONGEST_SILENCE)
         return True

@@ -74,7 +74,7 @@ class ReadRounds:
         if raft.role is not Role.LEADER or raft.killed or raft.transfer_target is not None:
             self._loop.call_soon(self.fail)
         elif self._may_read():
-            timer = self._loop.call_later(ROUND_PATIENCE, self._widen)
+            timer = self._loop.call_later(ROUND_PATIENCE, self._ask_others)
             self.round = Round(time.monotonic(), raft.current_term, raft.commit_index, self.waiting, timer)
             self.waiting = []
             # Only as many servers as are needed are asked at first: those that answered last.
@@ -108,7 +108,7 @@ class ReadRounds:
         for callback in reads:
             callback(None)
 
-    def _widen(self) -> None:
+    def _ask_others(self) -> None:
         """Extends a slow round to all connected servers that have not been asked since it began."""
         raft = self._raft
         with raft.mu:

@@ -67,11 +67,11 @@ class Admission:
     def _client_refusal(self, context: Any) -> Refusal | None:
         if self._token is None:
             return None
-        shown = dict(context.invocation_metadata() or ()).get("authorization", "")
-        shown = shown if isinstance(shown, bytes) else str(shown).encode()
-        if hmac.compare_digest(shown, self._token):
+        token = dict(context.invocation_metadata() or ()).get("authorization", "")
+        token = token if isinstance(token, bytes) else str(token).encode()
+        if hmac.compare_digest(token, self._token):
             return None
-        if not shown:
+        if not token:
             return (
                 grpc.StatusCode.UNAUTHENTICATED,
                 "a token is needed: metadata authorization: Bearer TOKEN (--token-file)",
@@ -91,23 +91,23 @@ class Admission:
         refusal = self._client_refusal(context) or self._certificate_refusal(context)
         if refusal is not None:
             return refusal
-        shown = dict(context.invocation_metadata() or ())
-        sender, to = str(shown.get("from", "")), str(shown.get("to", ""))
+        metadata = dict(context.invocation_metadata() or ())
+        sender, to = str(metadata.get("from", "")), str(metadata.get("to", ""))
         # A node that was added may be the leader before this node has heard of it (thesis §4.1).
-        is_possible = sender.isdigit() and (int(sender) >= settings.founding_size) == ("joined" in shown)
+        is_possible = sender.isdigit() and (int(sender) >= settings.founding_size) == ("joined" in metadata)
         predecessors = [str(node) for node in range(settings.id) if settings.peers[node] == settings.peers[settings.id]]
-        if shown.get("cluster") != settings.cluster:
-            problem = f"this is a node of cluster {settings.cluster!r}, not of {shown.get('cluster')!r}"
-        elif shown.get("nodes") != str(settings.founding_size):
-            problem = f"this cluster has {settings.founding_size} nodes, the caller's {shown.get('nodes')} (--peers)"
-        elif shown.get("election") != settings.timing.text:
-            timeouts = f"{settings.timing.text} s, the caller's {shown.get('election')}"
+        if metadata.get("cluster") != settings.cluster:
+            problem = f"this is a node of cluster {settings.cluster!r}, not of {metadata.get('cluster')!r}"
+        elif metadata.get("nodes") != str(settings.founding_size):
+            problem = f"this cluster has {settings.founding_size} nodes, the caller's {metadata.get('nodes')} (--peers)"
+        elif metadata.get("election") != settings.timing.text:
+            timeouts = f"{settings.timing.text} s, the caller's {metadata.get('election')}"
             problem = f"node {settings.id}'s election timeout is {timeouts} (--election)"
         elif to != str(settings.id) and to not in predecessors:
             problem = f"this is node {settings.id}, not {to}: the caller's list of peers differs, or --id is wrong"
         elif not node.is_started:
             return _NOT_STARTED
-        elif is_possible and node.seen.knows_otherwise(int(sender), shown.get("directory")):
+        elif is_possible and node.seen.knows_otherwise(int(sender), metadata.get("directory")):
             problem = lost_its_directory(int(sender))
             context.set_trailing_metadata((("lost-says", node.seen.record.directory),))
         elif is_possible and node.members.committed.has_removed(int(sender)):
@@ -116,10 +116,10 @@ class Admission:
             return grpc.StatusCode.UNAVAILABLE, f"node {settings.id} has replaced node {to}"
         elif not is_possible or int(sender) == settings.id:
             problem = f"node {sender!r} is no peer of node {settings.id} in a cluster of {settings.founding_size}"
-        elif self.is_twin(int(sender), shown.get("run")):
+        elif self.is_twin(int(sender), metadata.get("run")):
             problem = f"another process answers at the address of node {sender}: the caller may be a copy of it"
         else:
-            node.meets(int(sender), shown.get("directory"))
+            node.meets(int(sender), metadata.get("directory"))
             return int(sender)
         self._warnings.warn(f"refused a peer at {host_of(context)}: {problem}")
         return grpc.StatusCode.FAILED_PRECONDITION, problem

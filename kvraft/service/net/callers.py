@@ -50,7 +50,7 @@ class Callers:
         if port.isdigit():
             if not self._stalled:
                 asyncio.get_running_loop().call_soon(self._close_connections)
-            self._stalled.add((_bare(host), int(port)))
+            self._stalled.add((_bare_host(host), int(port)))
 
     def _close_connections(self) -> None:
         stalled, self._stalled = self._stalled, set()
@@ -60,12 +60,12 @@ class Callers:
 def _shut_down(addresses: set[tuple[str, int]]) -> None:
     """Ends the TCP connections of this process whose other end is one of `addresses`."""
     for found in psutil.Process().net_connections("tcp"):
-        if found.raddr and (address := (_bare(found.raddr[0]), found.raddr[1])) in addresses:
+        if found.raddr and (address := (_bare_host(found.raddr[0]), found.raddr[1])) in addresses:
             with contextlib.suppress(OSError), socket.fromfd(found.fd, found.family, found.type) as connection:
                 host, port = connection.getpeername()[:2]
-                if (_bare(host), port) == address:  # the descriptor may have been reused
+                if (_bare_host(host), port) == address:  # the descriptor may have been reused
                     connection.shutdown(socket.SHUT_RDWR)
 
 
-def _bare(host: str) -> str:
+def _bare_host(host: str) -> str:
     return host.strip("[]").partition("%")[0].removeprefix("::ffff:")

@@ -41,7 +41,7 @@ class Clients(Administration, Listener):
         self.watches = Streams()
         self.readiness = Readiness(node)
         self._running_watches: set[Watch] = set()
-        self._hear_of_members: set[Callable[[Any], None]] = set()
+        self._member_callbacks: set[Callable[[Any], None]] = set()
         # Translates a member's address for the clients of this port; None: they get the addresses as they are.
         self._translate: Callable[[str], str] | None = None
 
@@ -65,31 +65,31 @@ class Clients(Administration, Listener):
     def members_changed(self) -> None:
         if self.node.members.have_changed:
             members = self.node.members.as_message()
-            for tell in self._hear_of_members:
-                tell(members)
+            for callback in self._member_callbacks:
+                callback(members)
 
     @contextlib.contextmanager
-    def _telling_members(self, tell: Callable[[Any], None]) -> Iterator[None]:
-        """Passes the `Members` to a callback, now and after each change, unless they are the original members."""
+    def _sending_members(self, callback: Callable[[Any], None]) -> Iterator[None]:
+        """Passes the `Members` to `callback`, now and after each change, unless they are the original members."""
 
         def send(members: Any) -> None:
             if self._translate is not None:
                 members = copy.deepcopy(members)
                 for member in members.members:
                     member.address = member.address and self._translate(member.address)
-            tell(members)
+            callback(members)
 
         if self.node.members.have_changed:
             send(self.node.members.as_message())
-        self._hear_of_members.add(send)
+        self._member_callbacks.add(send)
         try:
             yield
         finally:
-            self._hear_of_members.remove(send)
+            self._member_callbacks.remove(send)
 
     async def Get(self, request: Any, context: Any) -> Any:
         await self.admission.admit_client(context)
-        result = await self._one(request.key, None, 0, READ_MODES.get(request.reads))
+        result = await self._submit(request.key, None, 0, READ_MODES.get(request.reads))
         if result is None:
             return await self._long_value(request.key, context)
         return pb.GetResponse(
@@ -103,10 +103,10 @@ class Clients(Administration, Listener):
 
     async def Put(self, request: Any, context: Any) -> Any:
         await self.admission.admit_client(context)
-        result = await self._one(request.key, request.value, request.version, None)
+        result = await self._submit(request.key, request.value, request.version, None)
         return pb.PutResponse(err=result.err, leader=result.leader, detail=result.detail, started=result.started)
 
-    async def _one(self, key: str, value: str | None, version: int, reads: str | None) -> Any:
+    async def _submit(self, key: str, value: str | None, version: int, reads: str | None) -> Any:
         """Submits one operation, and returns its `Result`, or None for a deferred get of a long value."""
         done: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
@@ -143,7 +143,7 @@ class Clients(Administration, Listener):
             with self.streams.one(), contextlib.ExitStack() as stack:
                 await greet(context, (ADMITTED, "yes"))
                 if TAKES_MEMBERS in dict(context.invocation_metadata() or ()).items():
-                    stack.enter_context(self._telling_members(pipeline.tell_members))
+                    stack.enter_context(self._sending_members(pipeline.send_members))
                 self.node.listeners.tell("client_connected", len(self.streams))
                 while (batch := await context.read()) is not grpc.aio.EOF:
                     size, most = batch.ByteSize(), self.node.settings.limits.message_bytes
@@ -168,7 +168,7 @@ class Clients(Administration, Listener):
         await self._admit_one_more(self.watches, "watches are open", context, is_final=True)
         most = self.node.settings.limits.watch_events
         watch = Watch(self.node.store, request, self.callers.account(context), most)
-        with self.watches.one(), self._telling_members(watch.tell_members):
+        with self.watches.one(), self._sending_members(watch.send_members):
             await greet(context)
             self._running_watches.add(watch)
             try:
@@ -199,10 +199,10 @@ class Clients(Administration, Listener):
         except ValueError as error:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
 
-    async def _admit_one_more(self, there: Streams, what: str, context: Any, *, is_final: bool) -> None:
+    async def _admit_one_more(self, streams: Streams, what: str, context: Any, *, is_final: bool) -> None:
         """Aborts the call if too many streams are open. Unless `is_final`, the client may then try another node."""
         most = self.node.settings.limits.streams
-        if len(there) >= most:
+        if len(streams) >= most:
             code = grpc.StatusCode.RESOURCE_EXHAUSTED if is_final else grpc.StatusCode.UNAVAILABLE
             refusal = code, f"{most} {what} already (--max-clients)"
             await self.admission.refuse("client", refusal, context)

@@ -88,7 +88,7 @@ class Links(Listener):
                 )
         for peer, link in list(self._links.items()):
             if wanted.get(peer) != link.address:
-                self._keep(self._links.pop(peer).close())
+                self._track(self._links.pop(peer).close())
         for peer in sorted(wanted.keys() - self._links):
             self._links[peer] = Link(self, node.raft, peer, wanted[peer])
 
@@ -117,13 +117,13 @@ class Links(Listener):
             self._links[peer].send(pb.Frame(sequence=sequence, payload=payload))
 
     def send_snapshot(self, peer: int, request: InstallSnapshotArgs, snapshot: SnapshotFile) -> None:
-        self._keep(asyncio.get_running_loop().create_task(self._links[peer].send_snapshot(request, snapshot)))
+        self._track(asyncio.get_running_loop().create_task(self._links[peer].send_snapshot(request, snapshot)))
 
     def reset(self, peer: int) -> None:
         if peer in self._links:
             self._links[peer].reset()
 
-    def _keep(self, task: asyncio.Task[None]) -> None:
+    def _track(self, task: asyncio.Task[None]) -> None:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
@@ -164,7 +164,7 @@ class Link:
         self._call: Any = None
         self._outage = Outage(f"node {peer} is reached again, at {address}")
         self._snapshot_outage = Outage(f"a snapshot for node {peer} has arrived")
-        self._patience = CONNECT_SECONDS[0]
+        self._connect_timeout = CONNECT_SECONDS[0]
         self.task = asyncio.get_running_loop().create_task(self._run())
 
     def send(self, frame: Any) -> None:
@@ -235,7 +235,7 @@ class Link:
                 if not this.cancelling():
                     self._failed(error)
                 if isinstance(error, TimeoutError):
-                    self._patience = min(2 * self._patience, CONNECT_SECONDS[1])
+                    self._connect_timeout = min(2 * self._connect_timeout, CONNECT_SECONDS[1])
             except Exception:  # raised by Raft: the frame held no valid reply
                 message = f"node {self.peer} answers what this node does not understand"
                 self._outage.failed_for_good(message, with_traceback=True)
@@ -261,21 +261,21 @@ class Link:
         writer: asyncio.Task[None] | None = None
         stable: asyncio.TimerHandle | None = None
         try:
-            async with asyncio.timeout(self._patience):
-                shown = dict(await call.initial_metadata() or ())
-                if "format" not in shown:  # from an outdated node, or just before a refusal
+            async with asyncio.timeout(self._connect_timeout):
+                metadata = dict(await call.initial_metadata() or ())
+                if "format" not in metadata:  # from an outdated node, or just before a refusal
                     await asyncio.sleep(PAUSE_SECONDS[0])
             if call.done():
                 await call.read()  # raises the error that ended the call
                 raise ConnectionError("it ends the stream")
-            if not self._can_read_our_log(is_outdated="format" not in shown):
+            if not self._can_read_our_log(is_outdated="format" not in metadata):
                 return
-            if not self.links.node.meets(self.peer, shown.get("directory")):
+            if not self.links.node.meets(self.peer, metadata.get("directory")):
                 self._outage.failed_for_good(f"node {self.peer} is not called: {lost_its_directory(self.peer)}")
                 return
-            self.run, self.client_listen = shown.get("run"), shown.get("client-listen")
+            self.run, self.client_listen = metadata.get("run"), metadata.get("client-listen")
             self._outbox.clear()
-            self._patience = CONNECT_SECONDS[0]
+            self._connect_timeout = CONNECT_SECONDS[0]
             self.is_connected = True
             stable = asyncio.get_running_loop().call_later(STABLE_SECONDS, self._outage.end)
             writer = asyncio.get_running_loop().create_task(self._write(call))

@@ -61,7 +61,7 @@ class Peers(Listener):
         client_listen = self.node.settings.client_listen or ""
         for_clients = [("client-listen", client_listen)] if client_listen and client_listen.isascii() else []
         try:
-            with self.streams.one(), self._streams_of[peer, _shown(context, "run")].one():
+            with self.streams.one(), self._streams_of[peer, _metadata(context, "run")].one():
                 await greet(context, ("format", str(FORMAT)), *self.node.seen.metadata, *for_clients)
                 while (frame := await context.read()) is not grpc.aio.EOF:
                     try:
@@ -96,7 +96,7 @@ class Peers(Listener):
                     length += len(frame.payload)
                     crc = zlib.crc32(frame.payload, crc)
                     pieces.put(frame.payload)
-                elif _shown(context, "crc") not in (None, str(crc)):  # None: the sender's program is too old
+                elif _metadata(context, "crc") not in (None, str(crc)):  # None: the sender's program is too old
                     problem = f"the snapshot of node {peer} was damaged on its way: its checksum is wrong"
                     self._warnings.warn(problem)
                     await context.abort(grpc.StatusCode.DATA_LOSS, problem)
@@ -118,7 +118,7 @@ class Peers(Listener):
         return pb.Frame(payload=await installing)
 
 
-def _shown(context: Any, key: str) -> str | None:
+def _metadata(context: Any, key: str) -> str | None:
     return dict(context.invocation_metadata() or ()).get(key)
 
 

@@ -17,12 +17,12 @@ class Warnings:
     """Logs each text at most once an hour, and at most `MOST_TEXTS` different texts in that hour."""
 
     def __init__(self) -> None:
-        self._said: set[str] = set()
+        self._logged: set[str] = set()
         self._since = time.monotonic()
 
     def warn(self, text: str) -> None:
         if time.monotonic() > self._since + QUIET_SECONDS:
-            self._said, self._since = set(), time.monotonic()
-        if text not in self._said and len(self._said) < MOST_TEXTS:
-            self._said.add(text)
+            self._logged, self._since = set(), time.monotonic()
+        if text not in self._logged and len(self._logged) < MOST_TEXTS:
+            self._logged.add(text)
             log.warning("%s", text)

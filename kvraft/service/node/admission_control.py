@@ -59,9 +59,9 @@ class Intake:
             return "the key is empty"
         if 4 * len(key) <= limits.key_bytes and 4 * len(value or "") <= limits.value_bytes:
             return ""
-        for what, text, most in (("key", key, limits.key_bytes), ("value", value, limits.value_bytes)):
+        for name, text, most in (("key", key, limits.key_bytes), ("value", value, limits.value_bytes)):
             if text is not None and (size := len(text.encode())) > most:
-                return f"the {what} has {size} bytes, this cluster takes at most {most}"
+                return f"the {name} has {size} bytes, this cluster takes at most {most}"
         return ""
 
     @property
@@ -89,7 +89,7 @@ class Intake:
 
     def release(self, operations: Iterable[Operation]) -> None:
         """Returns the bytes that `reserve` took for `operations` to the budget."""
-        self.budget.give_back(self.budget.requests, sum(each.size for each in operations))
+        self.budget.give_back(self.budget.requests, sum(operation.size for operation in operations))
 
     def answered(self, kind: str, err: int, count: int, began: float) -> None:
         """Records that `count` gets or puts, accepted at the time `began`, were answered with `err`."""

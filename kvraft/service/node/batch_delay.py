@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-__all__ = ["WAIT_SECONDS", "Company"]
+__all__ = ["WAIT_SECONDS", "BatchDelay"]
 
 WAIT_SECONDS = 0.012
 """The longest delay of an entry. A client counts as asking again "at once" if it does so within this time."""
@@ -26,7 +26,7 @@ _WEIGHT = 0.2
 """The weight of the latest batch in the moving average of the share of clients that ask again at once."""
 
 
-class Company:
+class BatchDelay:
     """Remembers which clients were answered last, and how many clients ask again at once.
 
     A client is anything that can be hashed: in a node it is a stream, which may carry several operations at a time.

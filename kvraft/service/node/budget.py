@@ -147,8 +147,8 @@ class Budget:
         self._check, now = None, time.monotonic()
         short = [pool for pool in (self.requests, self.replies) if pool.claims or pool.was_short]
         self.requests.was_short = self.replies.was_short = False
-        writing = [each for each in self.accounts if each.stalls_at and any(each.held[pool] for pool in short)]
-        writing.sort(key=lambda each: each.stalls_at)
+        writing = [writer for writer in self.accounts if writer.stalls_at and any(writer.held[pool] for pool in short)]
+        writing.sort(key=lambda writer: writer.stalls_at)
         if len(writing) > 1 and now < writing[0].stalls_at + SPARED_SECONDS:
             del writing[0]
         for account in writing:
@@ -259,7 +259,7 @@ class Account(contextlib.AbstractContextManager["Account"]):
         self._count(key, value, 1)
         self.budget.trim_backlog()
 
-    def let_go(self, key: str, value: str) -> None:
+    def release(self, key: str, value: str) -> None:
         """Undoes `keep`."""
         self._count(key, value, -1)
 

@@ -134,10 +134,10 @@ class Members:
         if outdated := sorted(self.outdated.intersection(membership.members)):
             raise UsageError(f"node {outdated[0]} runs a version that cannot do this; upgrade all nodes first")
 
-    def learn_of_removal(self, teller: int) -> None:
+    def learn_of_removal(self, peer: int) -> None:
         """Handles a peer's report that the removal of this node is committed: logs it once, and sets `removed`."""
         if not self.removed.is_set():
-            log.warning("node %d says that this node was removed; %s may be deleted", teller, self._settings.data)
+            log.warning("node %d says that this node was removed; %s may be deleted", peer, self._settings.data)
             self.removed.set()
 
     def _with_addresses(self, membership: Membership) -> Membership:

@@ -29,7 +29,7 @@ from kvraft.service.consensus.events import Listeners, SaveTimes
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
 from kvraft.service.consensus.transport import Sender
 from kvraft.service.node.admission_control import Intake
-from kvraft.service.node.batch_delay import WAIT_SECONDS, Company
+from kvraft.service.node.batch_delay import WAIT_SECONDS, BatchDelay
 from kvraft.service.node.budget import bytes_of
 from kvraft.service.node.health import Health
 from kvraft.service.node.identity import FORMAT, check_identity, claim, mark_format_2
@@ -133,8 +133,8 @@ class Node:
         self._waiting: dict[int, Waiting] = {}
         self._batch_is_due = False
         # While the timer runs, the next entry waits for the clients that are expected to ask again at once.
-        self._company = Company()
-        self._company_timer: asyncio.TimerHandle | None = None
+        self._delay = BatchDelay()
+        self._delay_timer: asyncio.TimerHandle | None = None
         # Set when there is something to apply.
         self._work = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
@@ -274,7 +274,7 @@ class Node:
             self._finish(operation, pb.Result(err=pb.BUSY, detail=intake.no_room))
         else:
             self._batch.append(operation)
-            self._company.asked(operation.client, operation.began)
+            self._delay.asked(operation.client, operation.began)
             self._begin_batches_soon()
 
     async def is_up_to_date(self) -> bool:
@@ -315,7 +315,7 @@ class Node:
     def _begin_batches(self) -> None:
         """Proposes the waiting operations, in as many entries as they need and `settings.batches` allows."""
         self._batch_is_due = False
-        if self._company_timer is not None and self._company.is_expected:
+        if self._delay_timer is not None and self._delay.is_expected:
             return  # the next operation, or the timer, calls this again
         while self._batch and len(self._waiting) < self.settings.batches:
             operations = self._take_batch()
@@ -331,8 +331,8 @@ class Node:
             self._waiting[index] = Waiting(term, operations)
             self.listeners.tell("batch_proposed", index, len(operations))
 
-    def _company_is_late(self) -> None:
-        self._company_timer = None
+    def _end_delay(self) -> None:
+        self._delay_timer = None
         self._begin_batches_soon()
 
     def _take_batch(self) -> list[Operation]:
@@ -418,16 +418,16 @@ class Node:
         if self.store.is_restoring:
             results += [pb.Result(err=pb.BUSY, detail=RESTORING) for _ in operations]
         elif waiting is None:  # no client of this node waits for the results
-            for each in operations:
-                if each.value is not None:
-                    self.store.put(each)
+            for logged in operations:
+                if logged.value is not None:
+                    self.store.put(logged)
         else:
             results += map(self._do, operations)
         if waiting is not None:
             is_own = self.raft.log.last_included_index < index and self.raft.log.term_at(index) == waiting.term
             if is_own:
                 self.intake.release(waiting.operations)
-                self._company.answered((each.client for each in waiting.operations), time.monotonic())
+                self._delay.answered((waiter.client for waiter in waiting.operations), time.monotonic())
                 for operation, result in zip(waiting.operations, results, strict=True):
                     self._finish(operation, result)
             else:  # another leader's entry has taken the place of the one that this node proposed
@@ -453,9 +453,9 @@ class Node:
         index = self.store.index
         self.gets.applied(index)
         if self.raft.role is Role.LEADER:
-            if self._company_timer is not None:
-                self._company_timer.cancel()
-            self._company_timer = self.raft.loop.call_later(WAIT_SECONDS, self._company_is_late)
+            if self._delay_timer is not None:
+                self._delay_timer.cancel()
+            self._delay_timer = self.raft.loop.call_later(WAIT_SECONDS, self._end_delay)
             self._begin_batches_soon()
         if self.snapshots.is_due:
             self._run(self.snapshots.take(index))
@@ -522,18 +522,18 @@ class Node:
             self.log_store.write_first(SEEN, self.seen.save)
         return not self.seen.knows_otherwise(peer, directory)
 
-    def learn_of_loss(self, teller: int, directory: str) -> None:
+    def learn_of_loss(self, peer: int, directory: str) -> None:
         """Handles a peer's report that this node used to have another data directory, and so has lost its log.
 
         `directory` is the id of the peer's own directory. The node fails only if it started empty, so that no stranger
         can stop a node that has data.
         """
-        if self._began_empty and not self.seen.knows_otherwise(teller, directory):
+        if self._began_empty and not self.seen.knows_otherwise(peer, directory):
             self.fail(
                 UsageError(
-                    f"{self.settings.data} was empty, but node {teller} knows this node with a log: it could vote "
+                    f"{self.settings.data} was empty, but node {peer} knows this node with a log: it could vote "
                     f"twice, or lack what it acknowledged. Name or mount its directory; if that is lost, see kvraft "
-                    f"member replace --help. If the cluster is to be new, node {teller} is one of an older cluster"
+                    f"member replace --help. If the cluster is to be new, node {peer} is one of an older cluster"
                 )
             )
 

@@ -57,7 +57,7 @@ _decode = msgspec.msgpack.Decoder(list[LoggedOperation]).decode
 
 def encode_entry(operations: Iterable[Operation]) -> bytes:
     """Encodes `operations` as the command of a log entry."""
-    return _encode([LoggedOperation(each.key, each.value, each.version) for each in operations])
+    return _encode([LoggedOperation(operation.key, operation.value, operation.version) for operation in operations])
 
 
 def decode_entry(command: bytes | None) -> list[LoggedOperation]:

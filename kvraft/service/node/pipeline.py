@@ -61,9 +61,9 @@ class Pipeline:
         """Waits for room, and begins the operations of an `OperationBatch`. Raises: UsageError: it is malformed."""
         operations = batch.operations[:]
         count, length, columns = len(operations), 0, []
-        for each in operations:
-            if each.HasField("get"):
-                length += len(each.get.key)
+        for operation in operations:
+            if operation.HasField("get"):
+                length += len(operation.get.key)
         for gets in batch.gets[:]:
             ids, keys = gets.ids[:], gets.keys[:]  # a view would keep the whole message in memory
             if len(ids) != len(keys):
@@ -76,8 +76,8 @@ class Pipeline:
         if not self._account.try_take(self._pool, cost * count):
             await self._account.take(self._pool, cost * count)
         self._unanswered += count
-        for each in operations:
-            self._submit(each.id, kind := each.WhichOneof("kind"), kind and getattr(each, kind), cost)
+        for operation in operations:
+            self._submit(operation.id, kind := operation.WhichOneof("kind"), kind and getattr(operation, kind), cost)
         for ids, keys, reads in columns:
             for first in range(0, len(ids), GETS_A_GROUP):
                 self._submit_gets(ids[first : first + GETS_A_GROUP], keys[first : first + GETS_A_GROUP], reads, cost)
@@ -88,7 +88,7 @@ class Pipeline:
             self._sent.clear()
             await self._sent.wait()
 
-    def tell_members(self, members: Any) -> None:
+    def send_members(self, members: Any) -> None:
         """Sends the cluster's `Members` before the next answers."""
         self._members = members
         self._wake.set()
@@ -176,13 +176,13 @@ class Pipeline:
         """Builds the next message of short answers. Returns it, its number of operations, and their reserved bytes."""
         batch, count, cost = pb.ResultBatch(), 0, 0
         while self._short and (count + self._short[0][1]) * 2 * OPERATION_BYTES <= CLIENT_MESSAGE_BYTES:
-            answer, answered, each = self._short.popleft()
+            answer, answered, unit_cost = self._short.popleft()
             (batch.got if type(answer) is pb.Got else batch.results).append(answer)
-            count, cost = count + answered, cost + answered * each
+            count, cost = count + answered, cost + answered * unit_cost
         return batch, count, cost
 
     def _peek_long(self, most: int) -> tuple[tuple[list[str], list[int]], int]:
-        values, versions = self._node.store.look([each[1] for each in islice(self._long, KEYS_A_SLICE)])
+        values, versions = self._node.store.look([get[1] for get in islice(self._long, KEYS_A_SLICE)])
         count = size = 0
         for value in values:
             if is_full(count, more := size + KEY_BYTES + bytes_of(value), most):
@@ -194,8 +194,8 @@ class Pipeline:
         """Builds a message from the values and versions that `_peek_long` found. Returns the same as `_take_short`."""
         batch, cost, rows = pb.ResultBatch(), 0, []
         for value, version in zip(*found, strict=True):
-            number, _, in_columns, each = self._long.popleft()
-            cost += each
+            number, _, in_columns, unit_cost = self._long.popleft()
+            cost += unit_cost
             if in_columns:
                 rows.append((number, value, version))
             else:

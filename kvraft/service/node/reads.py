@@ -53,7 +53,7 @@ class Gets:
     @classmethod
     def one(cls, get: Operation) -> Gets:
         """Wraps a single get in a group. The get's own `finish` is called with a `Result`."""
-        gets = cls(lambda answer: get.finish(_only(answer)), [0], [get.key], get.reads)
+        gets = cls(lambda answer: get.finish(_single_result(answer)), [0], [get.key], get.reads)
         if defer := get.defer:
             gets.defer = lambda ids, keys: defer()
         return gets
@@ -73,7 +73,7 @@ class Reads:
         # Gets of this turn of the event loop; gets that wait for the store, with the index that they need.
         self._new: list[Gets] = []
         self._confirmed: list[tuple[int, list[Gets]]] = []
-        self._is_asking_soon = False
+        self._is_scheduled = False
 
     def submit(self, gets: Gets) -> None:
         """Submits gets. Their `finish` callback is called with the answers, possibly before this returns."""
@@ -92,15 +92,15 @@ class Reads:
         else:
             self._new.append(gets)
             self.unconfirmed += len(gets.ids)
-            if not self._is_asking_soon:
-                self._is_asking_soon = True
+            if not self._is_scheduled:
+                self._is_scheduled = True
                 self._raft.loop.call_soon(self._confirm)
 
     def applied(self, index: int) -> None:
         """Answers the gets that needed the store to reach `index`."""
         if self._confirmed:
             ready = [gets for needed, gets in self._confirmed if needed <= index]
-            self._confirmed = [each for each in self._confirmed if each[0] > index]
+            self._confirmed = [waiting for waiting in self._confirmed if waiting[0] > index]
             for gets in ready:
                 self.confirmed -= _count(gets)
                 self._answer(gets)
@@ -111,54 +111,54 @@ class Reads:
         confirmed, self._confirmed = self._confirmed, []
         self.unconfirmed -= _count(new)
         self.confirmed = 0
-        for gets in [*new, *(each for _, part in confirmed for each in part)]:
+        for gets in [*new, *(group for _, groups in confirmed for group in groups)]:
             self._refuse(gets)
 
     def _confirm(self) -> None:
         """Has Raft confirm the gets that came in this turn of the event loop."""
-        self._is_asking_soon = False
+        self._is_scheduled = False
         default = self._intake.settings.reads
-        gets, self._new = self._new, []
-        leased = [each for each in gets if (each.reads or default) == "lease"]
+        groups, self._new = self._new, []
+        leased = [group for group in groups if (group.reads or default) == "lease"]
         index = self._raft.lease_read() if leased else None
         if index is not None:
             self._end("lease", index, leased, 0.0)
-            gets = [each for each in gets if (each.reads or default) != "lease"]
-        if gets:
+            groups = [group for group in groups if (group.reads or default) != "lease"]
+        if groups:
             began = time.monotonic()
-            self._raft.read(lambda index: self._end("index", index, gets, time.monotonic() - began))
+            self._raft.read(lambda index: self._end("index", index, groups, time.monotonic() - began))
 
-    def _end(self, mode: str, index: int | None, gets: list[Gets], seconds: float) -> None:
-        """Answers `gets` once the store has reached `index`. Refuses them if Raft could not confirm them (None)."""
-        count = _count(gets)
+    def _end(self, mode: str, index: int | None, groups: list[Gets], seconds: float) -> None:
+        """Answers the gets once the store has reached `index`. Refuses them if Raft could not confirm them (None)."""
+        count = _count(groups)
         self.unconfirmed -= count
         if index is None:
-            for each in gets:
-                self._refuse(each)
+            for group in groups:
+                self._refuse(group)
             return
         self._intake.listeners.tell("reads_confirmed", mode, count, seconds)
         if index > self._store.index:
-            self._confirmed.append((index, gets))
+            self._confirmed.append((index, groups))
             self.confirmed += count
         else:
-            self._answer(gets)
+            self._answer(groups)
 
-    def _answer(self, gets: list[Gets]) -> None:
-        for each in gets:
+    def _answer(self, groups: list[Gets]) -> None:
+        for group in groups:
             if self._store.is_restoring:
-                self._without(each, [RESTORING] * len(each.ids), pb.BUSY)
+                self._without(group, [RESTORING] * len(group.ids), pb.BUSY)
                 continue
-            values, versions = self._store.look(each.keys)
+            values, versions = self._store.look(group.keys)
             missing = versions.count(0)
-            self._count_answers(each, len(versions) - missing, pb.OK)
-            self._count_answers(each, missing, pb.NO_KEY)
-            if each.defer is None or sum(map(len, values)) <= SHORT_LENGTH * len(values):
-                each.finish(pb.Got(ids=each.ids, values=values, versions=versions))
+            self._count_answers(group, len(versions) - missing, pb.OK)
+            self._count_answers(group, missing, pb.NO_KEY)
+            if group.defer is None or sum(map(len, values)) <= SHORT_LENGTH * len(values):
+                group.finish(pb.Got(ids=group.ids, values=values, versions=versions))
                 continue
             if missing:
-                ids = [number for number, version in zip(each.ids, versions, strict=True) if not version]
-                each.finish(pb.Got(ids=ids, values=[""] * missing, versions=[0] * missing))
-            each.defer(list(compress(each.ids, versions)), list(compress(each.keys, versions)))
+                ids = [number for number, version in zip(group.ids, versions, strict=True) if not version]
+                group.finish(pb.Got(ids=ids, values=[""] * missing, versions=[0] * missing))
+            group.defer(list(compress(group.ids, versions)), list(compress(group.keys, versions)))
 
     def _refuse(self, gets: Gets) -> None:
         self._count_answers(gets, len(gets.ids), pb.WRONG_LEADER)
@@ -167,13 +167,13 @@ class Reads:
 
     def _without(self, gets: Gets, problems: list[str], err: int) -> Gets:
         """Answers the gets that have a problem with `err`, and returns the others."""
-        each = list(zip(gets.ids, gets.keys, problems, strict=True))
-        bad = [pb.Result(id=number, err=err, detail=problem) for number, _, problem in each if problem]
+        rows = list(zip(gets.ids, gets.keys, problems, strict=True))
+        bad = [pb.Result(id=number, err=err, detail=problem) for number, _, problem in rows if problem]
         if not bad:
             return gets
         self._count_answers(gets, len(bad), err)
         gets.finish(bad)
-        good = [(number, key) for number, key, problem in each if not problem]
+        good = [(number, key) for number, key, problem in rows if not problem]
         rest = Gets(gets.finish, [number for number, _ in good], [key for _, key in good], gets.reads, gets.defer)
         rest.began = gets.began
         return rest
@@ -183,11 +183,11 @@ class Reads:
             self._intake.answered("get", err, count, gets.began)
 
 
-def _count(gets: list[Gets]) -> int:
-    return sum(len(each.ids) for each in gets)
+def _count(groups: list[Gets]) -> int:
+    return sum(len(group.ids) for group in groups)
 
 
-def _only(answer: Any) -> Any:
+def _single_result(answer: Any) -> Any:
     """Returns the `Result` in the answer to a group of one get."""
     if isinstance(answer, list):
         return answer[0]

@@ -162,7 +162,7 @@ class ServiceStore(Store):
 
     def why_not_restore(self, request: Any) -> str:
         """Returns why a `RestoreRequest` is refused, or "" if it is the next part or repeats an accepted one."""
-        return "" if request.attempt == self._restored else self._obstacle(request)
+        return "" if request.attempt == self._restored else self._restore_refusal(request)
 
     async def stage_part(self, request: Any) -> None:
         """Adds the keys of a committed `RestoreRequest` in slices, so that `restore_part` has little left to do.
@@ -176,7 +176,7 @@ class ServiceStore(Store):
 
     def restore_part(self, request: Any) -> str:
         """Applies a `RestoreRequest`. Returns why it was refused, or "" if it was accepted."""
-        if self._obstacle(request):
+        if self._restore_refusal(request):
             return self.why_not_restore(request)
         if (self._progress or NOTHING)[0] != request.attempt:
             self._replace(Table(), (request.attempt, 0))  # discards the keys of an interrupted attempt
@@ -190,7 +190,7 @@ class ServiceStore(Store):
                 self._replace(self._entries, None)
         return ""
 
-    def _obstacle(self, request: Any) -> str:
+    def _restore_refusal(self, request: Any) -> str:
         if self._entries and not self.is_restoring:
             if request.number:
                 return "a restore has ended, this one or another; compare a new backup with the file to see which"

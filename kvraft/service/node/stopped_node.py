@@ -56,7 +56,7 @@ async def read_stopped_node(data: Path) -> StoppedNode:
     read_identity(data)  # refuses an unknown format
     if (folder / "format").exists() and (folder / "format").read_bytes() != FORMAT_TEXT:
         raise UsageError(f"{folder} is no log that this program reads; use the program that wrote it")
-    with _unused(folder):
+    with _shared_lock(folder):
         records = wal.recover_all(path.read_bytes(), str(path))
         found = Contents()
         found.replay(records, lambda name: str(folder / name))
@@ -67,9 +67,9 @@ async def read_stopped_node(data: Path) -> StoppedNode:
         if command is not None and command.startswith(RESTORE):
             store.restore_part(pb.RestoreRequest.FromString(command.removeprefix(RESTORE)))
         elif not (is_administrative(command) or store.is_restoring):
-            for each in decode_entry(command):
-                if each.value is not None:
-                    store.put(each)
+            for operation in decode_entry(command):
+                if operation.value is not None:
+                    store.put(operation)
     if not store.index:
         raise UsageError(f"the node of {data} has never had an entry of its cluster; name another node's directory")
     if store.is_restoring:
@@ -92,7 +92,7 @@ def runs_already(settings: Settings) -> bool:
     if (identity.get("cluster"), identity.get("id")) != (settings.cluster, settings.id):
         return False
     try:
-        with _unused(settings.log_folder):
+        with _shared_lock(settings.log_folder):
             return False
     except OSError:
         return False
@@ -101,7 +101,7 @@ def runs_already(settings: Settings) -> bool:
 
 
 @contextlib.contextmanager
-def _unused(folder: Path) -> Iterator[None]:
+def _shared_lock(folder: Path) -> Iterator[None]:
     """Locks `folder` so that no node can start in it. Raises UsageError if a node is running there."""
     with contextlib.ExitStack() as stack:
         try:

@@ -105,7 +105,7 @@ class View:
 
     def __init__(self, table: Table, account: Account | None = None) -> None:
         self._table, self._account = table, account
-        self._places = range(len(table))
+        self._positions = range(len(table))
         # The old entries of keys that have changed.
         self._before: dict[str, Entry] = {}
         self.is_complete = False
@@ -123,7 +123,7 @@ class View:
 
     def preserve(self, key: str, entry: Entry) -> None:
         """Keeps the old `entry` of `key` if the view may still need it. The table calls this before each change."""
-        if self._may_come(key, entry) and key not in self._before and self.is_open:
+        if self._may_need(key, entry) and key not in self._before and self.is_open:
             self._before[key] = entry
             if self._account is not None:
                 self._account.keep(key, entry[0])
@@ -146,7 +146,7 @@ class View:
         """Moves past the slice that `peek` has just returned, and returns its entries."""
         for key in taken.keys if self._before else ():
             if (entry := self._before.pop(key, None)) and self._account is not None:
-                self._account.let_go(key, entry[0])
+                self._account.release(key, entry[0])
         if taken.is_last:
             self.is_complete = True
             self.close()
@@ -155,13 +155,13 @@ class View:
         return taken.entries
 
     def _next_keys(self, most: int) -> list[str]:
-        places = self._places[:most]
-        return self._table.added[places.start : places.stop]
+        positions = self._positions[:most]
+        return self._table.added[positions.start : positions.stop]
 
     def _move_past(self, keys: list[str]) -> None:
-        self._places = self._places[len(keys) :]
+        self._positions = self._positions[len(keys) :]
 
-    def _may_come(self, key: str, entry: Entry) -> bool:
+    def _may_need(self, key: str, entry: Entry) -> bool:
         return entry is not NOTHING
 
 
@@ -178,7 +178,7 @@ class RangeView(View):
     def _move_past(self, keys: list[str]) -> None:
         self._lowest = keys[-1] + "\0"
 
-    def _may_come(self, key: str, entry: Entry) -> bool:
+    def _may_need(self, key: str, entry: Entry) -> bool:
         return key >= self._lowest and self._shows(key)
 
     def _shows(self, key: str) -> bool:

@@ -71,7 +71,7 @@ class Watch:
         try:
             while not self._is_over:
                 if self._view is not None and self._view.is_open:
-                    await _send_view(self._store, self._view, account, self._present)
+                    await _send_view(self._store, self._view, account, self._slice_messages)
                 elif not self._is_ready:
                     self._is_ready = True
                     await account.send(pb.WatchEvent(index=self._index, is_ready=True))
@@ -93,7 +93,7 @@ class Watch:
         self.is_stale = True
         self._end()
 
-    def tell_members(self, members: Any) -> None:
+    def send_members(self, members: Any) -> None:
         """Sends the cluster's `Members`, if the client accepts events without a key."""
         if self._request.takes_more:
             self._members = members
@@ -109,16 +109,16 @@ class Watch:
 
     def replaced(self) -> None:
         """Discards the waiting changes, and starts again by sending the whole current state."""
-        self._forget()
+        self._discard_unsent()
         if not self._is_over:
             self._view = self._store.view(self._account, self._request.key, is_prefix=self._request.prefix)
             self._index, self._has_caught_up = self._store.index, False
 
     def _end(self) -> None:
         self._is_over = True
-        self._forget()
+        self._discard_unsent()
 
-    def _forget(self) -> None:
+    def _discard_unsent(self) -> None:
         if self._view is not None:
             self._view.close()
         self._changes.clear()
@@ -138,10 +138,10 @@ class Watch:
     def _take(self, count: int) -> list[Any]:
         changes = [] if self._is_over else [self._changes.popleft() for _ in range(count)]
         for key, value, _, _ in changes:
-            self._account.let_go(key, value)
+            self._account.release(key, value)
         return self._messages(changes)
 
-    def _present(self, entries: dict[str, Entry]) -> list[Any]:
+    def _slice_messages(self, entries: dict[str, Entry]) -> list[Any]:
         return self._messages((key, *entry, self._index) for key, entry in entries.items())
 
     def _messages(self, changes: Iterable[Change]) -> list[Any]:
