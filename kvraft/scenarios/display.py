@@ -189,7 +189,7 @@ def _links(faults: dict[tuple[str, str], Conditions], nodes: int) -> str:
             if getattr(conditions, name):
                 kinds[label + (" (clients)" if CLIENTS in (source, target) else "")] += 1
     links = nodes * (nodes - 1)
-    return ", ".join(f"{count} {label}" for label, count in sorted(kinds.items())) + f", of {links} ways between nodes"
+    return ", ".join(f"{count} {label}" for label, count in sorted(kinds.items())) + f", of {links} links between nodes"
 
 
 # -------------------------------------------------------------- the end

@@ -88,7 +88,7 @@ class Options:
 
     def __post_init__(self) -> None:
         if not 3 <= self.nodes <= 9:
-            raise UsageError(f"nodes must be in 3..9, not {self.nodes}: with fewer than 3 none may fail")
+            raise UsageError(f"nodes must be in 3..9, not {self.nodes}: a smaller cluster survives no fault")
         if self.upgrade_from is not None and not Path(self.upgrade_from, "kvraft", "scenarios").is_dir():
             raise UsageError(f"{self.upgrade_from} holds no release; name a checkout, or a pip install --target folder")
         if not self.recover_within > 0:

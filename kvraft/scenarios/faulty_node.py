@@ -60,7 +60,7 @@ class Surroundings:
                     raise ValueError(f"busy {value!r} is not in 0..1")
                 self.busy = float(value)
             else:
-                raise ValueError(f"a node's surroundings have no {name!r}")
+                raise ValueError(f"a node's surroundings have no setting {name!r}")
 
     async def stutter(self) -> None:
         """Blocks the event loop for the share `busy` of the time, as on an overloaded machine."""

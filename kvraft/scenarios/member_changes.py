@@ -73,5 +73,5 @@ def _until(all_vote: Callable[[], bool]) -> None:
     deadline = time.monotonic() + CHANGE_SECONDS
     while not all_vote():
         if time.monotonic() > deadline:
-            raise HarnessError(f"a new member does not vote after {CHANGE_SECONDS:g} s")
+            raise HarnessError(f"a new member is still not a voter after {CHANGE_SECONDS:g} s")
         time.sleep(0.02)

@@ -101,7 +101,7 @@ class BackgroundLoop:
     def check_usable(self, *, will_wait: bool = True) -> None:
         """Raises UsageError if the loop could never run the caller's work."""
         if self.process != os.getpid():
-            raise forked_error(f"this client was created before, in process {self.process}")
+            raise forked_error(f"this client was created before the fork, in process {self.process}")
         if self._has_ended:
             raise UsageError("the clients' event loop has stopped, since the program is exiting; make the call earlier")
         if will_wait and self.is_calling:

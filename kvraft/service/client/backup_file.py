@@ -76,7 +76,7 @@ def read_backup(path: Path) -> Iterator[Key]:
         UsageError: the file is not a backup, or is damaged. Damage may be detected only after the last key is yielded.
     """
     if not path.is_file():
-        raise UsageError(f"{path} is no file; name one that kvraft backup has written")
+        raise UsageError(f"{path} is not a file; name one that kvraft backup has written")
     digest, count, last = hashlib.sha256(), 0, None
     with open(path, "rb") as file:
         if (version := _version_of(file)) is None:
@@ -114,7 +114,7 @@ def _check_replacement(new: Path, old: Path) -> None:
     if lost:
         raise UsageError(
             f"{old} is kept: it holds writes that the new backup lacks (keys: {len(lost):,}, such as "
-            f"{lost[0][:80]!r}), so it is of a later moment or of another store; name another file, or delete it"
+            f"{lost[0][:80]!r}), so it is newer or from another store; name another file, or delete it"
         )
 
 

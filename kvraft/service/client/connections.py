@@ -79,7 +79,7 @@ def credentials(authority: Path | None, certificate: Path | None, key: Path | No
     """
     if authority is None:
         if certificate or key:
-            raise UsageError("a certificate needs the authority of the nodes' certificates, too (--tls-ca)")
+            raise UsageError("a certificate also needs the authority that signed the nodes' certificates (--tls-ca)")
         return None
     if (certificate is None) != (key is None):
         raise UsageError("a certificate and its key go together (--tls-cert, --tls-key)")
@@ -106,6 +106,6 @@ def is_final(error: grpc.aio.AioRpcError) -> bool:
 def raise_if_final(error: grpc.aio.AioRpcError) -> None:
     """Raises Refused if a retry of the failed call cannot succeed at any node."""
     if error.code() is grpc.StatusCode.UNIMPLEMENTED:
-        raise Refused("this is no kvraft node, or it runs a version that cannot do this; upgrade all nodes") from None
+        raise Refused("this is not a kvraft node, or its version is too old for this call; upgrade all nodes") from None
     if is_final(error):
         raise Refused(error.details()) from None

@@ -42,7 +42,7 @@ def check_not_forked() -> None:
         if loop.is_closed() and not use.clients:
             _uses.pop(loop, None)
         elif use.process != os.getpid():
-            raise forked_error(f"process {use.process} had used a client before")
+            raise forked_error(f"process {use.process} had used a client before the fork")
 
 
 def forked_error(circumstance: str) -> UsageError:

@@ -92,7 +92,7 @@ class Stream:
             task = asyncio.current_task()
             if task is None or task.cancelling():
                 raise
-            self._on_lost(self, "it reads nothing")
+            self._on_lost(self, "it does not read requests")
 
     def abandon(self, *, is_sound: bool) -> list[Call]:
         """Stops taking operations, and returns the unanswered ones. `is_sound` allows reuse of the connection."""

@@ -84,7 +84,7 @@ async def watch(
             raise Unavailable(f"no node has served the watch for {timeout:g} s; {detail}")
         if failures >= len(nodes) and seconds >= QUIET_SECONDS and not has_warned:
             has_warned = True
-            log.warning("the watch reaches no node that is up to date, and tries on; %s", detail)
+            log.warning("the watch reaches no node that is up to date, and keeps trying; %s", detail)
         node = nodes[(nodes.index(node) + 1) % len(nodes) if node in nodes else 0]
         await asyncio.sleep(min(PAUSE_SECONDS[0] * 2 ** min(failures, 8), PAUSE_SECONDS[1]))
 

@@ -125,9 +125,9 @@ def _back_up_directory(data: Path, file: Path, as_json: bool) -> None:
     print(f"keys saved in {file}: {len(store):,}")
     print(f"as of term {term}, entry {store.index}; the log was last written at {written:%Y-%m-%d %H:%M:%S} UTC")
     if is_cut_short:
-        print("this log is cut short, or an older copy: the node has had more")
-    print("it lacks writes that did not reach this node, and may hold last ones that no client was told of")
-    print("of several survivors, use the one with the highest term, and then the highest entry")
+        print("this log is cut short, or an older copy: the node once had more entries")
+    print("the backup lacks writes that did not reach this node, and may hold recent ones that were never acknowledged")
+    print("if several nodes survive, use the one with the highest term, and then the highest entry")
 
 
 def _add(client: Client, instead_of: int | None, text: str, as_json: bool) -> None:

@@ -52,7 +52,7 @@ class _TakesText(typer.core.TyperCommand):
             name = word.partition("=")[0] if word.startswith("--") else word[:2]
             if name not in options:
                 ctx.fail(
-                    f"No such option: {word[:40]}. If it is a key or a value, write the options, then --, then both"
+                    f"No such option: {word[:40]}. If it is a key or a value, put options first, and -- before the key"
                 )
             if name == word and not getattr(options[name], "is_flag", False):
                 next(words, None)  # its value
@@ -158,7 +158,7 @@ def serve(
         end_with_stdin()
     with _errors():
         if (peers is None) == (join is None):
-            raise UsageError("give either --peers, for a node that the cluster begins with, or --join, for a later one")
+            raise UsageError("give either --peers, for an initial node of the cluster, or --join, for an added node")
         token, tls = read_token(access.token_file), _tls(access.tls_cert, access.tls_key, access.tls_ca)
         addresses, founders = parse_peers(peers or join or ""), 0
         if join is not None:

@@ -52,7 +52,7 @@ async def join(
         raise UsageError(f"node {id} is no member of the cluster; see kvraft member list, or kvraft member add")
     if member.is_voter:
         raise UsageError(
-            f"node {id} is a voter, and {data} does not hold what it has promised. Name its directory; if that is "
+            f"node {id} is a voter, and {data} does not hold its votes and its log. Name its directory; if that is "
             f"lost: kvraft member replace {id} {member.address}"
         )
     return list(found.addresses), found.founders
@@ -62,5 +62,5 @@ async def _members(client: AsyncClient) -> Any:
     try:
         return await client.administration.change_members(None, "", QUIET_SECONDS)
     except Unavailable as error:
-        log.warning("--join tries on for %g s: %s", JOIN_SECONDS, error)
+        log.warning("--join keeps trying for %g s: %s", JOIN_SECONDS, error)
     return await client.administration.change_members(None, "", JOIN_SECONDS)

@@ -119,7 +119,7 @@ class Survey:
         if len(clusters := sorted({status.cluster for status in self.answers.values()})) > 1:
             return f"these nodes are of different clusters, {' and '.join(map(repr, clusters))}; correct --nodes"
         if self.leader is None:
-            return "no node that answers leads" if self.answers else "no node answers"
+            return "none of the nodes that answer is the leader" if self.answers else "no node answers"
         voters = {member.id for member in self.members.members if member.is_voter}
         if 2 * len(present := voters & self.with_leader) <= len(voters):
             return f"the leader has no majority: {len(present)} of {len(voters)} voters"
