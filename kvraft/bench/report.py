@@ -174,7 +174,7 @@ def read_result(file: Path) -> Result:
     try:
         return Result.from_json(data)
     except UsageError as error:
-        raise UsageError(f"{file} is no result of kvraft bench --json: {error}") from None
+        raise UsageError(f"{file} is not a result of kvraft bench --json: {error}") from None
 
 
 # -------------------------------------------------------------- two results

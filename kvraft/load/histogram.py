@@ -96,7 +96,7 @@ class Histogram:
         result = cls()
         for bucket, count in pairs:
             if not (isinstance(bucket, int) and isinstance(count, int) and count > 0):
-                raise ValueError(f"({bucket!r}, {count!r}) is no bucket with its count")
+                raise ValueError(f"({bucket!r}, {count!r}) is not a bucket number with a positive count")
             result.counts[bucket] = count
             result.count += count
         result.total, result.largest = float(total), float(largest)

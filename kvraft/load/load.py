@@ -81,13 +81,13 @@ class Load:
         if self.reads is not None:
             check_reads(self.reads)
         if self.connections is not None and self.connections > self.clients:
-            raise UsageError(f"{self.connections} connections for {self.clients} clients: some would have none")
+            raise UsageError(f"{self.connections} connections exceed the {self.clients} clients; use fewer")
         if self.processes > (self.connections or self.clients):
-            raise UsageError(f"{self.processes} processes for {self.connections or self.clients} connections")
+            raise UsageError(f"{self.processes} processes exceed the {self.connections or self.clients} connections")
         if self.keys < 0 or (not self.contended and 0 < self.keys < self.clients and self.read_share < 1):
             raise UsageError(
-                f"{self.keys} keys for {self.clients} clients: each needs one of its own to write; "
-                f"ask for more keys, or let them contend"
+                f"{self.keys} keys for {self.clients} clients: each client needs a key of its own to write; "
+                f"use more keys, or let the clients contend"
             )
         if not self.prefix:
             raise UsageError("prefix is empty: keys need a name")
@@ -118,4 +118,4 @@ class Load:
         try:
             return cls(**data)
         except TypeError as error:
-            raise UsageError(f"these are no settings of a load: {error}") from None
+            raise UsageError(f"the settings of the load are invalid: {error}") from None

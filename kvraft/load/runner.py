@@ -61,7 +61,7 @@ def run(
 
     Raises:
         UsageError: there are no addresses, or an option is unknown.
-        LoadFailed: no node answers, the cluster refuses these clients, or a process of clients has ended early.
+        LoadFailed: no node answers, the cluster refuses these clients, or a worker process has ended early.
     """
     if not addresses or isinstance(addresses, str):
         raise UsageError('a load needs a list of nodes: ["host:port", …]')
@@ -169,7 +169,7 @@ class _Run:
         elif frame is None and number not in self._ended:
             if self._at or not self._is_stopped:
                 code = self._workers[number].process.wait()
-                raise LoadFailed(f"a process of clients has ended with exit code {code}")
+                raise LoadFailed(f"a worker process of the load has ended with exit code {code}")
             self._ended[number] = Ended({}, 0.0, 0, 0.0)
 
     def _report_seconds(self) -> None:

@@ -122,7 +122,7 @@ def _import_object(place: str) -> Any:
     try:
         return getattr(importlib.import_module(module), name)
     except (ImportError, AttributeError, ValueError) as error:
-        raise UsageError(f"{place!r} names nothing that makes a connection: {error}") from None
+        raise UsageError(f"cannot import the connection class {place!r}: {error}") from None
 
 
 async def _work() -> None:

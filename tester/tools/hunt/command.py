@@ -77,7 +77,7 @@ def hunt(
     For example: tester hunt 2B 2C --seconds 120 -n 4
     """
     if not 0 < seconds < math.inf:
-        raise UsageError(f"--seconds {seconds:g} is no time to search in; give a number above 0")
+        raise UsageError(f"--seconds {seconds:g} is not a valid duration; give a number above 0")
     if exhaustive is not None and exhaustive < 0:
         raise UsageError(f"--exhaustive {exhaustive} is not a number of faults; give 0 or more")
     if processes < 1:
@@ -115,7 +115,7 @@ def _tests_named(name: str) -> list[str]:
     if os.path.exists(name):
         return [name]
     if not name.partition("[")[0].isidentifier() and "::" not in name:
-        raise UsageError(f"{name} is no part, no test and no file; the parts are {', '.join(PARTS)}")
+        raise UsageError(f"{name} is not a part, a test or a file; the parts are {', '.join(PARTS)}")
     return [find_test(name)]
 
 
@@ -128,12 +128,12 @@ def _all_tests(options: Options) -> list[str]:
         if own := own_test_files():
             return list(map(str, own))
         raise UsageError(
-            "there is no solution here, and no test of servers of one's own; name a test file, or --solution DIR"
+            "there is no solution here, and no test of your own servers; name a test file, or --solution DIR"
         )
     present = {file.partition("/")[0] for file in Options(solution=root).bundle().files.values()}
     parts = [part for part in graded_parts() if present.issuperset(packages_of(part))]
     if not parts:
-        raise UsageError(f"{root} has the packages of no part; a solution has some of {', '.join(PACKAGES)}")
+        raise UsageError(f"{root} lacks the packages for any part; a solution has some of {', '.join(PACKAGES)}")
     return _tests_of(parts)
 
 

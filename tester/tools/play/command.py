@@ -112,7 +112,7 @@ def _play_failure(
     if note := found.changes():
         print(f"note: {note}. This plays today's code, so the run may differ", flush=True)
     if failure is None or not failure.replay:
-        raise UsageError(f"{name} does not say which test it is of; name a failure that `tester failures` lists")
+        raise UsageError(f"{name} does not record which test failed; name a failure that `tester failures` lists")
     if at is not None and not at <= failure.virtual_seconds:
         raise UsageError(f"--at {at:g} is after the verdict, at {failure.virtual_seconds:.4f} s")
     program, *arguments = shlex.split(failure.replay)

@@ -158,7 +158,7 @@ class Story:
     def _operate(self, operation: Callable[[Clerk], object]) -> None:
         store = self.cluster
         if not isinstance(store, WithClerks):
-            raise UsageError("these servers are no store; Raft takes commands by submit")
+            raise UsageError("these servers are not a key/value store; use submit to give Raft a command")
         if not self._idle and self._clerks == _MOST_CLERKS:
             return self._leave_out(f"all {_MOST_CLERKS} clerks still wait for their answers")
         self._take_over()

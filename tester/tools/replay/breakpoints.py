@@ -21,7 +21,7 @@ def parse_break(text: str, *, server: str = "") -> Break:
         server: the server to use if `text` does not name one.
 
     Raises:
-        UsageError: `text` is no breakpoint. The message says what is wrong, and gives an example.
+        UsageError: `text` is not a breakpoint. The message says what is wrong, and gives an example.
     """
     values: dict[str, str] = {"server": server} if server else {}
     for part in text.split(","):
@@ -33,15 +33,15 @@ def parse_break(text: str, *, server: str = "") -> Break:
         raise UsageError(f"--break {text} does not name a server; write {_EXAMPLE}")
     host = host_named(values["server"])
     if server and host != server:
-        raise UsageError(f"--break {text} is of {host_title(host)}, but only {host_title(server)} is replayed")
+        raise UsageError(f"--break {text} names {host_title(host)}, but only {host_title(server)} is replayed")
     if "time" not in values and "line" not in values:
-        raise UsageError(f"--break {text} says neither when nor where; write {_EXAMPLE}")
+        raise UsageError(f"--break {text} has neither time= nor line=; write {_EXAMPLE}")
     at = parse_time(f"--break {text}", values["time"]) if "time" in values else 0
     if "line" not in values:
         return Break(host, at)
     file, _, line = values["line"].rpartition(":")
     if not file or not line.isdecimal():
-        raise UsageError(f"--break {text}: {values['line']} is no line; write --break server=2,line=raft/raft.py:278")
+        raise UsageError(f"--break {text}: {values['line']} is not FILE:LINE; write line=raft/raft.py:278")
     return Break(host, at, file, int(line))
 
 
@@ -59,7 +59,7 @@ def parse_time(option: str, text: str) -> int:
     except ValueError:
         seconds = math.nan
     if not 0 <= seconds < 1e9:
-        raise UsageError(f"{option}: {text} is no time; give seconds of the run's own clock, 0 or more")
+        raise UsageError(f"{option}: {text} is not a time; give virtual seconds, 0 or more")
     return round(seconds * 1e9)
 
 

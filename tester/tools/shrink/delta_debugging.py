@@ -108,7 +108,7 @@ class Shrinker(Generic[T]):
         on_try: Callable[[int, int], None] | None = None,
     ) -> None:
         if len(set(items)) != len(items):
-            raise UsageError(f"{len(items)} items to shrink, only {len(set(items))} of them different")
+            raise UsageError(f"the items to shrink must be distinct, but only {len(set(items))} of {len(items)} are")
         self.kept = list(items)
         """The smallest set so far that fails in the same way, in the order of the items."""
         self.runs = 0

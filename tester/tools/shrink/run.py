@@ -167,7 +167,7 @@ class _Search:
         self._last: frozenset[Key] = frozenset(self.optional)
         """The most recent subset of the decisions with which the run failed in the same way."""
         if self._fails(self._plan(self._last), self._options) != self._wanted:
-            raise CannotShrink("what was recorded of the run does not make it fail again")
+            raise CannotShrink("the run does not fail again when its recorded decisions are replayed")
         if math.isfinite(budget.seconds):
             twice = budget.clock() - began
             self._timeout_s = _SLACK_S + _SLACK * twice

@@ -54,7 +54,7 @@ class _Head(Struct):
 
     def __post_init__(self) -> None:
         if self.format != FORMAT:
-            raise ValueError(f'it is no shrunk run: its "format" must be "{FORMAT}"')
+            raise ValueError(f'it is not a shrunk run: its "format" must be "{FORMAT}"')
         if self.version != VERSION:
             raise ValueError(f"its version is {self.version}; this raftlab reads version {VERSION}")
 

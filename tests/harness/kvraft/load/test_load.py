@@ -61,7 +61,7 @@ def test_merged_histograms_are_those_of_all_values():
     assert (parts[0].count, parts[0].largest) == (whole.count, whole.largest)
     again = Histogram.from_pairs(whole.as_pairs(), whole.total, whole.largest)
     assert [again.percentile(each) for each in range(101)] == [whole.percentile(each) for each in range(101)]
-    with pytest.raises(ValueError, match="no bucket with its count"):
+    with pytest.raises(ValueError, match="not a bucket number"):
         Histogram.from_pairs([(1, 0)], 0.0, 0.0)
     with pytest.raises(ValueError, match=r"100\.1 is not in"):
         whole.percentile(100.1)
@@ -90,9 +90,9 @@ def test_the_correction_adds_what_was_not_asked_meanwhile():
         ({"warm_up": -1}, "warm_up must be 0 or more"),
         ({"read_share": 1.5}, r"read_share must be in 0\.\.1, not 1\.5"),
         ({"reads": "dirty"}, "index, lease, log"),
-        ({"clients": 2, "connections": 3}, "some would have none"),
-        ({"connections": 1, "processes": 2}, "2 processes for 1 connections"),
-        ({"clients": 5, "keys": 4}, "each needs one of its own"),
+        ({"clients": 2, "connections": 3}, "3 connections exceed the 2 clients"),
+        ({"connections": 1, "processes": 2}, "2 processes exceed the 1 connections"),
+        ({"clients": 5, "keys": 4}, "each client needs a key of its own"),
         ({"prefix": ""}, "prefix is empty"),
     ],
     ids=lambda value: next(iter(value)) if isinstance(value, dict) else "",
@@ -122,7 +122,7 @@ def test_results_survive_json():
         ({"format": "else"}, "holds no result"),
         ({"version": 2}, "of version 2; this program reads version 1"),
         ({"kinds": {"put": {}}}, "damaged: KeyError"),
-        ({"load": {"colour": 1}}, "no settings of a load"),
+        ({"load": {"colour": 1}}, "settings of the load are invalid"),
     ],
     ids=["format", "version", "damaged", "settings"],
 )
@@ -305,7 +305,7 @@ def test_a_terminal_that_goes_away_ends_what_is_not_under_nohup(is_ignored):
 def test_who_is_refused_hears_why():
     with pytest.raises(LoadFailed, match="the store is closed"):
         run(Load(seconds=1), ["nowhere:1"], connect=REFUSING)
-    with pytest.raises(LoadFailed, match="names nothing that makes a connection"):
+    with pytest.raises(LoadFailed, match="cannot import the connection class"):
         run(Load(seconds=1), ["nowhere:1"], connect="nowhere:Nothing")
     with pytest.raises(UsageError, match="a load needs a list of nodes"):
         run(Load(seconds=1), [])

@@ -125,9 +125,9 @@ def test_without_parts_only_those_are_hunted_that_are_written(tmp_path, monkeypa
     ("arguments", "said"),
     [
         ("9Z", "part 9Z is not one of 1A, 2A"),
-        ("2AB", "2AB is no part, no test and no file"),
+        ("2AB", "2AB is not a part, a test or a file"),
         ("test_log_strom", "is test_log_storm meant?"),
-        ("2A --seconds 0", "--seconds 0 is no time"),
+        ("2A --seconds 0", "--seconds 0 is not a valid duration"),
         ("2A -n 0", "-n 0 is not a number of processes"),
         ("2A --exhaustive -1", "--exhaustive -1 is not a number of faults"),
         ("2A --seed x", "--seed x is not a number"),

@@ -130,15 +130,15 @@ def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path)
         (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is no file"),
         ([SHORT, "--seed", "x"], "--seed x is not a number"),
         ([SHORT], "which run\\? name its seed with --seed N"),
-        ([SHORT, "--seed", "1", "--until", "soon"], "--until: soon is no time"),
+        ([SHORT, "--seed", "1", "--until", "soon"], "--until: soon is not a time"),
         ([SHORT, "--seed", "1", "--break", "time=1"], "--break time=1 does not name a server"),
         (
             [SHORT, "--seed", "1", "--break", "server=1,time=1", "--servers", "processes"],
-            "works only without --servers processes",
+            "--break needs servers as threads",
         ),
         ([SHORT, "--seed", "1", "--break", "server=1,line=raft/nothing.py:2"], "there is no raft/nothing.py"),
         ([SHORT, "--seed", "1", "--break", "server=1,line=raft/raft.py:2"], "no code on line 2 of raft/raft.py; "),
-        ([SHORT, "--seed", "1", "--record"], "--record is about one server"),
+        ([SHORT, "--seed", "1", "--record"], "--record needs a server"),
         ([SHORT, "--seed", "1", "--servers", "fibres"], "--servers fibres is not one of"),
         ([SHORT, "--seed", "1", "--schedule", "some"], "--schedule some is not one of mix, uniform, swarm, pct, none"),
         ([SHORT, "--seed", "1", "--solution", "nowhere"], "--solution nowhere is not a folder"),
@@ -331,16 +331,16 @@ def test_a_failing_run_stops_once_at_each_break_and_fails_as_it_does(replay, tmp
         ("server=2,line=raft/log.py:7", "", Break("2", 0, "raft/log.py", 7)),
         ("line=raft/log.py:7,time=1", "2", Break("2", 1_000_000_000, "raft/log.py", 7)),
         ("time=3", "", "does not name a server"),
-        ("server=2", "", "neither when nor where"),
-        ("server=2,time=", "", "is no time"),
-        ("server=2,time=nan", "", "nan is no time"),
-        ("server=2,time=-1", "", "-1 is no time"),
+        ("server=2", "", "neither time= nor line="),
+        ("server=2,time=", "", "is not a time"),
+        ("server=2,time=nan", "", "nan is not a time"),
+        ("server=2,time=-1", "", "-1 is not a time"),
         ("server=2,time=1,time=2", "", "'time=2' is not one of"),
         ("server=2,at=1", "", "'at=1' is not one of"),
         ("server=clerk 0,time=3", "", Break("c0", 3_000_000_000)),
         ("server=2nd,time=1", "", "'2nd' is no server; write its number"),
-        ("server=2,line=7", "", "7 is no line"),
-        ("server=1,time=1", "2", "is of server 1, but only server 2"),
+        ("server=2,line=7", "", "7 is not FILE:LINE"),
+        ("server=1,time=1", "2", "names server 1, but only server 2"),
     ],
 )
 def test_breaks_are_read(text, server, expected):
@@ -403,7 +403,7 @@ def test_print_statements_do_not_change_it_and_other_changes_are_named(replay, t
     file.write_text(source.replace("self.voted_for = args.candidate_id", "self.voted_for = 5 + args.candidate_id"))
     code, text = replay(*arguments)
     assert code == 1
-    assert re.search(r"server 0 does something else than in the recorded run, first at 0\.\d+ s", text)
+    assert re.search(r"server 0 behaves differently from the recorded run, first at 0\.\d+ s", text)
     was, now = re.search(r"was  (.+)\n +is   (.+)\n", text).groups()
     assert was != now
     assert replay(*arguments, "--record")[0] == 0
@@ -428,7 +428,7 @@ def test_one_server_alone_under_pdb(replay):
 def test_a_run_of_another_world_is_recorded_anew(replay):
     replay(SHORT, "--seed", "7", "--server", "1")
     _, text = replay(SHORT, "--seed", "7", "--server", "1", "--schedule", "none")
-    assert "is of the repository's code, not the repository's code, schedule none: it is recorded again" in text
+    assert "recorded with the repository's code, not the repository's code, schedule none; recording it again" in text
     assert "every effect is equal" in text
 
 

@@ -123,7 +123,7 @@ def test_whole_groups_go_before_single_items() -> None:
 
 
 def test_items_must_differ() -> None:
-    with pytest.raises(UsageError, match="3 items to shrink, only 2 of them different"):
+    with pytest.raises(UsageError, match="must be distinct, but only 2 of 3 are"):
         Shrinker([1, 2, 1], lambda kept: True)
 
 
