@@ -110,11 +110,10 @@ _PAGE = """\
 {measurement}
 
 A graded test must not fail a correct solution. So the tests also run on correct solutions, whose designs have little in
-common: the reference, and the folders of `tests/correct`. Those with a Raft of their own use the reference's store, and
-the stores use the reference's Raft. The table shows under how many seeds the tests of each part have run. It includes
-the runs that earlier commands made on the same simulator, judge, tests and solutions.
+common: the reference, and the folders of `tests/correct`. A solution with its own Raft uses the reference's store, and
+a solution with its own store uses the reference's Raft. {seeds}
 
-{seeds}
+{solutions}
 
 {lacks}The tests were corrected whenever they failed one of these. [How good the tests are](quality.md) has the rate on
 solutions that they had not seen. `tester false-alarms --help` says how to write this page for your code.
@@ -134,10 +133,12 @@ class _Tally:
     @property
     def cell(self) -> str:
         """The numbers of seeds as text, for a table."""
-        if not self.seeds:
-            return ""
-        least, most = min(self.seeds), max(self.seeds)
-        return f"{least}" if least == most else f"{least} to {most}"
+        return _span(self.seeds) if self.seeds else ""
+
+
+def _span(counts: Sequence[int]) -> str:
+    least, most = min(counts), max(counts)
+    return f"{least}" if least == most else f"{least} to {most}"
 
 
 def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int:
@@ -279,6 +280,13 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
         for name, variant in designs.items()
         for test in variant.lacks
     )
-    rows = [[f"`{name}`", designs[name].title, *cells] for name, *cells in _rows(tallies)]
-    seeds = markdown_table(["solution", "design", *PARTS, "runs"], rows)
-    return _PAGE.format(verdict=verdict, seeds=seeds, lacks=lacks, measurement=measurement.markdown())
+    rows = [
+        [f"`{name}`", designs[name].title, " ".join(part for part in parts if parts[part].seeds), f"{_count(parts):,}"]
+        for name, parts in tallies.items()
+    ]
+    counts = [count for parts in tallies.values() for tally in parts.values() for count in tally.seeds] or [0]
+    seeds = f"Each test ran under {_span(counts)} {'seed' if max(counts) == 1 else 'seeds'}."
+    solutions = markdown_table(["solution", "design", "parts", "runs"], rows)
+    return _PAGE.format(
+        verdict=verdict, seeds=seeds, solutions=solutions, lacks=lacks, measurement=measurement.markdown()
+    )

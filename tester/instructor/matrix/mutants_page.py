@@ -1,4 +1,7 @@
-"""Writes docs/mutants.md, and the table for the terminal. The same measurement always gives the same text."""
+"""Writes the page of `tester mutants --out`, and the table for the terminal.
+
+The same measurement always gives the same text. docs/mutants.md is this page without the lists of mutants.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ SURVIVES = "survives"
 _MOST_TESTS = 3
 
 _PAGE = """\
-# {count} mutants, and the tests that catch them
+# {count} mutants, and how many the tests catch
 
 A mutant is a correct solution with one small mistake. The tests of its part must catch it:
 {how}
@@ -30,8 +33,8 @@ A mutant is a correct solution with one small mistake. The tests of its part mus
 
 {measurement}
 
-Add `--out FILE` to the command to write this page for your code. Each mutant is a file in `tests/mutants`, and
-`tester plant NAME DIR` writes a solution with its mistake.
+With `--out FILE`, the command writes these figures for your code, and lists each mutant with the tests that catch it.
+Each mutant is a file in `tests/mutants`, and `tester plant NAME DIR` writes a solution with its mistake.
 
 The tests were improved whenever they missed a mutant, so this rate overstates what they catch in new code.
 [How good the tests are](quality.md) has the rate on mistakes that they had not seen.

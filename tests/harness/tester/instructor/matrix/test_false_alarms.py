@@ -26,7 +26,6 @@ from tester.instructor.matrix.kept_results import Results, StoredRun
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.planned_runs import WORKER, keys_of_tests
 from tester.judge.elections import ONE_VOTE
-from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.tester.instructor.matrix.matrix_workers import answer_with, run_in_process
 
@@ -75,8 +74,9 @@ def test_the_page_tells_of_all_that_is_known(all_pass):
     page = Path("page.md").read_text()
     assert f"None of {5 * tests} runs failed." in page
     batching = next(row for row in page.splitlines() if row.startswith("| `batching`"))
-    assert "| `reference` | the solution that the project is built on |  | 3 |  |" in page
-    assert f"under way at a time |  | 2 |{'  |' * (len(PARTS) - 2)} {2 * tests} |" in batching
+    assert f"| `reference` | the solution that the project is built on | 2A | {3 * tests} |" in page
+    assert f"under way at a time | 2A | {2 * tests} |" in batching
+    assert "Each test ran under 2 to 3 seeds." in page
     assert "`test_fast_backup` is not run on plain-repair" in page
     assert "- **Command:** `tester false-alarms reference --part 2A --runs 3`\n- **Code:** " in page
     assert f", Python {platform.python_version()}\n" in page
