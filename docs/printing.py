@@ -54,10 +54,10 @@ ul, ol { padding-left: 16pt; }
 a { color: #0b5cad; text-decoration: none; }
 a[href^="http"]::after { content: " (" attr(href) ")"; font-size: 8.5pt; color: #57606a; overflow-wrap: anywhere; }
 code, pre { font-family: ui-monospace, Menlo, Consolas, "DejaVu Sans Mono", monospace; }
-code { font-size: 8.7pt; overflow-wrap: anywhere; }
+code { font-size: 8.7pt; overflow-wrap: anywhere; } td code { overflow-wrap: normal; }
 pre { font-size: 7.4pt; line-height: 1.32; background: #f6f8fa; border: .5pt solid #d0d7de; border-radius: 3pt;
   padding: 5pt 6pt; margin: 0 0 8pt; white-space: pre-wrap; overflow-wrap: anywhere; box-decoration-break: clone; }
-pre code { font-size: inherit; } pre .go { color: inherit !important; } pre { break-inside: avoid; }
+pre code { font-size: inherit; } pre .go { color: inherit !important; } pre { orphans: 8; widows: 8; }
 table { border-collapse: collapse; width: 100%; margin: 0 0 8pt; font-size: 9.5pt; }
 th, td { border-bottom: .5pt solid #d0d7de; padding: 3pt 5pt 3pt 0; text-align: left; vertical-align: top; }
 tr { break-inside: avoid; } thead:not(:has(th:not(:empty))) { display: none; }
@@ -78,9 +78,10 @@ def names() -> list[str]:
     return sorted(page.stem for page in HANDOUTS.glob("*.md"))
 
 
-def handout_html(name: str) -> str:
-    """One handout as an HTML page."""
-    return _page(_title(name), f'<article id="{name}">{_body(name, lambda other: f"{other}.html")}</article>')
+def handout_html(name: str, *, alone: bool = False) -> str:
+    """One handout as an HTML page. A page that is handed out `alone` names other handouts by path, without a link."""
+    body = _body(name, None if alone else lambda other: f"{other}.html")
+    return _page(_title(name), f'<article id="{name}">{body}</article>')
 
 
 def all_html() -> str:
@@ -132,7 +133,7 @@ def write(folder: Path, *, pdf: bool) -> list[Path]:
 
         for name, page in pages.items():
             written.append(folder / f"{name}.pdf")
-            HTML(string=page).write_pdf(written[-1])
+            HTML(string=page if name == "all" else handout_html(name, alone=True)).write_pdf(written[-1])
     return written
 
 
@@ -154,8 +155,8 @@ def _version() -> str:
     return f'<p class="of">raftlab {project["version"]}</p>'
 
 
-def _body(name: str, link: Callable[[str], str]) -> str:
-    """The handout's text as HTML. `link` gives the address of another handout by its name."""
+def _body(name: str, link: Callable[[str], str] | None) -> str:
+    """The handout's text as HTML. `link` gives the address of another handout by its name; None links to none."""
     markdown = MarkdownIt("commonmark", {"highlight": _highlighted}).enable("table")
     markdown.add_render_rule("softbreak", lambda *_: " ")
     text = (HANDOUTS / f"{name}.md").read_text(encoding="utf-8")
@@ -180,7 +181,7 @@ def _picture(found: re.Match[str]) -> str:
     return f'<img src="data:image/svg+xml;base64,{data}" alt="{found[2]}"{width}>'
 
 
-def _linked(found: re.Match[str], link: Callable[[str], str]) -> str:
+def _linked(found: re.Match[str], link: Callable[[str], str] | None) -> str:
     target, text = found[1], found[2]
     if target.startswith(("http://", "https://")):
         return found[0]
@@ -188,7 +189,7 @@ def _linked(found: re.Match[str], link: Callable[[str], str]) -> str:
         return text
     file, _, _ = target.partition("#")
     path = (HANDOUTS / file).resolve()
-    if path.parent == HANDOUTS.resolve() and path.suffix == ".md":
+    if link and path.parent == HANDOUTS.resolve() and path.suffix == ".md":
         return f'<a href="{link(path.stem)}">{text}</a>'
     where = path.relative_to(DOCS.resolve().parent).as_posix()
     return text if where in text else f'{text} <span class="where">({where})</span>'

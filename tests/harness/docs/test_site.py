@@ -252,6 +252,12 @@ def test_what_is_not_printed_is_named(printing):
     assert "gallery/double-vote.md" not in "".join(Links(page).targets)
 
 
+def test_a_handout_that_is_handed_out_alone_links_to_no_other_file(printing):
+    page = printing.handout_html("2b", alone=True)
+    assert 'storm <span class="where">(docs/handouts/storms.md)</span>' in page
+    assert all(target.startswith(("https://", "data:")) for target in Links(page).targets)
+
+
 @pytest.mark.exhaustive
 def test_a_handout_is_a_pdf(printing, tmp_path):
     try:
