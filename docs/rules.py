@@ -48,8 +48,9 @@ So an unsaved vote is a warning in 2A, and fails 2C. A test without a part is he
 but lets a Raft pass that saves nothing at all.
 
 Only the test decides which rules count. How much of a solution is written does not matter, so leaving a feature out
-earns no more points than trying it. For the same reason, a test passes only if its subject has occurred, such as a
-heartbeat or a snapshot. If the seed or the design has avoided it, the test takes further steps that bring it about.
+earns no more points than trying it. For the same reason, a test of snapshots fails if your code never takes one. The
+same holds for a test's other *subjects*, such as heartbeats. If the seed or the design has avoided a subject, the test
+takes further steps to bring it about.
 The mark `@about` above a test names its advice and its subjects.
 """
 

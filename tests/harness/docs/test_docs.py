@@ -280,6 +280,14 @@ def test_a_handout_tells_of_every_graded_test_and_its_points(part):
     assert told == {test.name: test.points for test in graded_tests(part)}
 
 
+def test_the_table_of_parts_has_the_points_that_a_grading_gives():
+    text = (DOCS / "handouts" / "0.md").read_text(encoding="utf-8")
+    listed = {part: int(points) for part, points in re.findall(r"^\| \[(\w\w)\].* (\d+) \|$", text, re.MULTILINE)}
+    real_clock_only = "test_memory_many_clients"
+    graded = {part: sum(test.points for test in graded_tests(part) if test.name != real_clock_only) for part in PARTS}
+    assert listed == graded
+
+
 @pytest.mark.parametrize("part", PARTS)
 def test_a_handout_quotes_nothing_of_the_reference(part):
     """No line of 25 characters or more of the reference's code is on it, but for interfaces."""
