@@ -323,7 +323,7 @@ class LogStore(Contents):
         """
         with self._snapshot_mu:
             if self._is_released:
-                raise OSError(errno.EBADF, "the directory has been given back", self._files.path(""))
+                raise OSError(errno.EBADF, "the log's directory is already closed", self._files.path(""))
             yield
 
     @property

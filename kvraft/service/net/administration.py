@@ -61,7 +61,7 @@ class Administration:
         """Raises UsageError if the part of a backup in `request` is invalid, or cannot be restored now."""
         node, part = self.node, request.part
         if not (request.attempt and len(part.keys) == len(part.values) == len(part.versions) and all(part.versions)):
-            raise UsageError("a part of a backup needs an attempt, and for each key a value and a version above 0")
+            raise UsageError("a part of a backup needs an attempt id, and a value and a version above 0 for each key")
         if request.ByteSize() > (most := min(node.settings.limits.message_bytes, 12 << 20)):
             raise UsageError(f"a part of the backup has {request.ByteSize()} bytes, more than {most} (--max-message)")
         limits = node.settings.limits

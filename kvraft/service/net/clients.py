@@ -181,7 +181,7 @@ class Clients(Administration, Listener):
             if watch.is_stale:
                 await context.abort(grpc.StatusCode.UNAVAILABLE, self.readiness.problem() or "it had fallen behind")
             await context.abort(
-                grpc.StatusCode.RESOURCE_EXHAUSTED, f"more than {most} changes, or too long ones, waited; watch again"
+                grpc.StatusCode.RESOURCE_EXHAUSTED, f"over {most} changes, or too many bytes, were unread; watch again"
             )
 
     async def Status(self, request: Any, context: Any) -> Any:

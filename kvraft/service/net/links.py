@@ -237,7 +237,7 @@ class Link:
                 if isinstance(error, TimeoutError):
                     self._connect_timeout = min(2 * self._connect_timeout, CONNECT_SECONDS[1])
             except Exception:  # raised by Raft: the frame held no valid reply
-                message = f"node {self.peer} answers what this node does not understand"
+                message = f"node {self.peer} sent a reply that this node does not understand"
                 self._outage.failed_for_good(message, with_traceback=True)
                 self._disconnected()
                 pause = PAUSE_SECONDS[1]

@@ -59,7 +59,7 @@ def check_identity(settings: Settings) -> int:
     try:
         found = read_identity(data)
     except _NotJson as error:
-        raise UsageError(f"{error}; put back what this node wrote: {json.dumps(own)}") from None
+        raise UsageError(f"{error}; restore its original contents: {json.dumps(own)}") from None
     if found is None:
         _check_unused(settings)
         RealFiles(log).close()
@@ -87,7 +87,7 @@ def _check_unused(settings: Settings) -> None:
     """Raises UsageError if the data directory, which has no identity file, shows signs of earlier use."""
     data, log = settings.data, settings.log_folder
     if (data / "log").is_file() and (data / "format").is_file():
-        raise UsageError(f"{data} holds the files of a log, which belong into raft/ in a node's directory; name that")
+        raise UsageError(f"{data} holds the files of a log, not a node's directory; name the one that contains raft/")
     has_log = log.exists() and any(log.iterdir()) and not (data / _FIRST_START).exists()
     if has_log or (data / SEEN).exists():
         raise UsageError(
@@ -122,8 +122,8 @@ def joined_with(data: Path) -> tuple[list[str], int] | None:
         return None
     except (ValueError, KeyError, TypeError):
         raise UsageError(
-            f"{data / _IDENTITY} is not that of a node that was added. A new node needs an empty directory; a node "
-            f"that the cluster began with is started with --peers"
+            f"{data / _IDENTITY} does not describe a node that was added with --join. A new node needs an empty "
+            f"directory; start an original member of the cluster with --peers"
         ) from None
 
 

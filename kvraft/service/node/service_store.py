@@ -193,7 +193,7 @@ class ServiceStore(Store):
     def _restore_refusal(self, request: Any) -> str:
         if self._entries and not self.is_restoring:
             if request.number:
-                return "a restore has ended, this one or another; compare a new backup with the file to see which"
+                return "this restore or another has already finished; to see which, compare a new backup with the file"
             return f"the store is not empty (keys: {len(self)}), and versions never go back; restore into a new cluster"
         attempt, number = self._progress or NOTHING
         return "another restore has begun" if request.number > (number if attempt == request.attempt else 0) else ""

@@ -60,7 +60,7 @@ class Limits:
         operation = self.key_bytes + self.value_bytes
         if operation > MOST_OPERATION_BYTES:
             raise UsageError(
-                f"key_bytes and value_bytes make {operation}, more than {MOST_OPERATION_BYTES}: "
+                f"key_bytes and value_bytes add up to {operation}, more than {MOST_OPERATION_BYTES}: "
                 f"nodes could not send that to each other"
             )
         if self.waiting_bytes < 16 * operation:
@@ -71,7 +71,7 @@ class Limits:
         least = max(operation, CLIENT_MESSAGE_BYTES) + (1 << 20)
         if self.message_bytes < least:
             raise UsageError(
-                f"message_bytes must be at least {least}, for what clients send at once; not {self.message_bytes}"
+                f"message_bytes must be at least {least}, to hold a client's batch; not {self.message_bytes}"
             )
 
 

@@ -55,7 +55,7 @@ async def read_stopped_node(data: Path) -> StoppedNode:
         raise UsageError(f"there is no {path}; name the directory that was the node's --data")
     read_identity(data)  # refuses an unknown format
     if (folder / "format").exists() and (folder / "format").read_bytes() != FORMAT_TEXT:
-        raise UsageError(f"{folder} is no log that this program reads; use the program that wrote it")
+        raise UsageError(f"{folder} holds a log in an unknown format; use the program that wrote it")
     with _shared_lock(folder):
         records = wal.recover_all(path.read_bytes(), str(path))
         found = Contents()
@@ -71,7 +71,7 @@ async def read_stopped_node(data: Path) -> StoppedNode:
                 if operation.value is not None:
                     store.put(operation)
     if not store.index:
-        raise UsageError(f"the node of {data} has never had an entry of its cluster; name another node's directory")
+        raise UsageError(f"the log in {data} has never had an entry; name another node's directory")
     if store.is_restoring:
         raise UsageError(f"{data} holds only a part of a backup that was being restored; use that backup")
     seen = read_seen(data)

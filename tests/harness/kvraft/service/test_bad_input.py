@@ -281,7 +281,7 @@ def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):
         eventually(lambda: garbled)
         assert client.put("a", "1", 1) is Err.OK
         eventually(lambda: leader.raft.match_index[peer] == leader.raft.log.last_index)
-        assert f"node {peer} answers what this node does not understand" in caplog.messages
+        assert f"node {peer} sent a reply that this node does not understand" in caplog.messages
 
 
 @pytest.mark.slow

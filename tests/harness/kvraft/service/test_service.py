@@ -214,7 +214,7 @@ def test_a_watcher_that_reads_nothing_is_given_up_by_length_too(local):
         watch = on_loop(begin())
         for version in range(25):
             client.put("a", "x" * 1_000_000, version)
-        with pytest.raises(grpc.aio.AioRpcError, match="too long ones, waited; watch again"):
+        with pytest.raises(grpc.aio.AioRpcError, match="too many bytes, were unread; watch again"):
             on_loop(asyncio.wait_for(end(), 5))
 
 
