@@ -1,6 +1,6 @@
 """Do the reports of mutants cite their faulty lines, and what do they cost? `python -m benchmarks.mutant_reports 0`.
 
-It measures as `tester mutants` does, but starts from the failing test and seed that docs/mutants.md lists. A hash of
+It measures as `tester mutants` does, but starts from the failing test and seed that mutant_list.md lists. A hash of
 their names splits the mutants into two halves: 0 is for work on the reports, and 1 is held out to measure them.
 """
 
@@ -38,7 +38,7 @@ class Measured(NamedTuple):
 
 def catches(root: Path) -> dict[str, tuple[str, int]]:
     """Mutant -> the test and the seed that catch it in that checkout."""
-    page = (root / "docs" / "mutants.md").read_text(encoding="utf-8")
+    page = (root / "benchmarks" / "mutant_list.md").read_text(encoding="utf-8")
     return {name: (test, int(seed)) for name, test, seed in _ROW.findall(page)}
 
 

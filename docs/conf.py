@@ -77,7 +77,7 @@ html_theme_options = {"navigation_with_keys": True}
 HANDOUTS = DOCS / "_build" / "handouts"
 """Where docs/printing.py writes the handouts for printing."""
 
-QUOTING = re.compile(r"gallery/(?!README).*|mutants|reference/(mapreduce|raft|kvraft|shardkv|txnkv)")
+QUOTING = re.compile(r"gallery/(?!README).*|reference/(mapreduce|raft|kvraft|shardkv|txnkv)")
 """The pages that quote the solutions: in reports and diffs, or as docstrings."""
 
 _GALLERY_PICTURE = re.compile(r"^!\[[^\]]*\]\((?P<name>[\w-]+)\.svg\)$", re.MULTILINE)

@@ -32,7 +32,7 @@ def plant(
     """Write a mutant: a solution with one known mistake.
 
     Pass the folder to pytest --solution to see the tests catch the mistake.
-    docs/mutants.md lists all mistakes; docs/gallery shows common ones at work.
+    tests/mutants has all mistakes; docs/gallery shows common ones at work.
 
     For example: tester plant double-vote .raftlab/planted/double-vote
     """
