@@ -42,7 +42,7 @@ from tester.engine.graded import GradedTest, graded_test, tests_in
 from tester.instructor import mutants
 from tester.instructor.matrix.report_figures import printed_report
 from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
@@ -178,7 +178,7 @@ def told(story: Story) -> dict[str, str]:
                     f"story {story.name}: {story.test} under seed {story.seed} {said}; "
                     "find another seed with: python docs/stories.py --search"
                 )
-            reading = read(run.clusters[-1].journal)
+            trace = read(run.clusters[-1].journal)
             made = {}
             for block in story.blocks:
                 if block.shrunk:
@@ -186,12 +186,12 @@ def told(story: Story) -> dict[str, str]:
                 elif block.rows is not None:
                     text = _report(story, test, ended.run, error, block)
                 else:
-                    text = _timeline(reading, error, block)
+                    text = _timeline(trace, error, block)
                 made[f"{story.name}/{block.name}"] = text
                 if block.picture:
                     file = f"handouts/{story.name}-{block.name}.svg"
                     title = f"Timeline of {story.test}, seed {story.seed}: {Verdict.of(error).text}"
-                    made[file] = svg(_rows(reading, error, block), width=WIDTH, title=title)
+                    made[file] = svg(_rows(trace, error, block), width=WIDTH, title=title)
                     made[f"{story.name}/{block.name}"] = f"![{title}]({Path(file).name})\n"
             return made
 
@@ -234,9 +234,9 @@ def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str
     return _console(f"pytest {test.file}::{story.test} --seed {story.seed} --shrink -v", ["…", *shown, "…"])
 
 
-def _rows(reading: Reading, error: Exception, block: Block) -> list[Any]:
+def _rows(trace: RunTrace, error: Exception, block: Block) -> list[Any]:
     rows = terminal.lines(
-        reading,
+        trace,
         width=WIDTH,
         full=block.full,
         start=None if block.start is None else round(block.start * 1e9),
@@ -247,9 +247,9 @@ def _rows(reading: Reading, error: Exception, block: Block) -> list[Any]:
     return list(rows)
 
 
-def _timeline(reading: Reading, error: Exception, block: Block) -> str:
+def _timeline(trace: RunTrace, error: Exception, block: Block) -> str:
     shown = ["…"]
-    for row in _rows(reading, error, block):
+    for row in _rows(trace, error, block):
         if not block.shows(row.plain):
             shown += [] if shown[-1] == "…" else ["…"]
         else:

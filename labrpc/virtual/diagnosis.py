@@ -70,7 +70,7 @@ def examine_acquire(host: Kernel, lock: Any) -> bool:
     else:
         return False
     if len(chain) == 1:
-        if host.may_hold_locks_long and lock.taken_at is not None:
+        if host.is_project and lock.taken_at is not None:
             return False  # libraries call acquire() twice to wait for another thread's release()
         text = f"thread {thread_name(me)} acquires {lock_name(host, lock)}, which it holds already"
     else:
@@ -94,9 +94,7 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
         why = f"which took it {forgotten}" if forgotten else f"in {where(host, owner)}, where it {state(host, owner)}"
         held = f", held by {thread_name(owner)} ({why})"
     text = f"thread {thread_name(me)} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
-    host.report(
-        "wait-under-lock" if host.may_hold_locks_long else "deadlock", text, where(host, me), describe_threads(host)
-    )
+    host.report("wait-under-lock" if host.is_project else "deadlock", text, where(host, me), describe_threads(host))
 
 
 def _describe_missing_release(host: Kernel, lock: Any) -> str:

@@ -311,7 +311,7 @@ class Clerks:
                     fields["index"] = fields.get("index") or who.log_index
         fields.update(call=asked.op, is_refused=_ended_in(operation, "VERSION"), shard=shard_of(asked.key))
         text = "; ".join(filter(None, clauses))
-        return RIGHT_RESULT.broken(text, *hosts, events=events_of([operation], story.reading), **fields)
+        return RIGHT_RESULT.broken(text, *hosts, events=events_of([operation], story.trace), **fields)
 
     def _read_before(self, put: Operation) -> Operation | None:
         """Returns the get from which a refused `put` took its version, if that was the client's previous operation."""
@@ -342,7 +342,7 @@ class Clerks:
             call = None if found.culprit is None else found.culprit.input.op
             if put is not None and put not in found.named:
                 found = found._replace(named=[*found.named, put])
-            verdict = found.verdict(story.reading, more, *servers, index=index, call=call, is_refused=is_refused)
+            verdict = found.verdict(story.trace, more, *servers, index=index, call=call, is_refused=is_refused)
             raise verdict.error(NotLinearizable)
 
     def _refused_writer(self, get: Operation | None) -> Operation | None:

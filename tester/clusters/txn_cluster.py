@@ -88,7 +88,7 @@ class _TxnClerks(Clerks):
     def assert_linearizable(self) -> None:
         found = self._refutation(self.model(1e9))
         if found is not None:
-            raise found.verdict(self.story().reading, rule=SERIALIZABLE).error(NotLinearizable)
+            raise found.verdict(self.story().trace, rule=SERIALIZABLE).error(NotLinearizable)
 
 
 class TxnCluster(ShardCluster):

@@ -213,7 +213,7 @@ class ElectionTimers(Check):
             text += f"; meanwhile server {first} has refused messages of server {old[0]}, the leader of an older term"
         return list(found), f"{text}; a server that hears no leader must start one (§5.2)"
 
-    def who_is_not_told(self, servers: Iterable[int]) -> str:
+    def describe_missing_heartbeats(self, servers: Iterable[int]) -> str:
         """Returns a sentence naming one of `servers` to which the newest leader has sent nothing, or "" if none."""
         (term, _), leader = max(((server.led, name) for name, server in self.servers.items()), default=((0, 0), ""))
         for server in map(str, servers):

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import UsageError
-from tester.judge.trace.run_elements import Call, Reading
+from tester.judge.trace.run_elements import Call, RunTrace
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.errors import ModelError
@@ -64,18 +64,18 @@ class Refutation(NamedTuple):
     property: str = "linearizable"
 
     def verdict(
-        self, reading: Reading, more: str = "", *servers: str, rule: Rule = LINEARIZABLE, **facts: Any
+        self, trace: RunTrace, more: str = "", *servers: str, rule: Rule = LINEARIZABLE, **facts: Any
     ) -> Verdict:
-        """Builds the verdict for the run `reading`. `more` is appended to its text, and `servers` to its hosts."""
+        """Builds the verdict for the run `trace`. `more` is appended to its text, and `servers` to its hosts."""
         named = sorted(self.named, key=lambda operation: operation is not self.culprit)
         if self.culprit is not None:
             returned = self.culprit.return_time
             if returned is not None:  # the journal has the exact time; see `returned_at`
-                returned = next((call.end for call in _calls_of([self.culprit], reading)), returned)
+                returned = next((call.end for call in _calls_of([self.culprit], trace)), returned)
             facts.update(called_ns=self.culprit.call_time, returned_ns=returned)
         text = f"the history is not {self.property}: {self.why}{more}"
         hosts = dict.fromkeys((*map(host_of, named), *servers))
-        return rule.broken(text, *hosts, events=events_of(named, reading), **facts)
+        return rule.broken(text, *hosts, events=events_of(named, trace), **facts)
 
 
 def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float | None = None) -> Refutation | None:
@@ -124,13 +124,13 @@ def host_of(operation: Operation) -> str:
     return str(operation.client_id).partition("/")[0]
 
 
-def events_of(operations: Sequence[Operation], reading: Reading) -> list[int]:
+def events_of(operations: Sequence[Operation], trace: RunTrace) -> list[int]:
     """Returns the event numbers of the call and the return of each of `operations`, whose times are in ns."""
-    return [order for call in _calls_of(operations, reading) for order in (call.order, call.end_order) if order]
+    return [order for call in _calls_of(operations, trace) for order in (call.order, call.end_order) if order]
 
 
-def _calls_of(operations: Sequence[Operation], reading: Reading) -> list[Call]:
-    calls = {(call.host, call.start): call for call in reading.calls}
+def _calls_of(operations: Sequence[Operation], trace: RunTrace) -> list[Call]:
+    calls = {(call.host, call.start): call for call in trace.calls}
     found = (calls.get((host_of(operation), round(operation.call_time))) for operation in operations)
     return [call for call in found if call is not None]
 

@@ -16,7 +16,7 @@ from tester.base.text import seconds
 from tester.judge.clerk_rules import is_about
 from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.porcupine import KvOutput, Operation
 
 __all__ = ["Answerer", "OperationStory"]
@@ -34,10 +34,10 @@ class Answerer(NamedTuple):
 
 
 class OperationStory:
-    def __init__(self, reading: Reading) -> None:
-        self.reading = reading
-        self._run = RaftRun(reading)
-        self._clerks = ClerkRun(reading)
+    def __init__(self, trace: RunTrace) -> None:
+        self.trace = trace
+        self._run = RaftRun(trace)
+        self._clerks = ClerkRun(trace)
 
     # -------------------------------------------------------------- who answered
 

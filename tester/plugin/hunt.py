@@ -109,7 +109,7 @@ class HuntUnderPytest:
         if isinstance(strategy, Placements):
             for target in hunt.targets:
                 if strategy.passed[target]:
-                    _say(f"{self._name(target)}: {strategy.tell(target)}")
+                    _say(f"{self._name(target)}: {strategy.describe(target)}")
         if hunt.finding is not None:
             self._report(hunt, *hunt.finding)
             session.testsfailed = 1

@@ -104,9 +104,9 @@ def _read(name: str, make_source: Callable[[], SubmissionSource], parts: Collect
     return result_of(name, in_child(lambda: read_files(make_source, parts)))
 
 
-def result_of(name: str, said: dict[str, Any]) -> Submission | Refusal:
+def result_of(name: str, found: dict[str, Any]) -> Submission | Refusal:
     """Turns the plain data from `read_files` into the submission called `name`, or into its refusal."""
-    if "refused" in said:
-        return Refusal(safe_name(name), one_line(said["refused"]), _original(name))
-    files, left_out, notes = said["files"], tuple(said["left_out"]), tuple(said["notes"])
+    if "refused" in found:
+        return Refusal(safe_name(name), one_line(found["refused"]), _original(name))
+    files, left_out, notes = found["files"], tuple(found["left_out"]), tuple(found["notes"])
     return Submission(safe_name(name), digest_of(files), files, left_out, notes, original=_original(name))

@@ -22,7 +22,7 @@ from tester.instructor.mutants import Mutant
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms
 from tester.report.timeline import terminal
-from tester.report.timeline.decisions_in_words import Sentence, remaining_text, tell
+from tester.report.timeline.decisions_in_words import Sentence, describe, remaining_text
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
@@ -107,7 +107,7 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             return None
         evidence = Evidence(run, error, test.name)
         left = run.decisions
-        rows = terminal.lines(evidence.reading, width=WIDTH, verdict=evidence.verdict)
+        rows = terminal.lines(evidence.trace, width=WIDTH, verdict=evidence.verdict)
         return Exhibit(
             entry=entry,
             mutant=mutant,
@@ -118,6 +118,6 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             symptoms=later_symptoms(made, within_s=_LATER_S),
             warnings=list(run.warnings),
             left=remaining_text(range(kept.of or len(left)), left),
-            story=tell(left, [cluster.journal for cluster in run.clusters]),
+            story=describe(left, [cluster.journal for cluster in run.clusters]),
             picture=list(rows),
         )

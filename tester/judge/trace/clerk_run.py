@@ -10,7 +10,7 @@ from itertools import chain
 
 from labrpc.wire.codec import Record
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Call, Message, Reading
+from tester.judge.trace.run_elements import Call, Message, RunTrace
 
 __all__ = ["ClerkRequest", "ClerkRun"]
 
@@ -51,18 +51,18 @@ class ClerkRequest:
 class ClerkRun:
     """The requests and operations of each clerk, in chronological order."""
 
-    def __init__(self, reading: Reading) -> None:
-        self.reading = reading
+    def __init__(self, trace: RunTrace) -> None:
+        self.trace = trace
         self.exchanges: dict[str, list[ClerkRequest]] = defaultdict(list)
         replies = defaultdict(list)
-        for message in reading.messages.values():
+        for message in trace.messages.values():
             if message.reply_to:
                 replies[message.reply_to].append(message)
-        for message in reading.messages.values():
+        for message in trace.messages.values():
             if message.method in ("KV.get", "KV.put") and not message.reply_to and isinstance(message.body, Record):
                 self.exchanges[message.source].append(_exchange(message, replies[message.number]))
         self.calls: dict[str, list[Call]] = defaultdict(list)
-        for call in reading.calls:
+        for call in trace.calls:
             self.calls[call.host].append(call)
 
     def all(self) -> Iterator[ClerkRequest]:

@@ -60,7 +60,7 @@ class Fault:
         hosts, _, rest = detail.partition(" ")
         return tuple(hosts.split("->")), rest
 
-    def tell(self, detail: str) -> str:
+    def describe_start(self, detail: str) -> str:
         """Returns the sentence that describes the beginning of the fault."""
         return self._filled(self.sentence, detail)
 

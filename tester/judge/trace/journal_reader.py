@@ -1,6 +1,6 @@
 """Reads a journal: turns its events into the messages, roles, faults and calls that timelines and pages show.
 
-    journal events --read--> Reading --> terminal timeline, HTML page, Perfetto trace, reports
+    journal events --read--> RunTrace --> terminal timeline, HTML page, Perfetto trace, reports
 
 `raft_history` and `shard_holdings` add the details of Raft and of shard moves, if the run has such messages.
 """
@@ -46,14 +46,14 @@ from tester.judge.trace.run_elements import (
     Interval,
     Message,
     Note,
-    Reading,
+    RunTrace,
 )
 from tester.judge.trace.shard_holdings import ShardHoldings
 
 __all__ = ["Reader", "read"]
 
 
-def read(events: Iterable[Any], *, last: int | None = None, end: int = 0) -> Reading:
+def read(events: Iterable[Any], *, last: int | None = None, end: int = 0) -> RunTrace:
     """Reads a journal's events, which are given in order.
 
     Args:
@@ -75,9 +75,9 @@ class Reader:
     """Builds the trace of a run from its events, one event at a time."""
 
     def __init__(self) -> None:
-        self._reading = Reading()
+        self._run_trace = RunTrace()
         self._traces: dict[str, RaftTrace] = {}
-        self._holdings = ShardHoldings(self._reading)
+        self._holdings = ShardHoldings(self._run_trace)
         self._open_bands: dict[tuple[Fault, tuple[str, ...]], Band] = {}
         """(fault, its hosts) -> the band that has not ended."""
         self._open_calls: dict[int, Call] = {}
@@ -103,8 +103,8 @@ class Reader:
         }
 
     def take(self, event: Any) -> None:
-        self._reading.events += 1
-        self._reading.end = max(self._reading.end, event.at)
+        self._run_trace.events += 1
+        self._run_trace.end = max(self._run_trace.end, event.at)
         self._take[type(event)](event)
         if host := getattr(event, "host", ""):
             self.trace_of(host).take(event, host)
@@ -112,88 +112,92 @@ class Reader:
     def trace_of(self, host: str) -> RaftTrace:
         group = group_of(host)
         if group not in self._traces:
-            self._traces[group] = RaftHistory(self._reading, group).trace
+            self._traces[group] = RaftHistory(self._run_trace, group).trace
         return self._traces[group]
 
     @property
     def unpruned(self) -> int:
         """How many of the events read so far are still kept."""
-        return self._reading.events - self._reading.left_out
+        return self._run_trace.events - self._run_trace.left_out
 
     def prune(self, last: int, now: int) -> None:
         """Drops everything that ended before the latest `last` events."""
-        reading = self._reading
-        reading.left_out = first = reading.events - last
-        reading.messages = {message.number: message for message in reading.messages.values() if message.order > first}
-        reading.notes = [note for note in reading.notes if note.order > first]
-        reading.intervals = [interval for interval in reading.intervals if interval.end_order > first]
-        reading.begin = min((note.at for note in reading.notes), default=now)
-        reading.begin = min([reading.begin, *(message.sent for message in reading.messages.values())])
-        reading.calls = [call for call in reading.calls if call.end is None or call.end_order > first]
-        reading.bands = [band for band in reading.bands if band.end_order is None or band.end_order > first]
+        run_trace = self._run_trace
+        run_trace.left_out = first = run_trace.events - last
+        run_trace.messages = {
+            message.number: message for message in run_trace.messages.values() if message.order > first
+        }
+        run_trace.notes = [note for note in run_trace.notes if note.order > first]
+        run_trace.intervals = [interval for interval in run_trace.intervals if interval.end_order > first]
+        run_trace.begin = min((note.at for note in run_trace.notes), default=now)
+        run_trace.begin = min([run_trace.begin, *(message.sent for message in run_trace.messages.values())])
+        run_trace.calls = [call for call in run_trace.calls if call.end is None or call.end_order > first]
+        run_trace.bands = [band for band in run_trace.bands if band.end_order is None or band.end_order > first]
         self._end_roles()
-        reading.roles = [span for span in reading.roles if span.end >= min(reading.begin, reading.end)]
-        before = {point.lane: point for point in reading.progress if point.order <= first}
-        reading.progress = [*before.values(), *(point for point in reading.progress if point.order > first)]
+        run_trace.roles = [span for span in run_trace.roles if span.end >= min(run_trace.begin, run_trace.end)]
+        before = {point.lane: point for point in run_trace.progress if point.order <= first}
+        run_trace.progress = [*before.values(), *(point for point in run_trace.progress if point.order > first)]
 
-    def so_far(self, end: int) -> Reading:
+    def so_far(self, end: int) -> RunTrace:
         """Like `finish`, but more events may follow. The returned trace is valid until the next event."""
-        reading = self._reading
-        own = replace(reading, roles=[*map(replace, reading.roles)], holdings=[*map(replace, reading.holdings)])
-        own.intervals = [*reading.intervals]
+        run_trace = self._run_trace
+        own = replace(run_trace, roles=[*map(replace, run_trace.roles)], holdings=[*map(replace, run_trace.holdings)])
+        own.intervals = [*run_trace.intervals]
         shared = self._take, self._open_bands, self._open_calls, self._traces
-        return copy.deepcopy(self, {id(reading): own, **{id(table): table for table in shared}}).finish(end)
+        return copy.deepcopy(self, {id(run_trace): own, **{id(table): table for table in shared}}).finish(end)
 
-    def finish(self, end: int = 0) -> Reading:
+    def finish(self, end: int = 0) -> RunTrace:
         """Completes and returns the trace. The run ends with its last event, or at `end` ns if that is later."""
-        reading = self._reading
-        reading.end = max(reading.end, end)
-        reading.servers.sort(key=host_order)
+        run_trace = self._run_trace
+        run_trace.end = max(run_trace.end, end)
+        run_trace.servers.sort(key=host_order)
         self._end_roles()
-        has_groups = any(map(group_of, reading.servers))
-        without_raft = {name for name in reading.servers if not reading.has_raft or (has_groups and not group_of(name))}
-        for span in reading.roles:
+        has_groups = any(map(group_of, run_trace.servers))
+        without_raft = {
+            name for name in run_trace.servers if not run_trace.has_raft or (has_groups and not group_of(name))
+        }
+        for span in run_trace.roles:
             if span.role != "-" and span.lane in without_raft:
                 span.role = ""
-        without_log = without_raft - {point.lane for point in reading.progress if point.last_index}
-        reading.progress = [point for point in reading.progress if point.lane not in without_log]
-        last = {span.lane: span for span in reading.roles}
-        reading.roles = [span for span in reading.roles if span.end > span.start or span is last[span.lane]]
+        without_log = without_raft - {point.lane for point in run_trace.progress if point.last_index}
+        run_trace.progress = [point for point in run_trace.progress if point.lane not in without_log]
+        last = {span.lane: span for span in run_trace.roles}
+        run_trace.roles = [span for span in run_trace.roles if span.end > span.start or span is last[span.lane]]
         self._holdings.finish()
         for band in self._open_bands.values():
-            band.end = reading.end
-        self._end_intervals(self._annotations.finish(reading.end))
-        reading.intervals.sort(key=lambda interval: interval.order)
-        reading.notes = [note for note in reading.notes if note.order not in self._lasted]
-        reading.roles.sort(key=lambda span: (span.start, span.end))
-        reading.clerks.sort(key=host_order)
-        return reading
+            band.end = run_trace.end
+        self._end_intervals(self._annotations.finish(run_trace.end))
+        run_trace.intervals.sort(key=lambda interval: interval.order)
+        run_trace.notes = [note for note in run_trace.notes if note.order not in self._lasted]
+        run_trace.roles.sort(key=lambda span: (span.start, span.end))
+        run_trace.clerks.sort(key=host_order)
+        return run_trace
 
     def _end_roles(self) -> None:
         starts: dict[str, int] = {}
-        for span in reversed(self._reading.roles):
-            span.end, starts[span.lane] = starts.get(span.lane, self._reading.end), span.start
+        for span in reversed(self._run_trace.roles):
+            span.end, starts[span.lane] = starts.get(span.lane, self._run_trace.end), span.start
 
     def _annotated(self, event: Annotated) -> None:
         self._note(event.at, event.host, "annotate", event.text, event.tag)
-        self._annotations.take(event, self._reading.notes[-1])
+        self._annotations.take(event, self._run_trace.notes[-1])
 
     def _end_intervals(self, ends: list[End[Note]]) -> None:
         for note, end, by in ends:
             self._lasted.add(note.order)
-            self._reading.intervals.append(
-                Interval(note.host, note.topic, note.text, note.at, end, by, note.order, self._reading.events)
+            self._run_trace.intervals.append(
+                Interval(note.host, note.topic, note.text, note.at, end, by, note.order, self._run_trace.events)
             )
 
     def _note(self, at: int, host: str, kind: str, text: str, topic: str = "", value: Any = None) -> Note:
-        note = Note(at, host, kind, text, topic, value, self._reading.events)
-        self._reading.notes.append(note)
+        note = Note(at, host, kind, text, topic, value, self._run_trace.events)
+        self._run_trace.notes.append(note)
         return note
 
     def _reported(self, event: Reported) -> None:
         if event.kind == LEFT_OUT and not event.host:  # a host must not be able to fake a gap
-            order = self._reading.events
-            self._reading.gap = Band("", event.text, int(event.detail), event.at, (), order, order)
+            order = self._run_trace.events
+            self._run_trace.gap = Band("", event.text, int(event.detail), event.at, (), order, order)
         else:
             text = f"{event.text} at {event.site}" if event.site else event.text
             self._note(event.at, event.host, "report", text, event.kind)
@@ -202,7 +206,7 @@ class Reader:
 
     def _booted(self, event: Booted) -> None:
         self._annotations.take(event)
-        hosts = self._reading.clerks if is_clerk(event.host) else self._reading.servers
+        hosts = self._run_trace.clerks if is_clerk(event.host) else self._run_trace.servers
         if event.host not in hosts:
             hosts.append(event.host)
         if is_clerk(event.host):
@@ -223,9 +227,9 @@ class Reader:
         message = Message(
             event.message, event.reply_to, event.source, event.target, event.method, event.at, len(event.payload), body
         )
-        message.order = self._reading.events
-        self._reading.messages[event.message] = message
-        self._reading.services.add(message.service)
+        message.order = self._run_trace.events
+        self._run_trace.messages[event.message] = message
+        self._run_trace.services.add(message.service)
         if message.service == RAFT:
             self.trace_of(event.source).take(event, event.source)
         elif message.service == STORE:
@@ -234,7 +238,7 @@ class Reader:
             message.body = value_of(event.payload)
 
     def _delivered(self, event: Delivered) -> None:
-        message = self._reading.messages.get(event.message)
+        message = self._run_trace.messages.get(event.message)
         if message is not None:
             if message.service == RAFT:
                 trace = self.trace_of(message.target)
@@ -242,12 +246,12 @@ class Reader:
                     message.receiver_term = trace.servers[message.target.rpartition(".")[2]].term or 0
                 trace.take(event, message.target)
             message.arrivals.append(event.at)
-            message.arrival_orders.append(self._reading.events)
+            message.arrival_orders.append(self._run_trace.events)
 
     def _dropped(self, event: Dropped) -> None:
-        message = self._reading.messages.get(event.message)
+        message = self._run_trace.messages.get(event.message)
         if message is not None:
-            message.dropped, message.reason, message.drop_order = event.at, event.reason, self._reading.events
+            message.dropped, message.reason, message.drop_order = event.at, event.reason, self._run_trace.events
             self.trace_of(message.source).take(event, message.source)
 
     # -------------------------------------------------------------- disk, service, test
@@ -275,20 +279,20 @@ class Reader:
         call = Call(
             event.host, event.control, event.name, tuple(args) if isinstance(args, tuple | list) else (), event.at
         )
-        call.order = self._reading.events
-        self._reading.calls.append(call)
+        call.order = self._run_trace.events
+        self._run_trace.calls.append(call)
         self._open_calls[event.control] = call
 
     def _returned(self, event: Returned) -> None:
         call = self._open_calls.pop(event.control, None)
         if call is not None:
-            call.end, call.result, call.end_order = event.at, value_of(event.payload), self._reading.events
+            call.end, call.result, call.end_order = event.at, value_of(event.payload), self._run_trace.events
 
     # -------------------------------------------------------------- faults
 
     def _faulted(self, event: Faulted) -> None:
-        kind, detail, order = event.kind, event.detail, self._reading.events
-        if detail in self._reading.servers:
+        kind, detail, order = event.kind, event.detail, self._run_trace.events
+        if detail in self._run_trace.servers:
             self.trace_of(detail).take(event, detail)
         for (fault, hosts), band in list(self._open_bands.items()):
             is_ended = kind in fault.ended_by or (kind == fault.kind and detail != band.detail)
@@ -300,7 +304,7 @@ class Reader:
         if kind in NOT_DRAWN or detail == fault.off or (fault, hosts) in self._open_bands:
             return
         band = Band(fault.name, detail, event.at, event.at, hosts, order, None if fault.lasts else order)
-        self._reading.bands.append(band)
+        self._run_trace.bands.append(band)
         if fault.lasts:
             self._open_bands[fault, hosts] = band
 

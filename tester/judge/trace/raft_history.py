@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from tester.judge.trace.raft_trace import RaftTrace, TraceListener
-from tester.judge.trace.run_elements import LogEdit, Message, Progress, Reading, RoleSpan
+from tester.judge.trace.run_elements import LogEdit, Message, Progress, RoleSpan, RunTrace
 
 __all__ = ["RaftHistory"]
 
 
 class RaftHistory(TraceListener):
-    """Adds the roles, progress and logs of one group to `reading`. `Reader` sets the end times of the roles."""
+    """Adds the roles, progress and logs of one group to `run_trace`. `Reader` sets the end times of the roles."""
 
-    def __init__(self, reading: Reading, group: str) -> None:
-        self._reading, self._prefix = reading, group and f"{group}."
+    def __init__(self, run_trace: RunTrace, group: str) -> None:
+        self._run_trace, self._prefix = run_trace, group and f"{group}."
         self.trace = RaftTrace(prefix=self._prefix)
         self.trace.listen([self])
         self._spans: dict[str, list[RoleSpan]] = {}
@@ -20,26 +20,26 @@ class RaftHistory(TraceListener):
         self._indices: dict[str, tuple[int, int, int, int]] = {}
 
     def on_message(self, message: Message, term: int) -> None:
-        self._reading.messages[message.number].sender_term = message.sender_term
+        self._run_trace.messages[message.number].sender_term = message.sender_term
 
     def on_change(self, server: str, at: int) -> None:
-        reading, host = self._reading, self._prefix + server
-        if host not in reading.servers:
+        run_trace, host = self._run_trace, self._prefix + server
+        if host not in run_trace.servers:
             return
         state, log = self.trace.servers[server], self.trace.logs.whole[server]
         spans = self._spans.setdefault(server, [])
         while len(spans) > 1 and state.term == state.sent_term < (spans[-1].term or 0):
             ignored = spans.pop()
-            reading.roles = [span for span in reading.roles if span is not ignored]
+            run_trace.roles = [span for span in run_trace.roles if span is not ignored]
         if not spans or (spans[-1].role, spans[-1].term) != (state.role, state.term):
-            spans.append(RoleSpan(host, at, at, state.role, state.term, reading.events))
-            reading.roles.append(spans[-1])
+            spans.append(RoleSpan(host, at, at, state.role, state.term, run_trace.events))
+            run_trace.roles.append(spans[-1])
         if state.received_term <= max(state.sent_term, 0) or not state.is_up:
             del spans[:-1]
         spans[-1].last_append = state.led[1]
         while log.edits:
-            reading.log_edits.append(LogEdit(at, host, *log.edits.pop(0)))
+            run_trace.log_edits.append(LogEdit(at, host, *log.edits.pop(0)))
         indices = max(len(log.terms) - 1, state.applied_index), log.terms[-1], state.commit_index, state.applied_index
         if indices != self._indices.get(server):
             self._indices[server] = indices
-            reading.progress.append(Progress(at, host, *indices, reading.events))
+            run_trace.progress.append(Progress(at, host, *indices, run_trace.events))

@@ -1,6 +1,6 @@
 """Queries on the Raft traffic of a finished run: requests and replies, incarnations, and applied commands.
 
-`RaftRun` indexes a `Reading`, whose roles and logs come from `RaftTrace`. It leaves out pre-votes, and requests that
+`RaftRun` indexes a `RunTrace`, whose roles and logs come from `RaftTrace`. It leaves out pre-votes, and requests that
 lack the paper's fields.
 """
 
@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from labrpc.base.host_names import group_of
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
-from tester.judge.trace.run_elements import Call, Message, Note, Reading, RoleSpan
+from tester.judge.trace.run_elements import Call, Message, Note, RoleSpan, RunTrace
 
 __all__ = ["Incarnation", "MessageArrival", "RaftRun"]
 
@@ -47,15 +47,15 @@ class MessageArrival(NamedTuple):
 class RaftRun:
     """A finished run, indexed for the search for clues. All lists are in chronological order."""
 
-    def __init__(self, reading: Reading) -> None:
-        self.reading = reading
-        self.servers = reading.servers
+    def __init__(self, trace: RunTrace) -> None:
+        self.trace = trace
+        self.servers = trace.servers
         self.majority = len(self.servers) // 2 + 1
 
     @cached_property
     def answers(self) -> list[tuple[Message, Message]]:
         """The (request, reply) pairs of the run. A reply whose request is not in the trace is left out."""
-        messages = self.reading.messages
+        messages = self.trace.messages
         return [(messages[reply.reply_to], reply) for reply in messages.values() if reply.reply_to in messages]
 
     @cached_property
@@ -64,13 +64,13 @@ class RaftRun:
         return {request.number: reply for request, reply in reversed(self.answers)}
 
     def sent_by(self, server: str) -> list[Message]:
-        return [message for message in self.reading.messages.values() if message.source == server]
+        return [message for message in self.trace.messages.values() if message.source == server]
 
     def arrivals_at(self, server: str) -> list[MessageArrival]:
         """Returns the arrivals of messages at `server`. A message that the network duplicated arrives twice."""
         arrivals = (
             MessageArrival(order, at, message)
-            for message in self.reading.messages.values()
+            for message in self.trace.messages.values()
             if message.target == server
             for order, at in zip(message.arrival_orders, message.arrivals, strict=True)
         )
@@ -79,13 +79,13 @@ class RaftRun:
     @cached_property
     def knows_all_starts(self) -> bool:
         """Whether the test itself calls `start`, so that all commands are known."""
-        return any(call.name == "start" for call in self.reading.calls)
+        return any(call.name == "start" for call in self.trace.calls)
 
     @cached_property
     def starts(self) -> list[tuple[Call, int, int]]:
         """(call, index, term) for each call of `start` in which a leader accepted the command."""
         found = []
-        for call in self.reading.calls:
+        for call in self.trace.calls:
             match call.name, call.result:
                 case "start", (int(index), int(term), True):
                     found.append((call, index, term))
@@ -119,11 +119,11 @@ class RaftRun:
         return dict(found)
 
     def roles_of(self, server: str) -> list[RoleSpan]:
-        return [span for span in self.reading.roles if span.lane == server]
+        return [span for span in self.trace.roles if span.lane == server]
 
     def time_in_term(self, server: str, term: int) -> int:
         """Returns the time, in ns, at which `server` left `term` or stopped, or else the end of the run."""
-        return self._term_ends.get((server, term), self.reading.end)
+        return self._term_ends.get((server, term), self.trace.end)
 
     @cached_property
     def _term_ends(self) -> dict[tuple[str, int | None], int]:
@@ -135,7 +135,7 @@ class RaftRun:
 
         Returns "" if `server` itself led, or if the leader is unknown.
         """
-        begun = [span for span in self.reading.roles if span.start <= at and group_of(span.lane) == group_of(server)]
+        begun = [span for span in self.trace.roles if span.start <= at and group_of(span.lane) == group_of(server)]
         leaders = [span for span in begun if span.role == "L"]
         newest = max(leaders, key=lambda span: span.term or 0, default=None)
         if newest is None or newest.lane == server:
@@ -186,21 +186,21 @@ class RaftRun:
     def incarnations(self) -> list[Incarnation]:
         found: list[Incarnation] = []
         began: dict[str, Note] = {}
-        for note in self.reading.notes:
+        for note in self.trace.notes:
             if note.host not in self.servers:
                 continue
             if note.kind == "boot":
                 began[note.host] = note
             elif note.kind in ("crash", "shutdown") and (start := began.pop(note.host, None)):
                 found.append(_incarnation(start, note.at, note.order))
-        found += [_incarnation(start, self.reading.end, self.reading.events + 1) for start in began.values()]
+        found += [_incarnation(start, self.trace.end, self.trace.events + 1) for start in began.values()]
         return sorted(found, key=lambda incarnation: incarnation.order)
 
     @cached_property
     def applied(self) -> dict[str, list[Note]]:
         """server -> the notes of the commands and snapshots that it applied. Each note's `value` is a log index."""
         found: dict[str, list[Note]] = defaultdict(list)
-        for note in self.reading.notes:
+        for note in self.trace.notes:
             if note.kind in ("apply", "snapshot") and type(note.value) is int:
                 found[note.host].append(note)
         return found
@@ -224,7 +224,7 @@ class RaftRun:
 
     def replaced_by(self, append: Append) -> bool:
         """Whether `append` conflicts with an entry that its receiver is known to have had when `append` was sent."""
-        had, _ = self.reading.logs_at(append.message.sent).get(append.message.target, ([0], 0))
+        had, _ = self.trace.logs_at(append.message.sent).get(append.message.target, ([0], 0))
         return any(0 < index < len(had) and had[index] not in (0, term) for index, term in append.terms)
 
     def has_snapshot(self, server: str, order: int) -> bool:
@@ -232,7 +232,7 @@ class RaftRun:
         return any(note.snapshot_size >= 0 and note.order < order for note in self.notes(server, "save"))
 
     def notes(self, server: str, *kinds: str) -> Iterator[Note]:
-        return (note for note in self.reading.notes if note.host == server and note.kind in kinds)
+        return (note for note in self.trace.notes if note.host == server and note.kind in kinds)
 
     def incarnation_at(self, server: str, order: int) -> Incarnation | None:
         """Returns the incarnation of `server` at event `order`, or None if the server was down."""
@@ -255,7 +255,7 @@ class RaftRun:
     @cached_property
     def _exchanges(self) -> list[Vote | Append]:
         """All vote requests and appends, each with its first reply."""
-        found = (exchange_of(message, self._replies.get(message.number)) for message in self.reading.messages.values())
+        found = (exchange_of(message, self._replies.get(message.number)) for message in self.trace.messages.values())
         return [rpc for rpc in found if rpc is not None and rpc.is_whole and not rpc.is_pre_vote]
 
 

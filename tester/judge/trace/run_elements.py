@@ -21,8 +21,8 @@ __all__ = [
     "Message",
     "Note",
     "Progress",
-    "Reading",
     "RoleSpan",
+    "RunTrace",
 ]
 
 RAFT, STORE = "Raft", "KV"
@@ -197,7 +197,7 @@ class Holding:
 
 
 @dataclass
-class Reading:
+class RunTrace:
     """The trace of a run: all the data that timelines and pages show."""
 
     servers: list[str] = field(default_factory=list)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from labrpc import SHARDS
 from labrpc.base.host_names import group_of
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Holding, Message, Reading
+from tester.judge.trace.run_elements import Holding, Message, RunTrace
 from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL, move_of
 
 __all__ = ["ShardHoldings"]
@@ -16,17 +16,17 @@ _IN_ORDER = INSTALL, FREEZE, DELETE
 class ShardHoldings:
     """Adds to a run's trace which group held each shard and when, while the journal is read."""
 
-    def __init__(self, reading: Reading) -> None:
-        self._reading = reading
+    def __init__(self, trace: RunTrace) -> None:
+        self._trace = trace
         self._open: dict[tuple[str, int], Holding] = {}
         self._latest: dict[tuple[str, int], tuple[int, int]] = {}
         """(group, shard) -> (configuration number, step) of the latest move. It is used to ignore repeated answers."""
 
     def sent(self, message: Message) -> None:
         """Updates the holdings for a message to or from a store."""
-        request = self._reading.messages.get(message.reply_to)
+        request = self._trace.messages.get(message.reply_to)
         move = None if request is None else move_of(request.method, request.target, request.body)
-        if not self._reading.holdings and group_of(message.target) and "k0" in self._reading.clerks:
+        if not self._trace.holdings and group_of(message.target) and "k0" in self._trace.clerks:
             for shard in range(SHARDS):
                 self._begin(Holding("1", shard, 1, False, 0, 0))
         if move is None or err_of(message.body) != "OK":
@@ -41,8 +41,8 @@ class ShardHoldings:
 
     def finish(self) -> None:
         for holding in self._open.values():
-            holding.end = self._reading.end
+            holding.end = self._trace.end
 
     def _begin(self, holding: Holding) -> None:
         self._open[holding.group, holding.shard] = holding
-        self._reading.holdings.append(holding)
+        self._trace.holdings.append(holding)

@@ -22,7 +22,7 @@ from tester.judge.trace.message_text import call_text, kind_of, request_text, re
 from tester.judge.trace.packet_text import SOCKET, packet_of, packet_sentence
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, pre_vote_term
-from tester.judge.trace.run_elements import Call, Message, Note, Reading
+from tester.judge.trace.run_elements import Call, Message, Note, RunTrace
 from tester.judge.trace.shard_moves import shard_in
 from tester.report.causes.lock_holds import Hold, holds_of
 
@@ -100,16 +100,16 @@ class Row:
         return f"{text} (×{self.times})" if self.times > 1 else text
 
 
-def rows_of(reading: Reading) -> list[Row]:
+def rows_of(trace: RunTrace) -> list[Row]:
     """Returns all rows of a run, in the order of their events."""
     rows = [
-        *_roles(reading),
-        *_commits(reading),
-        *(row for note in reading.notes if (row := _note(note)) is not None),
-        *(row for message in reading.messages.values() for row in _message(message, reading)),
-        *_calls(reading),
-        *_intervals(reading),
-        *_faults(reading),
+        *_roles(trace),
+        *_commits(trace),
+        *(row for note in trace.notes if (row := _note(note)) is not None),
+        *(row for message in trace.messages.values() for row in _message(message, trace)),
+        *_calls(trace),
+        *_intervals(trace),
+        *_faults(trace),
     ]
     rows.sort(key=lambda row: row.order)
     _hide_repeated_losses(rows)
@@ -139,13 +139,13 @@ def _mark_second_votes(rows: Iterable[Row]) -> None:
                 row.text += f", after it voted for {earlier}"
 
 
-def _roles(reading: Reading) -> Iterator[Row]:
+def _roles(trace: RunTrace) -> Iterator[Row]:
     before: dict[str, str] = {}
-    heard = _arrivals(reading, lambda msg: msg.arrivals if not msg.reply_to and msg.method in (APPEND, INSTALL) else ())
-    for span in reading.roles:
+    heard = _arrivals(trace, lambda msg: msg.arrivals if not msg.reply_to and msg.method in (APPEND, INSTALL) else ())
+    for span in trace.roles:
         was = before.get(span.lane, "F")
         before[span.lane] = span.role
-        if span.order <= reading.left_out:
+        if span.order <= trace.left_out:
             continue
         if span.role == "C":
             text = f"starts an election for term {span.term}{_silence(heard.get(span.lane, ()), span.start)}"
@@ -156,10 +156,10 @@ def _roles(reading: Reading) -> Iterator[Row]:
             yield Row(span.start, span.order, span.lane, f"steps down, in term {span.term}", KEY, term=span.term)
 
 
-def _arrivals(reading: Reading, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
+def _arrivals(trace: RunTrace, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
     """Returns, for each host, the sorted (time, sender) of arrivals. `wanted` picks among a message's arrivals."""
     found: dict[str, list[tuple[int, str]]] = {}
-    for message in reading.messages.values():
+    for message in trace.messages.values():
         for at in wanted(message):
             found.setdefault(message.target, []).append((at, message.source))
     return {host: sorted(arrivals) for host, arrivals in found.items()}
@@ -173,19 +173,19 @@ def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
     return f", {(at - heard[place][0]) / 1e9:.3f} s after hearing leader {heard[place][1]}"
 
 
-def _commits(reading: Reading) -> Iterator[Row]:
+def _commits(trace: RunTrace) -> Iterator[Row]:
     leading: dict[str, list[tuple[int, int]]] = {}
-    for span in reading.roles:
+    for span in trace.roles:
         if span.role == "L":
             leading.setdefault(span.lane, []).append((span.start, span.end))
     before: dict[str, int] = {}
-    for progress in reading.progress:
+    for progress in trace.progress:
         index, lane = progress.commit_index, progress.lane
         was = before.get(lane, 0)
         before[lane] = index
         spans = leading.get(lane, ())
-        place = bisect_right(spans, (progress.at, reading.end + 1)) - 1
-        if index > was and progress.order > reading.left_out and place >= 0 and progress.at <= spans[place][1]:
+        place = bisect_right(spans, (progress.at, trace.end + 1)) - 1
+        if index > was and progress.order > trace.left_out and place >= 0 and progress.at <= spans[place][1]:
             text = "commits index {span}"
             yield Row(progress.at, progress.order, lane, text, DETAIL, "commit", span=(was + 1, index))
 
@@ -209,19 +209,19 @@ def _span(index: Any) -> tuple[int, int] | None:
     return (index, index) if type(index) is int else None
 
 
-def _message(message: Message, reading: Reading) -> Iterator[Row]:
-    request = reading.messages.get(message.reply_to) if message.reply_to else None
+def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
+    request = trace.messages.get(message.reply_to) if message.reply_to else None
     kind = kind_of(message, request)
     body = message.body.fields if isinstance(message.body, Record) else {}
     asked = request.body.fields if request is not None and isinstance(request.body, Record) else {}
     weight, text, span = _reply(kind, body, request) if message.reply_to else _request(message, kind, body)
     if not message.is_of_the_lab:
         body, span = {}, None
-        weight, text = ROUTINE if reading.has_raft else DETAIL, _plain(message, request)
+        weight, text = ROUTINE if trace.has_raft else DETAIL, _plain(message, request)
         if is_clerk(message.source) and message.arrivals and message.service != SOCKET:
             weight = ROUTINE  # the answer's row shows the request too
     shard = None
-    if reading.holdings and request is not None and group_of(message.source) and is_clerk(message.target):
+    if trace.holdings and request is not None and group_of(message.source) and is_clerk(message.target):
         shard = shard_in(request.body)
         if "key" not in asked and err_of(message.body) != "WRONG_LEADER":
             weight = DETAIL
@@ -339,14 +339,14 @@ def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Describ
     return ROUTINE, f"answers {{targets}}{question}: {result_text(body)}", None
 
 
-def _calls(reading: Reading) -> Iterator[Row]:
-    answers = _arrivals(reading, lambda msg: msg.arrivals[:1] if msg.reply_to and msg.is_of_the_lab else ())
-    holds = {hold.order: hold for hold in holds_of(reading)}
-    for call in reading.calls:
-        if call.name == "send" and call.host.startswith("k") and reading.holdings:
+def _calls(trace: RunTrace) -> Iterator[Row]:
+    answers = _arrivals(trace, lambda msg: msg.arrivals[:1] if msg.reply_to and msg.is_of_the_lab else ())
+    holds = {hold.order: hold for hold in holds_of(trace)}
+    for call in trace.calls:
+        if call.name == "send" and call.host.startswith("k") and trace.holdings:
             continue  # the test itself sent this request, and the group's answer already has a row
         if is_clerk(call.host):
-            yield from _operation(call, reading.end, answers.get(call.host, ()), holds.get(call.end_order))
+            yield from _operation(call, trace.end, answers.get(call.host, ()), holds.get(call.end_order))
         else:
             yield _control(call)
 
@@ -389,8 +389,8 @@ def _is_refused(result: Any) -> bool:
     return isinstance(result, tuple) and result[-1:] == (False,)
 
 
-def _intervals(reading: Reading) -> Iterator[Row]:
-    for interval in reading.intervals:
+def _intervals(trace: RunTrace) -> Iterator[Row]:
+    for interval in trace.intervals:
         text = f"[{interval.topic}] {interval.text}"
         yield Row(interval.start, interval.order, interval.lane, f"{text} …", DETAIL)
         if interval.ended_by == "code":
@@ -398,16 +398,16 @@ def _intervals(reading: Reading) -> Iterator[Row]:
             yield Row(interval.end, interval.end_order, interval.lane, f"{text}, until now: {took:.4f} s", DETAIL)
 
 
-def _faults(reading: Reading) -> Iterator[Row]:
-    if reading.gap is not None:
-        yield Row(reading.gap.end, reading.gap.order, "", reading.gap.detail, KEY)
-    for band in reading.bands:
+def _faults(trace: RunTrace) -> Iterator[Row]:
+    if trace.gap is not None:
+        yield Row(trace.gap.end, trace.gap.order, "", trace.gap.detail, KEY)
+    for band in trace.bands:
         fault = fault_drawn_as(band.kind)
         what = f"{'{targets} ' if band.hosts else ''}{fault.split(band.detail)[1]}"
         begin, end = f"{band.kind} {what}", f"{fault.end or f'end of {band.kind}'} {what}"
         if shown := fault.describe(band.detail):
             begin, end = shown, f"ended: {shown}"
-        if band.order > reading.left_out:
+        if band.order > trace.left_out:
             yield Row(band.start, band.order, "", begin.strip(), KEY, "fault", band.hosts)
         if band.end_order is not None and band.end_order != band.order:
             yield Row(band.end, band.end_order, "", end.strip(), KEY, "fault", band.hosts)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 
 __all__ = ["Hold", "holds_of"]
 
@@ -37,10 +37,10 @@ class Hold:
     shared: tuple[int, int] | None = None
 
 
-def holds_of(reading: Reading) -> list[Hold]:
+def holds_of(trace: RunTrace) -> list[Hold]:
     """Returns all holds of a run, in the order in which they began."""
-    changes = [(call.end_order, call.end, call) for call in reading.calls if call.name == "acquire"]
-    changes += [(call.order, call.start, call) for call in reading.calls if call.name == "release"]
+    changes = [(call.end_order, call.end, call) for call in trace.calls if call.name == "acquire"]
+    changes += [(call.order, call.start, call) for call in trace.calls if call.name == "release"]
     holds: list[Hold] = []
     held: list[Hold] = []
     for order, at, call in sorted(changes, key=lambda change: change[0]):
@@ -54,11 +54,11 @@ def holds_of(reading: Reading) -> list[Hold]:
                 hold.released = True
             continue
         others = tuple(other.clerk for other in held if other.lock == lock)
-        hold = Hold(call.host, lock, at, reading.end, order, reading.events, others=others)
+        hold = Hold(call.host, lock, at, trace.end, order, trace.events, others=others)
         holds.append(hold)
         held.append(hold)
     while held:
-        _end(held.pop(), reading.end, reading.events, held)
+        _end(held.pop(), trace.end, trace.events, held)
     return holds
 
 

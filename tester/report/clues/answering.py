@@ -51,7 +51,7 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
     """Finds a put that returned VERSION, though an earlier attempt may have taken effect."""
     if not run.facts.get("is_refused"):  # a store that remembers requests may know that the attempt had no effect
         return
-    for call in run.reading.calls:
+    for call in run.trace.calls:
         if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in run.clerks.exchanges:
             continue
         attempts = list(run.clerks.during(call))

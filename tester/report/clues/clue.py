@@ -9,7 +9,7 @@ from functools import cached_property, wraps
 from labrpc.base.verdict import Rule, Verdict
 from tester.judge.trace.clerk_run import ClerkRun
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 
 __all__ = ["Clue", "Finder", "JudgedRun", "about", "not_about"]
 
@@ -29,14 +29,14 @@ class Clue:
 class JudgedRun(RaftRun):
     """A run and its verdict. `host`, `term`, `index` and `facts` are copied from the verdict ("" or 0 if missing)."""
 
-    def __init__(self, reading: Reading, verdict: Verdict) -> None:
-        super().__init__(reading)
+    def __init__(self, trace: RunTrace, verdict: Verdict) -> None:
+        super().__init__(trace)
         self.verdict, self.facts = verdict, verdict.facts
         self.host, self.term, self.index = next(iter(verdict.hosts), ""), verdict.term or 0, verdict.index or 0
 
     @cached_property
     def clerks(self) -> ClerkRun:
-        return ClerkRun(self.reading)
+        return ClerkRun(self.trace)
 
 
 Finder = Callable[[JudgedRun], Iterator[Clue]]

@@ -34,10 +34,10 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
             (granted[-1].message.order,),
         )
         return
-    incarnation = run.incarnation_at(server, run.reading.events)
+    incarnation = run.incarnation_at(server, run.trace.events)
     if not appends or incarnation is None or appends[-1].message.order < incarnation.order:
         return
-    if run.reading.end - appends[-1].message.sent > _LATE_NS:
+    if run.trace.end - appends[-1].message.sent > _LATE_NS:
         return
     answered = [append for append in appends if append.accepted and append.reply is not None and append.reply.arrivals]
     if not any(append.first <= index <= append.last for append in appends):
@@ -77,7 +77,7 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
             if own and held >= own and (since is None or held > since[0]):
                 since = held, at, order
                 later = (commit for place, commit in commits if place > order)
-                applied = run.highest_applied(leader, run.reading.events + 1)
+                applied = run.highest_applied(leader, run.trace.events + 1)
                 end = appends[-1].message.sent
                 if applied < held and end - at > 3 * _LATE_NS and all(commit < held for commit in later):
                     owners = ", ".join(sorted(name for name, last in had.items() if last >= held))
@@ -107,10 +107,10 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
 
 def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that appended entries for which the test did not call `start`."""
-    if not run.reading.is_whole:
+    if not run.trace.is_whole:
         return
     started = {(call.host, term, index) for call, index, term in run.starts}
-    waiting = {call.host for call in run.reading.calls if call.name == "start" and call.end is None}
+    waiting = {call.host for call in run.trace.calls if call.name == "start" and call.end is None}
     if not started:
         return
     for (leader, term), appends in run.appends_by_leader.items():

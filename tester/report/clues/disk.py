@@ -22,7 +22,7 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     sent = run.sent_by(server)
     last = sent[-1]
     if last.reply_to:
-        request = run.reading.messages[last.reply_to]
+        request = run.trace.messages[last.reply_to]
         if not request.arrival_orders:
             return
         since, began = request.arrival_orders[0], request.arrivals[0]

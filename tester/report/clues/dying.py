@@ -34,8 +34,8 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
     yield from _unusual_message(run, server, thread)
     if run.verdict.place.startswith("raft/"):
         yield from _snapshot(run, server, thread)
-    incarnation = run.incarnation_at(server, run.reading.events)
-    if incarnation is not None and incarnation.number > 1 and run.reading.end - incarnation.start < _JUST_NS:
+    incarnation = run.incarnation_at(server, run.trace.events)
+    if incarnation is not None and incarnation.number > 1 and run.trace.end - incarnation.start < _JUST_NS:
         yield Clue(f"server {server} had restarted at {seconds(incarnation.start)}", (incarnation.order,))
 
 
@@ -44,11 +44,11 @@ def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
     if not arrived:
         return
     order, at, last = arrived[-1]
-    if run.reading.end - at > _JUST_NS:
+    if run.trace.end - at > _JUST_NS:
         return
     if thread != last.method and (thread in METHODS or not last.reply_to):  # another thread got that message
         return
-    request = run.reading.messages.get(last.reply_to, last)
+    request = run.trace.messages.get(last.reply_to, last)
     term, now, name = term_of(request), last.receiver_term, request.method.partition(".")[2]
     what = f"the answer to its {name}" if last.reply_to else f"the {name} of server {last.source}"
     if 0 < term < now:
@@ -69,7 +69,7 @@ def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
     for append in reversed(run.appends_to(server)):
         message = append.message
         if append.is_snapshot and message.arrivals:
-            if run.reading.end - message.arrivals[0] < _JUST_NS:
+            if run.trace.end - message.arrivals[0] < _JUST_NS:
                 yield Clue(
                     f"a snapshot of index {append.last} had reached server {server} at {seconds(message.arrivals[0])}",
                     (message.arrival_orders[0],),

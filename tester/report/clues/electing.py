@@ -51,7 +51,7 @@ def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
         at, order = sorted(came.values())[run.majority - 2]
         incarnation, appends = run.incarnation_at(server, order), run.appends_by_leader.get((server, term))
         end = min(
-            appends[0].message.sent if appends else run.reading.end, incarnation.end if incarnation else run.reading.end
+            appends[0].message.sent if appends else run.trace.end, incarnation.end if incarnation else run.trace.end
         )
         won += 1
         if min(end, run.time_in_term(server, term)) - at > _LATE_NS:
@@ -116,7 +116,7 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     server, leader = run.host, run.facts.get("leader")
     sent = {append.message.number: append for append in run.appends_to(server) if append.message.source == leader}
     came = [arrival for arrival in run.arrivals_at(server) if arrival.message.number in sent]
-    recent = [arrival for arrival in came if run.reading.end - arrival.at < _LATE_NS]
+    recent = [arrival for arrival in came if run.trace.end - arrival.at < _LATE_NS]
     if recent and all(sent[arrival.message.number].is_snapshot for arrival in recent):
         yield Clue(
             f"in the last {_LATE_NS // 1_000_000} ms server {server} had heard of leader {leader} through snapshots "
@@ -128,7 +128,7 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
 @not_about(TERMS_RISE)
 def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that refused its vote, though it had not voted in that term and its log was no newer."""
-    if not run.reading.is_whole:
+    if not run.trace.is_whole:
         return
     given = {(vote.message.source, vote.term) for vote in run.votes} | run.grants()
     for vote in run.votes:
@@ -139,7 +139,7 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
         if has_led and not run.knows_all_starts:  # it may have entries that it has sent to nobody
             continue
         offered = vote.last_term, vote.last_index
-        logs = (log for log in run.reading.progress if log.lane == reply.source)
+        logs = (log for log in run.trace.progress if log.lane == reply.source)
         # The trace shows an entry only once `start` has returned, which may be after the refusal.
         ends = ((log.last_term, log.last_index) for log in logs if log.at < reply.sent + _PATIENT_NS)
         if (reply.source, vote.term) in run.appends_by_leader or offered < max(ends, default=(0, 0)):
@@ -204,7 +204,7 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
         newer = (
             at for _, at, message in arrivals[server] if at > appends[0].message.sent and message.sender_term > term
         )
-        heard = min(newer, default=run.reading.end)
+        heard = min(newer, default=run.trace.end)
         candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
         end = min([heard, incarnation.end if incarnation else last.sent, *(candidacies[:1])])
         answers = {

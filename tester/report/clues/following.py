@@ -16,7 +16,7 @@ __all__ = ["command_moved", "snapshot_out_of_order"]
 def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
     """Finds a snapshot from the leader that covers the commands which a server skipped."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
-    incarnation = run.incarnation_at(server, run.reading.events)
+    incarnation = run.incarnation_at(server, run.trace.events)
     for append in reversed(run.appends_to(server)):
         came = append.message.arrival_orders if append.is_snapshot else []
         if incarnation is not None and came and came[0] > incarnation.order and expected <= append.last < index:

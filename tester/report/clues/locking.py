@@ -83,4 +83,4 @@ def _marks(run: ClerkRun) -> set[tuple[str, str]]:
 
 
 def _calls(run: ClerkRun, name: str) -> Iterator[Call]:
-    return (call for call in run.reading.calls if call.name == name and call.host in run.exchanges)
+    return (call for call in run.trace.calls if call.name == name and call.host in run.exchanges)

@@ -102,7 +102,7 @@ def _short_under_way(saves: list[Note], ended: set[int]) -> str:
 def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
     """Describes the server's snapshot, if the command that came out of order is the first since a restart."""
     server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
-    incarnation = run.incarnation_at(server, run.reading.events)
+    incarnation = run.incarnation_at(server, run.trace.events)
     if incarnation is None or incarnation.number == 1:
         return
     if (

@@ -20,10 +20,10 @@ _LAST_NS = 5_000_000_000
 @about(CALLS_RETURN)
 def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
     """Describes the request that the verdict's host sent most often in the run's last seconds, and the answers."""
-    host, reading = run.host, run.reading
+    host, trace = run.host, run.trace
     if not is_clerk(host):
         return
-    recent = [msg for msg in reading.messages.values() if msg.sent >= reading.end - _LAST_NS]
+    recent = [msg for msg in trace.messages.values() if msg.sent >= trace.end - _LAST_NS]
     sent = {msg.number: (group_of(msg.target), request_text(msg)) for msg in recent if msg.source == host}
     for (group, text), times in Counter(pair for pair in sent.values() if pair[0]).most_common(1):
         answers = [msg for msg in recent if msg.arrivals and sent.get(msg.reply_to) == (group, text)]

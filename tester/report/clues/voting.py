@@ -19,7 +19,7 @@ _RACE_NS = 15_000_000
 
 def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that acts as the leader of a term, without having asked for votes in it since its last start."""
-    if not run.reading.is_whole or len(run.servers) < 2 or not run.votes:
+    if not run.trace.is_whole or len(run.servers) < 2 or not run.votes:
         return
     candidacies = {(vote.message.source, vote.term): vote.message.order for vote in run.votes}
     for (server, term), appends in run.appends_by_leader.items():

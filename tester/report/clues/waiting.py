@@ -39,7 +39,7 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
     text = "; ".join(f"{f'{count} times' if count > 1 else 'once'} {kind}" for kind, count in kinds.most_common(3))
     since = seconds(exchanges[0].request.sent)
     last = exchanges[-1]
-    if not last.answer_order and run.reading.end - last.request.sent > _LONG_NS:
+    if not last.answer_order and run.trace.end - last.request.sent > _LONG_NS:
         text += f"; the last one, {last.asked} at {seconds(last.request.sent)}, has no answer"
     yield Clue(
         f"the latest requests of clerk {exchanges[0].request.source[1:]}, since {since}: {text}",
@@ -65,7 +65,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
     if not term:
         yield Clue(f"{began}, before server {server} had sent anything as a leader", (call.order,))
         return
-    if last < call.start or run.reading.end - last > _LONG_NS:
+    if last < call.start or run.trace.end - last > _LONG_NS:
         text = f"{began}; server {server} last sent a message as the leader of term {term} at {seconds(last)}"
         waited = [submit for submit in submits if submit.start <= last and (submit.end is None or last <= submit.end)]
         if returned := sum(submit.end is not None for submit in waited):
@@ -73,7 +73,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
         yield Clue(text, (call.order,))
         return
     commit = max((append.commit for append in run.appends if append.message.source == server), default=0)
-    last_index = run.highest_applied(server, run.reading.events)
+    last_index = run.highest_applied(server, run.trace.events)
     done = f"has put the commands up to index {last_index} into apply_ch"
     if last_index < commit:
         done = (
@@ -108,7 +108,7 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
 @about(DISTINCT_RESULTS)
 def equal_results(run: JudgedRun) -> Iterator[Clue]:
     results: dict[str, list[Call]] = defaultdict(list)
-    for call in run.reading.calls:
+    for call in run.trace.calls:
         if call.name == "submit" and call.end is not None:
             results[repr(call.result)].append(call)
     for text, calls in results.items():

@@ -18,7 +18,7 @@ from labrpc.wire.journal import Journal
 from tester.clusters.run import Run
 from tester.engine.interrupts import TookTooLong
 from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.last_moments import last_moments
 from tester.report.failures.shortened_journal import shortened
 
@@ -62,8 +62,8 @@ class Evidence:
             return None
         verdict = Verdict.of(self.error)
         text, unnamed = verdict.text, self.unnamed or "\0"
-        if self._was_stopped and (isinstance(self.error, TookTooLong) or self.reading.gap is not None):
-            text = "; ".join(filter(None, (text, last_moments(self.reading))))
+        if self._was_stopped and (isinstance(self.error, TookTooLong) or self.trace.gap is not None):
+            text = "; ".join(filter(None, (text, last_moments(self.trace))))
         text, place = text.replace(unnamed, ""), verdict.place.replace(unnamed, "")
         return replace(verdict, text=text, place=place, events=self.as_kept(verdict.events))
 
@@ -74,7 +74,7 @@ class Evidence:
         """
         if not events or not self.run.clusters or self.journal is self.run.clusters[-1].journal:
             return events
-        gap, fewer = self.reading.gap, len(self.run.clusters[-1].journal) - len(self.journal)
+        gap, fewer = self.trace.gap, len(self.run.clusters[-1].journal) - len(self.journal)
         return tuple(order - fewer for order in events if gap is not None and order - fewer > gap.order)
 
     @cached_property
@@ -89,7 +89,7 @@ class Evidence:
         return bool(self.run.clusters) and (is_over or isinstance(self.error, TookTooLong))
 
     @cached_property
-    def reading(self) -> Reading:
+    def trace(self) -> RunTrace:
         """The trace that is parsed from `journal`. It lasts to the test's end, which may be after the last event."""
         cluster = self.run.clusters[-1]
         return read(self.journal, last=self.most_events, end=cluster.coordinator.now)

@@ -1,7 +1,7 @@
 """The command `tester export`: writes a run's journal in a format that other programs read.
 
 journal --jsonl--> export_jsonl: one line an event
-        --perfetto--> Reading --> timeline/perfetto: slices, counters and arrows, for ui.perfetto.dev
+        --perfetto--> RunTrace --> timeline/perfetto: slices, counters and arrows, for ui.perfetto.dev
 """
 
 from __future__ import annotations
@@ -59,8 +59,8 @@ def _lines(file_format: str, journal: Journal, run: KeptRun, progress: Progress)
     if file_format == "jsonl":
         lines = export_jsonl.lines(journal, run.failure)
         return progress.track(lines, total=len(journal) + 1, description="writing")
-    reading = read(progress.track(journal, total=len(journal), description="reading"))
-    return perfetto.trace_lines(reading, title=run.title, verdict=run.failure.verdict if run.failure else None)
+    trace = read(progress.track(journal, total=len(journal), description="reading"))
+    return perfetto.trace_lines(trace, title=run.title, verdict=run.failure.verdict if run.failure else None)
 
 
 def _write(path: Path | None, lines: Iterable[bytes]) -> None:

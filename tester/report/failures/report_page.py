@@ -15,12 +15,12 @@ def page_cause(report: Report) -> PageCause:
 
 def report_page(report: Report, title: str | None = None) -> str:
     """Returns the timeline page as HTML. The run must have a cluster."""
-    assert report.reading is not None
-    facts = {**report.facts, "replay": report.replay, "note": report.reading.what_is_left_out}
+    assert report.trace is not None
+    facts = {**report.facts, "replay": report.replay, "note": report.trace.what_is_left_out}
     if report.recording is not None:  # a file cannot notice later edits
         facts["source"] = "as it was in this run; tester timeline names the files that you edit later"
     return page_html(
-        report.reading,
+        report.trace,
         title=title or f"{report.test}, seed {report.seed}",
         verdict=report.verdict,
         facts={name: fact for name, fact in facts.items() if fact},

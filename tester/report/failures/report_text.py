@@ -37,18 +37,18 @@ def report_text(
         notes: more facts, each with its title.
     """
     parts = Sections(report, colour=colour, columns=columns)
-    verdict, reading, causes = parts.verdict, report.reading, report.causes
+    verdict, trace, causes = parts.verdict, report.trace, report.causes
     head = [Text(verdict.text, style="bold red"), *map(Text, report.more)]
     head += [*parts.findings(causes.findings), *parts.races(_MOST_RACES)]
     head += (Text(f"warning: {warning}", style="yellow") for warning in report.warnings)
     head += (Text(f"clue: {clue.text}", style="bold") for clue in causes.clues)
     head += (Text(f"later symptom: {symptom}", style="dim") for symptom in report.symptoms)
     facts = [("test", f"{title or report.test} at {place}"), ("rule", verdict.rule), *report.facts.items()]
-    if reading is not None:
+    if trace is not None:
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))
     sections = [parts.facts([*facts, *notes]), parts.detail(), parts.shrunk(_MOST_DECISIONS)]
-    if reading is not None and not verdict.breaks(NO_RACE):
-        rows = terminal.lines(reading, width=parts.width, verdict=verdict, marked=causes.marked)
+    if trace is not None and not verdict.breaks(NO_RACE):
+        rows = terminal.lines(trace, width=parts.width, verdict=verdict, marked=causes.marked)
         sections += parts.timeline(rows), parts.logs(), parts.output(_OUTPUT_LINES), parts.code(is_whole=True)
     return parts.text(head, sections)
 

@@ -59,32 +59,32 @@ def show_timeline(
         events = journal if until is None else itertools.takewhile(lambda event: event.at <= until, journal)
         is_part = not full and start is None and end is None and html is None
         ended = round(found.failure.virtual_seconds * 1e9) if found.failure and until is None else 0
-        reading = read(events, last=_NEAR_THE_END if is_part else _MOST_EVENTS, end=ended)
-    hosts = hosts_named(servers, [*reading.servers, *reading.clerks])
-    if start is not None and start * 1e9 > reading.end:
-        raise UsageError(f"--from {start:g} is after the end, {reading.end / 1e9:.6f} s")
-    if not reading.is_whole:
-        how = "--to T shows the part before T" if reading.left_out else "tester replay with --until T shows any moment"
-        err.print(Text(f"{reading.what_is_left_out}; {how}"), soft_wrap=True)
+        trace = read(events, last=_NEAR_THE_END if is_part else _MOST_EVENTS, end=ended)
+    hosts = hosts_named(servers, [*trace.servers, *trace.clerks])
+    if start is not None and start * 1e9 > trace.end:
+        raise UsageError(f"--from {start:g} is after the end, {trace.end / 1e9:.6f} s")
+    if not trace.is_whole:
+        how = "--to T shows the part before T" if trace.left_out else "tester replay with --until T shows any moment"
+        err.print(Text(f"{trace.what_is_left_out}; {how}"), soft_wrap=True)
     failure = found.failure
     verdict = failure.verdict if failure else None
     if html is not None:
         facts = {"note": note} if (note := found.changes()) else {}
         cause, recording = found.cause(), found.recording()
         try:
-            write_page(reading, html, title=found.title, verdict=verdict, facts=facts, cause=cause, recording=recording)
+            write_page(trace, html, title=found.title, verdict=verdict, facts=facts, cause=cause, recording=recording)
         except OSError as error:
             raise UsageError(f"cannot write {html}: {error.strerror or error}") from None
         out.print(Text(f"{html} shows {found.title}"), soft_wrap=True)
         return None
     if failure is not None:
         out.print(Text(found.headline, style="bold red"), soft_wrap=not out.is_terminal)
-    out.print(Text(terminal.legend(reading), style="dim"), soft_wrap=True)
+    out.print(Text(terminal.legend(trace), style="dim"), soft_wrap=True)
     width = max(40, out.width)
-    lines = terminal.lines(reading, width=width, full=full, start=since, end=until, hosts=hosts, verdict=verdict)
+    lines = terminal.lines(trace, width=width, full=full, start=since, end=until, hosts=hosts, verdict=verdict)
     _print_rows(out, lines)
     if verdict is not None and until is None and terminal_logs.is_about_logs(verdict):
-        logs = [*terminal_logs.log_lines(reading, verdict, width=width)]
+        logs = [*terminal_logs.log_lines(trace, verdict, width=width)]
         _print_rows(out, [Text(), *logs, Text(terminal_logs.LEGEND, style="dim")] if logs else [])
     return None
 

@@ -20,7 +20,7 @@ from tester.judge.trace.faults import fault_of
 from tester.judge.trace.payload_decoding import message_body
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["Sentence", "remaining_text", "tell"]
+__all__ = ["Sentence", "describe", "remaining_text"]
 
 _MOST_SHOWN = 40
 """Longer commands are cut off."""
@@ -45,7 +45,7 @@ def remaining_text(before: Sized, after: Sequence[Decision]) -> str:
     return f"{listed(named)} of {len(before)} {'remains' if len(after) == 1 else 'remain'}"
 
 
-def tell(decisions: Iterable[Decision], journals: Sequence[Iterable[Any]]) -> list[Sentence]:
+def describe(decisions: Iterable[Decision], journals: Sequence[Iterable[Any]]) -> list[Sentence]:
     """Returns one sentence for each decision, in order of time.
 
     Args:
@@ -116,7 +116,7 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
         case "fsync":
             return f"an fsync of {host} takes {span(value / 1e9)} longer"
         case "power loss":
-            return fault_of(origin.kind).tell(f"{origin.place} {detail}")
+            return fault_of(origin.kind).describe_start(f"{origin.place} {detail}")
         case "survive":
             return f"{host} crashes, and of its saves that were pending {value} survive"
         case "crash":
@@ -125,7 +125,7 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
             server, _, command = detail.partition(" ")
             return f"the test gives {host_title(server)} command {shortened(command, _MOST_SHOWN)}"
         case kind if origin.family == "event":
-            return fault_of(kind).tell(detail)
+            return fault_of(kind).describe_start(detail)
     return f"decision {decision.number} of {decision.stream} is {value}"
 
 

@@ -20,7 +20,7 @@ from tester.base.pages.document import chart_page, source
 from tester.base.pages.markup import Markup, filled, join, tag
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE, time_of_failure
 from tester.judge.recoverable import OF_SAVES
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.timeline.page_cause import NO_CAUSE, PageCause, cause_of
@@ -37,13 +37,13 @@ _SCRIPTS = (
 """The scripts that show one run, in their order. Together they are the body of `showRun(data)`."""
 
 
-def write_page(reading: Reading, path: Path, **options: Any) -> None:
+def write_page(trace: RunTrace, path: Path, **options: Any) -> None:
     """Writes the page to `path`, in UTF-8. `options` are those of `page_html`."""
-    path.write_text(page_html(reading, **options), encoding="utf-8", newline="\n")
+    path.write_text(page_html(trace, **options), encoding="utf-8", newline="\n")
 
 
 def page_html(
-    reading: Reading,
+    trace: RunTrace,
     *,
     title: str,
     verdict: Verdict | None = None,
@@ -64,9 +64,9 @@ def page_html(
         cause: the chain, findings, data races and clues.
         recording: the fields and lines of the code under test.
     """
-    verdict_at = None if verdict is None else min(time_of_failure(verdict) or reading.end, reading.end)
+    verdict_at = None if verdict is None else min(time_of_failure(verdict) or trace.end, trace.end)
     named = frozenset(verdict.events if verdict else ())
-    data = data_of(reading, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
+    data = data_of(trace, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
     data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
     is_illegal = operations_verdict is not None and operations_verdict[1].explanation

@@ -19,7 +19,7 @@ from labrpc.base.host_names import host_order, host_title, is_clerk
 from tester.base.text import shortened
 from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
-from tester.judge.trace.run_elements import Band, Call, Message, Reading
+from tester.judge.trace.run_elements import Band, Call, Message, RunTrace
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.causes.lock_holds import holds_of
@@ -34,7 +34,7 @@ _MOST_CHARACTERS = 2000
 
 
 def data_of(
-    reading: Reading,
+    trace: RunTrace,
     *,
     verdict_at: int | None = None,
     named: Collection[int] = (),
@@ -47,18 +47,18 @@ def data_of(
         named: the events that the verdict names, as numbers in the journal.
         operations_verdict: as in `page_html`.
     """
-    columns = _Columns(reading)
-    calls = sorted(reading.calls, key=lambda call: call.start)
-    bands = reading.bands if reading.gap is None else [*reading.bands, reading.gap]
+    columns = _Columns(trace)
+    calls = sorted(trace.calls, key=lambda call: call.start)
+    bands = trace.bands if trace.gap is None else [*trace.bands, trace.gap]
     return {
         "hosts": columns.hosts,
         "titles": [host_title(host) for host in columns.hosts],
         "servers": columns.servers,
-        "has_raft": reading.has_raft,
+        "has_raft": trace.has_raft,
         "shards": SHARDS,
-        "holdings": [dataclasses.asdict(holding) for holding in reading.holdings],
-        "events": reading.events,
-        "end": reading.end,
+        "holdings": [dataclasses.asdict(holding) for holding in trace.holdings],
+        "events": trace.events,
+        "end": trace.end,
         "verdict_at": verdict_at,
         "message_kinds": KINDS,
         "note_kinds": _NOTE_KINDS,
@@ -71,7 +71,7 @@ def data_of(
         "progress": columns.progress(),
         "logs": columns.logs(),
         "bands": [columns.band(band) for band in sorted(bands, key=lambda band: band.start)],
-        "order": None if operations_verdict is None else order_of(*operations_verdict, calls, reading.end),
+        "order": None if operations_verdict is None else order_of(*operations_verdict, calls, trace.end),
         "named": [n for n, call in enumerate(calls) if call.order in named or call.end_order in named],
         "shapes": columns.shapes.all,
         "bodies": columns.bodies.all,
@@ -95,9 +95,9 @@ class Interned:
 
 
 class _Columns:
-    def __init__(self, reading: Reading) -> None:
-        self._reading = reading
-        servers, clerks = _hosts(reading)
+    def __init__(self, trace: RunTrace) -> None:
+        self._trace = trace
+        servers, clerks = _hosts(trace)
         self.hosts = [*servers, *clerks]
         self.servers = len(servers)
         self._number = {host: number for number, host in enumerate(self.hosts)}
@@ -113,7 +113,7 @@ class _Columns:
         return self.texts(shortened(text, _MOST_CHARACTERS))
 
     def messages(self) -> dict[str, Any]:
-        by_number = self._reading.messages
+        by_number = self._trace.messages
         rows = sorted(by_number.values(), key=lambda message: message.sent)
         places = {message.number: place for place, message in enumerate(rows)}
         kinds: list[str] = []
@@ -148,7 +148,7 @@ class _Columns:
         return self.bodies((self.shapes((type_name, names)), *values))
 
     def notes(self) -> dict[str, Any]:
-        rows = sorted(self._reading.notes, key=lambda note: note.at)
+        rows = sorted(self._trace.notes, key=lambda note: note.at)
         return {
             "at": _differences(note.at for note in rows),
             "order": _differences(note.order for note in rows),
@@ -159,8 +159,8 @@ class _Columns:
         }
 
     def intervals(self) -> dict[str, Any]:
-        rows = self._reading.intervals
-        ends = [self._reading.end if interval.ended_by == "run" else interval.end for interval in rows]
+        rows = self._trace.intervals
+        ends = [self._trace.end if interval.ended_by == "run" else interval.end for interval in rows]
         return {
             "start": _differences(interval.start for interval in rows),
             "order": _differences(interval.order for interval in rows),
@@ -173,7 +173,7 @@ class _Columns:
         }
 
     def holds(self) -> dict[str, Any]:
-        rows = holds_of(self._reading)
+        rows = holds_of(self._trace)
         return {
             "start": _differences(hold.start for hold in rows),
             "order": _differences(hold.order for hold in rows),
@@ -196,7 +196,7 @@ class _Columns:
         }
 
     def roles(self) -> dict[str, Any]:
-        rows = self._reading.roles
+        rows = self._trace.roles
         return {
             "start": _differences(span.start for span in rows),
             "order": _differences(span.order for span in rows),
@@ -207,7 +207,7 @@ class _Columns:
         }
 
     def progress(self) -> dict[str, Any]:
-        rows = sorted(self._reading.progress, key=lambda progress: progress.at)
+        rows = sorted(self._trace.progress, key=lambda progress: progress.at)
         return {
             "at": _differences(progress.at for progress in rows),
             "host": [self._host(progress.lane) for progress in rows],
@@ -219,7 +219,7 @@ class _Columns:
 
     def logs(self) -> list[Any]:
         """Returns a row for each log edit: [time, host, first index, the terms from there on, snapshot index]."""
-        edits = self._reading.log_edits
+        edits = self._trace.log_edits
         return [[edit.at, self._host(edit.lane), edit.first, edit.terms, edit.snapshot_index] for edit in edits]
 
     def band(self, band: Band) -> dict[str, Any]:
@@ -229,7 +229,7 @@ class _Columns:
             "detail": band.detail,
             "text": fault_drawn_as(band.kind).describe(band.detail),
             "start": band.start,
-            "end": self._reading.end if band.end_order is None else band.end,
+            "end": self._trace.end if band.end_order is None else band.end,
             "order": band.order,
             "end_order": band.end_order,
             "hosts": [self._host(host) for host in band.hosts],
@@ -237,13 +237,13 @@ class _Columns:
         }
 
 
-def _hosts(reading: Reading) -> tuple[list[str], list[str]]:
+def _hosts(trace: RunTrace) -> tuple[list[str], list[str]]:
     """Returns all servers and all clerks, including those whose start is not among the events."""
-    servers, clerks = list(reading.servers), list(reading.clerks)
+    servers, clerks = list(trace.servers), list(trace.clerks)
     known = {*servers, *clerks, ""}
-    named = {host for message in reading.messages.values() for host in (message.source, message.target)}
-    named |= {note.host for note in reading.notes} | {call.host for call in reading.calls}
-    named |= {interval.lane for interval in reading.intervals}
+    named = {host for message in trace.messages.values() for host in (message.source, message.target)}
+    named |= {note.host for note in trace.notes} | {call.host for call in trace.calls}
+    named |= {interval.lane for interval in trace.intervals}
     for host in sorted(named - known, key=host_order):
         (clerks if is_clerk(host) else servers).append(host)
     return servers, clerks

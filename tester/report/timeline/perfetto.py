@@ -41,7 +41,7 @@ from labrpc.base.host_names import host_order, host_title, is_clerk
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import call_text, fields_of, kind_of, label_of, words
-from tester.judge.trace.run_elements import Message, Reading
+from tester.judge.trace.run_elements import Message, RunTrace
 
 __all__ = ["trace_events", "trace_lines"]
 
@@ -63,20 +63,20 @@ _NOTE_ROWS: Final = {
 """The row for each kind of note. Other kinds go on the row `notes`."""
 
 
-def trace_lines(reading: Reading, *, title: str = "", verdict: Verdict | None = None) -> Iterator[bytes]:
+def trace_lines(trace: RunTrace, *, title: str = "", verdict: Verdict | None = None) -> Iterator[bytes]:
     """Yields the lines of the trace file in UTF-8, one for each event. `verdict` is None if the run passed."""
-    other = {"title": title, "verdict": verdict and verdict.text, "events": reading.events}
+    other = {"title": title, "verdict": verdict and verdict.text, "events": trace.events}
     yield f'{{"displayTimeUnit":"ns","otherData":{_json(other)},"traceEvents":['.encode()
     comma = "\n"
-    for event in trace_events(reading, verdict=verdict):
+    for event in trace_events(trace, verdict=verdict):
         yield f"{comma}{_json(event)}".encode()
         comma = ",\n"
     yield b"\n]}\n"
 
 
-def trace_events(reading: Reading, *, verdict: Verdict | None = None) -> list[dict[str, Any]]:
+def trace_events(trace: RunTrace, *, verdict: Verdict | None = None) -> list[dict[str, Any]]:
     """Returns the trace's events: first those that name processes and threads, then the others in order of time."""
-    return _Trace(reading, verdict).events()
+    return _Trace(trace, verdict).events()
 
 
 @dataclass(slots=True, eq=False)
@@ -103,12 +103,12 @@ class _Slice:
 
 
 class _Trace:
-    def __init__(self, reading: Reading, verdict: Verdict | None) -> None:
-        self._reading = reading
+    def __init__(self, trace: RunTrace, verdict: Verdict | None) -> None:
+        self._trace = trace
         self._slices: list[_Slice] = []
         self._arrows = 0
         self._stops: dict[str, list[int]] = defaultdict(list)
-        for note in reading.notes:
+        for note in trace.notes:
             if note.kind in ("crash", "shutdown"):
                 self._stops[note.host].append(note.at)
         self._roles()
@@ -118,7 +118,7 @@ class _Trace:
         self._faults()
         if verdict is not None:
             fields = {name: value for name, value in msgspec.to_builtins(verdict).items() if name != "text"}
-            self._add(_RUN, "verdict", reading.end, None, verdict.text, "verdict", **fields)
+            self._add(_RUN, "verdict", trace.end, None, verdict.text, "verdict", **fields)
 
     def events(self) -> list[dict[str, Any]]:
         _assign_lanes(self._slices)
@@ -142,7 +142,7 @@ class _Trace:
         return self._slices[-1]
 
     def _hosts(self) -> list[str]:
-        hosts = {slice_.host for slice_ in self._slices} | {progress.lane for progress in self._reading.progress}
+        hosts = {slice_.host for slice_ in self._slices} | {progress.lane for progress in self._trace.progress}
         special = (_RUN, _NETWORK)
         named = sorted(hosts - set(special), key=host_order)
         return [host for host in special if host in hosts] + named
@@ -150,7 +150,7 @@ class _Trace:
     # -------------------------------------------------------------- servers and clerks
 
     def _roles(self) -> None:
-        for span in self._reading.roles:
+        for span in self._trace.roles:
             if not span.role:
                 continue
             role = _ROLES[span.role]
@@ -158,30 +158,30 @@ class _Trace:
             self._add(span.lane, "role", span.start, span.end, name, "role", role=role, term=span.shown_term)
 
     def _calls_of_the_test(self) -> None:
-        for call in self._reading.calls:
+        for call in self._trace.calls:
             row = "operations" if is_clerk(call.host) else "controls"
             name = call_text(call.name, call.args)
             if call.end is None:
-                self._add(call.host, row, call.start, self._reading.end, name, row, returned=False)
+                self._add(call.host, row, call.start, self._trace.end, name, row, returned=False)
             else:
                 self._add(call.host, row, call.start, call.end, name, row, returned=True, result=words(call.result))
 
     def _notes(self) -> None:
-        for note in self._reading.notes:
+        for note in self._trace.notes:
             row = _NOTE_ROWS.get(note.kind, "notes")
             topic = {"topic": note.topic} if note.topic else {}
             self._add(note.host, row, note.at, None, note.text or note.kind, note.kind, **topic)
-        for span in self._reading.intervals:
+        for span in self._trace.intervals:
             name = f"{span.topic}: {span.text}" if span.text else span.topic
             self._add(span.lane, "annotations", span.start, span.end, name, "annotate", ended_by=span.ended_by)
-        for held in self._reading.holdings:
+        for held in self._trace.holdings:
             name = f"shard {held.shard}{', frozen' if held.is_frozen else ''}"
             self._add(f"group {held.group}", "shards", held.start, held.end, name, "shard", number=held.number)
 
     # -------------------------------------------------------------- messages
 
     def _messages(self) -> None:
-        messages = self._reading.messages
+        messages = self._trace.messages
         replies: dict[int, list[Message]] = defaultdict(list)
         for message in messages.values():
             if message.reply_to:
@@ -273,17 +273,17 @@ class _Trace:
         """Returns the time at which `host` next stops after `at`, or else the end of the run."""
         stops = self._stops[host]
         place = bisect.bisect_left(stops, at)
-        return stops[place] if place < len(stops) else self._reading.end
+        return stops[place] if place < len(stops) else self._trace.end
 
     # -------------------------------------------------------------- the network
 
     def _faults(self) -> None:
-        for band in self._reading.bands:
+        for band in self._trace.bands:
             name = fault_drawn_as(band.kind).describe(band.detail) or f"{band.kind} {band.detail}".rstrip()
             self._add(_NETWORK, "faults", band.start, band.end, name, band.kind, hosts=" ".join(band.hosts))
 
     def _counters(self, pids: dict[str, int]) -> Iterator[tuple[int, dict[str, Any]]]:
-        for progress in self._reading.progress:
+        for progress in self._trace.progress:
             values = {"last": progress.last_index, "commit": progress.commit_index, "applied": progress.applied_index}
             pid = pids[progress.lane]
             yield (

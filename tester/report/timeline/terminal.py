@@ -23,7 +23,7 @@ from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
 from tester.base.text import shortened
 from tester.judge.linearizability import time_of_failure
-from tester.judge.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
+from tester.judge.trace.run_elements import RAFT, STORE, Band, RoleSpan, RunTrace
 from tester.report.causes.event_rows import DETAIL, Row, rows_of
 from tester.report.causes.row_selection import (
     Gap,
@@ -65,12 +65,12 @@ _SIDES = "abcdefgh"
 _BRACKETS = 3
 
 
-def legend(reading: Reading) -> str:
-    return LEGEND if reading.has_raft else "a lane for each server (· up, - down)"
+def legend(trace: RunTrace) -> str:
+    return LEGEND if trace.has_raft else "a lane for each server (· up, - down)"
 
 
 def lines(
-    reading: Reading,
+    trace: RunTrace,
     *,
     width: int,
     full: bool = False,
@@ -96,7 +96,7 @@ def lines(
         focus: the time of the failure in ns. By default it is the return of the operation that `verdict` blames, or
             the end of the run if it blames none.
     """
-    rows = rows_of(reading)
+    rows = rows_of(trace)
     quieten_groups(rows, verdict)
     is_near = not full and start is None and end is None
     if verdict is not None:
@@ -108,14 +108,14 @@ def lines(
         if row.order in marked:
             row.cited, row.weight = True, max(row.weight, DETAIL)
     rows = between(rows, full=full, start=start or 0, end=end, hosts=hosts)
-    drawing = _Drawing(reading, width)
+    drawing = _Drawing(trace, width)
     if not is_near:
         for row in rows:
             row.cited = row.cited or names(verdict, row)
         yield from drawing.draw(rows)
         return
     most = most_lines - 4
-    loops = bool(reading.services - {RAFT, STORE})  # we cannot know which messages of other services are routine
+    loops = bool(trace.services - {RAFT, STORE})  # we cannot know which messages of other services are routine
     while True:
         drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops)))
         if len(drawn) <= most_lines or most <= 4:
@@ -125,17 +125,17 @@ def lines(
 
 
 def lines_of_events(
-    reading: Reading, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int
+    trace: RunTrace, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int
 ) -> list[Text]:
     """Returns a timeline of only `events` and `others`, in at most `most` lines. It is empty if they have no rows.
 
     If not all rows fit, those of the events listed last are dropped, but two rows always stay. If there are `others`,
     the rows of `events` are marked with *.
     """
-    rows = rows_of_events(rows_of(reading), [*events, *others])[: max(most, _LEAST_ROWS)]
+    rows = rows_of_events(rows_of(trace), [*events, *others])[: max(most, _LEAST_ROWS)]
     for row in rows if others else ():
         row.cited = row.order in events
-    drawing = _Drawing(reading, width)
+    drawing = _Drawing(trace, width)
     while rows:
         in_order = sorted(rows, key=lambda row: row.order)
         drawn = list(drawing.draw(in_order))
@@ -148,16 +148,16 @@ def lines_of_events(
 class _Drawing:
     """Draws rows of one run as lines. `draw` may be called more than once."""
 
-    def __init__(self, reading: Reading, width: int) -> None:
-        self._reading = reading
-        self._servers = reading.servers
+    def __init__(self, trace: RunTrace, width: int) -> None:
+        self._trace = trace
+        self._servers = trace.servers
         self._width = width
-        self._states = _States(reading)
-        self._clients = 4 if reading.clerks else 0
+        self._states = _States(trace)
+        self._clients = 4 if trace.clerks else 0
         self._brackets = min(_BRACKETS, _most_at_once(self._states.network_bands))
         self._lane = {name: max(self._states.widest + 2, len(name) + 1) for name in self._servers}
         beside = self._brackets + 11 + sum(self._lane.values()) + self._clients + 1
-        self._has_lanes = width - beside >= _LEAST_PHRASE * (2 if reading.holdings else 1)
+        self._has_lanes = width - beside >= _LEAST_PHRASE * (2 if trace.holdings else 1)
         self._beside = beside if self._has_lanes else self._brackets + 11
         self._room = max(12, width - self._beside)
         self._lanes: dict[tuple[object, ...], Text] = {}
@@ -287,11 +287,11 @@ def _piece(text: Text, begin: int, end: int) -> Text:
 class _States:
     """The state of every lane at an event. `advance` moves on to later events."""
 
-    def __init__(self, reading: Reading) -> None:
-        self.network_bands = [band for band in reading.bands if not band.hosts and band.end_order != band.order]
-        self._changes = sorted(_changes(reading), key=lambda change: change[0])
-        widths = [len(_role_text(span)) for span in reading.roles]
-        has_marks = any(band.kind in ("disconnected", "paused", "partition") for band in reading.bands)
+    def __init__(self, trace: RunTrace) -> None:
+        self.network_bands = [band for band in trace.bands if not band.hosts and band.end_order != band.order]
+        self._changes = sorted(_changes(trace), key=lambda change: change[0])
+        widths = [len(_role_text(span)) for span in trace.roles]
+        has_marks = any(band.kind in ("disconnected", "paused", "partition") for band in trace.bands)
         self.widest = max([2, *widths]) + has_marks
         self.restart()
 
@@ -358,19 +358,19 @@ def _role_text(span: RoleSpan) -> str:
     return (span.role or "·") if span.role in ("-", "") else f"{span.role}{span.shown_term}"
 
 
-def _changes(reading: Reading) -> Iterator[tuple[int, str, str, str]]:
+def _changes(trace: RunTrace) -> Iterator[tuple[int, str, str, str]]:
     """Yields each change of a lane's state, as (event number, kind of change, host, new value)."""
-    for span in reading.roles:
+    for span in trace.roles:
         yield span.order, "role", span.lane, _role_text(span)
-    crashes = {note.host: note.order for note in reading.notes if note.kind == "crash"}
-    for call in reading.calls:
+    crashes = {note.host: note.order for note in trace.notes if note.kind == "crash"}
+    for call in trace.calls:
         if is_clerk(call.host):
             yield call.order, "waiting", call.host, "1"
             if call.end is not None:
                 yield call.end_order, "waiting", call.host, "-1"
             elif call.host in crashes:
                 yield crashes[call.host], "waiting", call.host, "-1"
-    for band in reading.bands:
+    for band in trace.bands:
         if band.kind in ("disconnected", "paused"):
             for value, order in (("1", band.order), ("", band.end_order)):
                 if order is not None:

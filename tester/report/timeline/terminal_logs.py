@@ -15,7 +15,7 @@ from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import Verdict
 from tester.judge.convergence import CONVERGES
 from tester.judge.following import CONSISTENCY_CHECK, FOLLOWS, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 
 __all__ = ["LEGEND", "is_about_logs", "log_lines"]
@@ -33,15 +33,15 @@ def is_about_logs(verdict: Verdict) -> bool:
     return verdict.index is not None or verdict.breaks(*_OF_LOGS)
 
 
-def log_lines(reading: Reading, verdict: Verdict, *, width: int) -> Iterator[Text]:
+def log_lines(trace: RunTrace, verdict: Verdict, *, width: int) -> Iterator[Text]:
     """Draws the final logs of the group that `verdict` is about. Long logs are shown around the verdict's index."""
     group = group_of(verdict.hosts[0]) if verdict.hosts else ""
-    known = reading.logs_at(reading.end)
-    logs = {name: known.get(name, ([0], 0)) for name in reading.servers if group_of(name) == group}
+    known = trace.logs_at(trace.end)
+    logs = {name: known.get(name, ([0], 0)) for name in trace.servers if group_of(name) == group}
     longest = max((len(terms) - 1 for terms, _ in logs.values()), default=0)
     if not longest:
         return
-    commits = {progress.lane: progress.commit_index for progress in reading.progress}
+    commits = {progress.lane: progress.commit_index for progress in trace.progress}
     titles = max(len(host_title(name)) for name in logs) + 2
     cell = len(str(max(longest, *(max(terms) for terms, _ in logs.values())))) + 2
     columns = max(1, min(_MOST_COLUMNS, (width - titles - 2) // cell))

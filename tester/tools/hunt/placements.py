@@ -65,7 +65,7 @@ class Placements:
         """Whether every placement has been run and has passed, not counting targets that were left out."""
         return self.passed == self.known
 
-    def tell(self, target: Target) -> str:
+    def describe(self, target: Target) -> str:
         """Describes how many runs of `target` have passed: `1 run without a fault, 90 with 1, 12 of 4310 with 2`."""
         counts, is_exact = [], True
         for faults, known in sorted(self.known[target].items()):

@@ -10,7 +10,7 @@ from labrpc.base.host_names import host_title, is_clerk
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import WithClerks
 from tester.judge.trace import message_text
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.find_causes import Causes, find_causes
 from tester.report.clues.find_clues import find_clues
 from tester.report.timeline.page_cause import PageCause, cause_of
@@ -28,16 +28,16 @@ def view_of(session: Session) -> dict[str, Any]:
     """Returns the session's state as JSON data for the page. The item "run" is for the timeline's `showRun`."""
     story, verdict, recorder, now = session.story, session.verdict, session.run.code_recorder, session.now
     assert recorder is not None
-    cluster, reading = story.cluster, session.reader.so_far(now)
-    clues = find_clues(reading, verdict, cluster.protocol) if verdict and reading.is_whole else []
-    causes = find_causes(reading, verdict, clues, recorder) if verdict else Causes()
-    run = data_of(reading, verdict_at=now if verdict else None, named=verdict.events if verdict else ())
-    margin = max(now - reading.begin, 10**6) // 50
+    cluster, trace = story.cluster, session.reader.so_far(now)
+    clues = find_clues(trace, verdict, cluster.protocol) if verdict and trace.is_whole else []
+    causes = find_causes(trace, verdict, clues, recorder) if verdict else Causes()
+    run = data_of(trace, verdict_at=now if verdict else None, named=verdict.events if verdict else ())
+    margin = max(now - trace.begin, 10**6) // 50
     run |= {
         "is_live": True,
-        "span": [reading.begin - margin, now + margin],
+        "span": [trace.begin - margin, now + margin],
         "cause": cause_of(PageCause.of(causes), verdict, recorder.recording),
-        "code": code_of(_recent(recorder.recording, reading), run["hosts"]),
+        "code": code_of(_recent(recorder.recording, trace), run["hosts"]),
     }
     coordinator = cluster.coordinator
     return {
@@ -51,14 +51,14 @@ def view_of(session: Session) -> dict[str, Any]:
         "ahead": len(session.ahead),
         "steps": [str(step) for _, step in session.steps[-100:]],
         "work": "store" if isinstance(cluster, WithClerks) else "raft" if isinstance(cluster, RaftCluster) else "",
-        "servers": [_server(session, name, reading) for name in cluster.names],
-        "flights": _flights(session, reading),
+        "servers": [_server(session, name, trace) for name in cluster.names],
+        "flights": _flights(session, trace),
     }
 
 
-def _server(session: Session, name: str, reading: Reading) -> dict[str, Any]:
+def _server(session: Session, name: str, trace: RunTrace) -> dict[str, Any]:
     coordinator = session.story.cluster.coordinator
-    last = next((span for span in reversed(reading.roles) if span.lane == name), None)
+    last = next((span for span in reversed(trace.roles) if span.lane == name), None)
     return {
         "name": _argument(name),
         "title": host_title(name),
@@ -70,12 +70,12 @@ def _server(session: Session, name: str, reading: Reading) -> dict[str, Any]:
     }
 
 
-def _flights(session: Session, reading: Reading) -> list[dict[str, Any]]:
+def _flights(session: Session, trace: RunTrace) -> list[dict[str, Any]]:
     in_flight, seen, found = session.story.in_flight, Counter[tuple[str, ...]](), []
     held = {flight.sequence for flight in in_flight.held}
     for flight in in_flight.all()[:_MOST_FLIGHTS]:
-        (source, target), kind, message = flight.ends, kind_of(flight), reading.messages.get(flight.message)
-        request = reading.messages.get(flight.rpc.message) if flight.is_reply else None
+        (source, target), kind, message = flight.ends, kind_of(flight), trace.messages.get(flight.message)
+        request = trace.messages.get(flight.rpc.message) if flight.is_reply else None
         found.append(
             {
                 "kind": kind,
@@ -95,13 +95,13 @@ def _argument(host: str) -> int | str:
     return int(host) if host.isdigit() else host
 
 
-def _recent(recording: Recording, reading: Reading) -> Recording:
-    """Trims `recording` in place to the period that `reading` covers. Each field's last earlier change is kept."""
+def _recent(recording: Recording, trace: RunTrace) -> Recording:
+    """Trims `recording` in place to the period that `trace` covers. Each field's last earlier change is kept."""
     older: dict[tuple[str, str], Change] = {}
     for change in recording.changes:
-        if change.origin.at < reading.begin:
+        if change.origin.at < trace.begin:
             older.pop(key := (change.origin.host, change.field), None)
             older[key] = change
-    recording.changes[:] = [*older.values(), *(new for new in recording.changes if new.origin.at >= reading.begin)]
-    recording.origins = {order: origin for order, origin in recording.origins.items() if order > reading.left_out}
+    recording.changes[:] = [*older.values(), *(new for new in recording.changes if new.origin.at >= trace.begin)]
+    recording.origins = {order: origin for order, origin in recording.origins.items() if order > trace.left_out}
     return recording

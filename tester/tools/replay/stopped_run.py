@@ -30,11 +30,11 @@ def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
     console = Console(
         file=out, width=width, force_terminal=colour, no_color=not colour, highlight=False, legacy_windows=False
     )
-    reading = read(cluster.journal, last=_MOST_EVENTS)
-    section(console, f"timeline up to {at / 1e9:g} s: {terminal.legend(reading)}")
-    for line in terminal.lines(reading, width=width):
+    trace = read(cluster.journal, last=_MOST_EVENTS)
+    section(console, f"timeline up to {at / 1e9:g} s: {terminal.legend(trace)}")
+    for line in terminal.lines(trace, width=width):
         console.print(line, soft_wrap=True)
-    last = {span.lane: span for span in reading.roles}
+    last = {span.lane: span for span in trace.roles}
     coordinator = cluster.coordinator
     for name in coordinator.hosts:
         if not coordinator.is_up(name):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN
 from labrpc.base.verdict import Verdict
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.restarts import lost_in_a_restart
 from tester.report.causes.comparisons.source_facts import SourceFacts
@@ -15,21 +15,21 @@ from tester.report.causes.comparisons.stuck_work import stuck_work
 __all__ = ["compare"]
 
 
-def compare(reading: Reading, verdict: Verdict, recorder: Recorder | None) -> list[Finding]:
+def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> list[Finding]:
     """Returns at most one finding about state, from the lowest layer that shows a mistake, and one about progress.
 
     Without a recorder, the only possible finding is the last step that stuck work has reached.
     """
     if recorder is None:
-        stuck = stuck_work(reading, verdict, dict.fromkeys(reading.servers, ()), SourceFacts({}))
+        stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}))
         return [stuck] if stuck else []
     seen, source = recorder.observations, SourceFacts(recorder.recording.sources)
     state = (
         lost_in_a_restart(verdict, seen, source)
-        or lost_in_a_snapshot(reading, verdict, seen.machines, source)
-        or diverged_replicas(reading, verdict, seen.machines, recorder.recording.changes, source)
+        or lost_in_a_snapshot(trace, verdict, seen.machines, source)
+        or diverged_replicas(trace, verdict, seen.machines, recorder.recording.changes, source)
     )
     waits = seen.waits()
     if verdict.breaks(CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN):
         waits = waits | {host: seen.dumps[host] for host in verdict.hosts[:1] if host in seen.dumps}
-    return [finding for finding in (state, stuck_work(reading, verdict, waits, source)) if finding is not None]
+    return [finding for finding in (state, stuck_work(trace, verdict, waits, source)) if finding is not None]

@@ -17,7 +17,7 @@ from labrpc.base.verdict import RULES, Verdict
 from tester.base.text import listed, seconds, short_repr
 from tester.judge.linearizability import time_of_failure
 from tester.judge.trace.clerk_run import ClerkRun
-from tester.judge.trace.run_elements import Message, Reading
+from tester.judge.trace.run_elements import Message, RunTrace
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.differences import difference
 from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
@@ -34,27 +34,25 @@ class _Loss(NamedTuple):
     after: MachineState
 
 
-def lost_in_a_snapshot(
-    reading: Reading, verdict: Verdict, states: MachineStates, source: SourceFacts
-) -> Finding | None:
+def lost_in_a_snapshot(trace: RunTrace, verdict: Verdict, states: MachineStates, source: SourceFacts) -> Finding | None:
     """Finds a restore from a snapshot that did not bring a field back.
 
     Prefers a restore that made a server wrongly refuse a put, then the latest restore on a server that the verdict
     names, then the latest on any server.
     """
-    end, differing = time_of_failure(verdict) or reading.end, _field_finder(states, source)
+    end, differing = time_of_failure(verdict) or trace.end, _field_finder(states, source)
     losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
-    for request, reply in _repeated_and_refused(reading) if losses else ():
+    for request, reply in _repeated_and_refused(trace) if losses else ():
         for loss in losses:
             if keys := _lost_keys(loss, request, reply):
-                return _describe(loss, keys[0], reply, reading, verdict, source)
+                return _describe(loss, keys[0], reply, trace, verdict, source)
     losses.sort(key=lambda loss: (loss.after.origin.at > end, loss.after.origin.host not in verdict.hosts))
-    return _describe(losses[0], None, None, reading, verdict, source) if losses else None
+    return _describe(losses[0], None, None, trace, verdict, source) if losses else None
 
 
-def _repeated_and_refused(reading: Reading) -> Iterator[tuple[Message, Message]]:
+def _repeated_and_refused(trace: RunTrace) -> Iterator[tuple[Message, Message]]:
     """Yields (first attempt, refusal) for each put that was retried and refused, though a get read its value."""
-    requests = list(ClerkRun(reading).all())
+    requests = list(ClerkRun(trace).all())
     read = {(get.key, get.value, get.version - 1) for get in requests if not get.is_put}
     firsts: dict[object, Message] = {}
     for attempt in requests:
@@ -75,12 +73,12 @@ def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]
 
 
 def _describe(
-    loss: _Loss, key: object, refusal: Message | None, reading: Reading, verdict: Verdict, source: SourceFacts
+    loss: _Loss, key: object, refusal: Message | None, trace: RunTrace, verdict: Verdict, source: SourceFacts
 ) -> Finding:
     field, before, after = loss
     which = f"the snapshot of index {after.log_index}" if after.log_index else "a snapshot"
     text = f"{host_title(after.origin.host)} restored {which} at {seconds(after.origin.at)}"
-    events = _latest(reading, after.origin, ("boot", "snapshot"))
+    events = _latest(trace, after.origin, ("boot", "snapshot"))
     if refusal is None:
         found = difference(field, before.fields[field], after.fields[field])
         text += f": {found.path} was {found.one} at the snapshot, and is {found.other} now"
@@ -98,7 +96,7 @@ def _describe(
 
 
 def diverged_replicas(
-    reading: Reading, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
+    trace: RunTrace, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
 ) -> Finding | None:
     """Finds the first recorded log index after which two replicas differ."""
     differing = _field_finder(states, source)
@@ -115,7 +113,7 @@ def diverged_replicas(
                 f"{host_title(one.origin.host)}, and {found.other} {second}"
             )
             origins = tuple(_last_change(changes, field, state.origin) for state in (other, one))
-            events = (n for state in (one, other) for n in _latest(reading, state.origin, ("apply",), one.log_index))
+            events = (n for state in (one, other) for n in _latest(trace, state.origin, ("apply",), one.log_index))
             return Finding(text, origins, tuple(events), _is_about_the_service(verdict))
     return None
 
@@ -143,6 +141,6 @@ def _last_change(changes: Sequence[Change], field: str, before: Origin) -> Origi
     )
 
 
-def _latest(reading: Reading, before: Origin, kinds: Sequence[str], index: int | None = None) -> tuple[int, ...]:
-    notes = (note for note in reversed(reading.notes) if note.host == before.host and note.at <= before.at)
+def _latest(trace: RunTrace, before: Origin, kinds: Sequence[str], index: int | None = None) -> tuple[int, ...]:
+    notes = (note for note in reversed(trace.notes) if note.host == before.host and note.at <= before.at)
     return next(((note.order,) for note in notes if note.kind in kinds and index in (None, note.value)), ())

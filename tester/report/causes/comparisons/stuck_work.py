@@ -24,7 +24,7 @@ from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RAFT, Message, Reading
+from tester.judge.trace.run_elements import RAFT, Message, RunTrace
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import SourceFacts
 
@@ -47,13 +47,13 @@ _OF_CALLS = (
 
 
 def stuck_work(
-    reading: Reading, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
+    trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
 ) -> Finding | None:
     """Finds where work is stuck. Returns None if the verdict is not about progress, or if nothing looks stuck."""
     is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
     if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
-    end = _EndOfRun(reading, verdict, waits, source)
+    end = _EndOfRun(trace, verdict, waits, source)
     if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
         return next(end.longest_wait(), None)
     steps = [end.not_applied()]
@@ -68,12 +68,12 @@ def stuck_work(
 
 class _EndOfRun:
     def __init__(
-        self, reading: Reading, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
+        self, trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
     ) -> None:
-        self._reading, self._verdict, self._waits, self._source = reading, verdict, waits, source
-        self._run = RaftRun(reading)
-        self._roles = {span.lane: span for span in reading.roles}
-        self._progress = {progress.lane: progress for progress in reading.progress}
+        self._trace, self._verdict, self._waits, self._source = trace, verdict, waits, source
+        self._run = RaftRun(trace)
+        self._roles = {span.lane: span for span in trace.roles}
+        self._progress = {progress.lane: progress for progress in trace.progress}
         down = {name for name, span in self._roles.items() if span.role == "-"}
         self._hosts = [host for host in dict.fromkeys((*verdict.hosts, *waits)) if host in waits and host not in down]
         """The running hosts. Those that the verdict names come first."""
@@ -82,7 +82,7 @@ class _EndOfRun:
 
     def not_applied(self) -> Iterator[Finding]:
         """Finds servers that have long known of a committed entry, but whose Raft or service has not applied it."""
-        known = {progress.lane: progress for progress in self._reading.progress if self._is_old(progress.at)}
+        known = {progress.lane: progress for progress in self._trace.progress if self._is_old(progress.at)}
         for host in self._hosts:
             last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda note: note.order, default=None)
             if host not in known or (last and not self._is_old(last.at)) or self._is_paused(host):
@@ -194,7 +194,7 @@ class _EndOfRun:
 
     def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:
         """Describes the errors that `host` has received in its latest call, or its last reply if there were none."""
-        began = max((call.order for call in self._reading.calls if call.host == host), default=0)
+        began = max((call.order for call in self._trace.calls if call.host == host), default=0)
         replies = (reply for request, reply in answers if request.order > began and isinstance(reply.body, Record))
         errors = Counter((err_of(reply.body), reply.source) for reply in replies if "err" in reply.body.fields)
         if errors:
@@ -214,11 +214,11 @@ class _EndOfRun:
     # -------------------------------------------------------------- hosts and threads
 
     def _is_old(self, at: int) -> bool:
-        return self._reading.end - at > _LONG_NS
+        return self._trace.end - at > _LONG_NS
 
     def _is_paused(self, host: str) -> bool:
         return any(
-            band.kind == "paused" and host in band.hosts and not self._is_old(band.end) for band in self._reading.bands
+            band.kind == "paused" and host in band.hosts and not self._is_old(band.end) for band in self._trace.bands
         )
 
     def _servers(self) -> list[str]:

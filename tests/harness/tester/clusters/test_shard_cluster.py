@@ -133,7 +133,7 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
         Keys(cluster, [7])
         cluster.change_to(cluster.moved([7], 2))
     evidence = Evidence(cluster.run, NOT_LEFT_FROZEN.failed("look", shard=7), "test")
-    served, frozen, moved = (each for each in evidence.reading.holdings if each.shard == 7)
+    served, frozen, moved = (each for each in evidence.trace.holdings if each.shard == 7)
     assert [(each.group, each.is_frozen) for each in (served, frozen, moved)] == [("1", 0), ("1", 1), ("2", 0)]
     assert served.end == frozen.start < moved.start < frozen.end < moved.end
     marked = [
@@ -144,6 +144,6 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
     assert [line.partition("k0's ")[2] for line in marked] == [
         f"{kind}(shard 7, number 2): OK" for kind in ("freeze", "install", "delete")
     ]
-    assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.reading))
+    assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.trace))
     write_run(tmp_path, evidence, Report.of(evidence))
     assert "2.1" in open_in_browser(tmp_path / "timeline.html").locator("html[data-ready] #states").inner_text()

@@ -399,5 +399,5 @@ def test_nobody_is_overdue_where_messages_may_say_when_to_stand():
 def test_who_never_hears_its_leader_is_named():
     wire = Wire()
     wire.hear(1, 0, 5)
-    assert wire.rules.who_is_not_told([0, 1]) == ""
-    golden(wire.rules.who_is_not_told([0, 1, 2]))
+    assert wire.rules.describe_missing_heartbeats([0, 1]) == ""
+    golden(wire.rules.describe_missing_heartbeats([0, 1, 2]))

@@ -41,9 +41,9 @@ class Wire(LogWire):
         return " ".join(f"{it.role}{it.shown_term}" for it in read(self.journal).roles if it.lane == server)
 
     def log(self, server: str) -> list[int]:
-        reading = read(self.journal)
-        terms = reading.logs_at(self.now)[server][0][1:]
-        assert [each.last_index for each in reading.progress if each.lane == server][-1] == len(terms)
+        trace = read(self.journal)
+        terms = trace.logs_at(self.now)[server][0][1:]
+        assert [each.last_index for each in trace.progress if each.lane == server][-1] == len(terms)
         return terms
 
 

@@ -118,7 +118,7 @@ def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     """No graded test fails for that alone."""
     planted = plant_mutant("steps-down-after-one-silence", tmp_path)
     with attempt(graded_test("test_busy_servers"), Run(1, Options(solution=planted))) as made:
-        clues = find_clues(Evidence(made.run, None, made.test.name).reading, LEADER_IN_TIME.broken(""), "raft")
+        clues = find_clues(Evidence(made.run, None, made.test.name).trace, LEADER_IN_TIME.broken(""), "raft")
     assert any("times a leader stopped sending" in clue.text for clue in clues), clues
 
 
@@ -130,4 +130,4 @@ def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):
     found = next(each for each in correct_designs.load_all(ROOT) if each.name == design)
     with attempt(graded_test(test), Run(1, Options(solution=plant(found, tmp_path)))) as made:
         assert made.error is None
-        assert find_clues(Evidence(made.run, None, test).reading, ONE_HOLDER.broken(""), "raft") == []
+        assert find_clues(Evidence(made.run, None, test).trace, ONE_HOLDER.broken(""), "raft") == []

@@ -43,8 +43,8 @@ def compared(solution, test):
     plan = Plan(records_code=Stretch(0, 0, sys.maxsize))
     with attempt(graded_test(test), Run(1, Options(solution=solution), plan=plan)) as made:
         assert made.error is None
-        reading, recorder = Evidence(made.run, None, test).reading, made.run.code_recorder
-        return compare(reading, VOTE_SAVED.broken("", 0), recorder), recorder.observations
+        trace, recorder = Evidence(made.run, None, test).trace, made.run.code_recorder
+        return compare(trace, VOTE_SAVED.broken("", 0), recorder), recorder.observations
 
 
 @pytest.mark.slow

@@ -59,7 +59,7 @@ def test_a_long_chain_fits_one_screen_and_only_the_whole_report_has_whole_statem
 
 
 def test_the_timeline_has_only_the_rows_of_the_verdict_and_the_chain(report):
-    leads = next(row for row in rows_of(report.reading) if row.text == "leads term 1")
+    leads = next(row for row in rows_of(report.trace) if row.text == "leads term 1")
     short, whole = texts(report, chain=[LINK], behind=[0, leads.order])
     assert times(short) == [f"{leads.at / 1e9:.4f}", "0.8708", "0.8712"]
     assert set(times(short)) < set(times(whole))
@@ -89,13 +89,13 @@ def test_a_finding_that_is_the_cause_replaces_the_clues(report, is_cause):
 @pytest.mark.slow
 def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it():
     report = report_of("test_service_storm", 1)
-    reading = report.reading
-    calls = [call for call in reading.calls if call.host in reading.clerks and call.end]
+    trace = report.trace
+    calls = [call for call in trace.calls if call.host in trace.clerks and call.end]
     early, late = calls[len(calls) // 3], calls[-1]
 
     def shown(rule):
         verdict = rule.broken("", early.host, events=(early.end_order, late.end_order), returned_ns=early.end)
-        return "\n".join(line.plain for line in terminal.lines(reading, width=160, verdict=verdict))
+        return "\n".join(line.plain for line in terminal.lines(trace, width=160, verdict=verdict))
 
     of_raft = re.compile("appends index|commits index|votes for|starts an election")
     assert of_raft.search(shown(LEADER_IN_TIME))

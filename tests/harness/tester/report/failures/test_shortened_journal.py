@@ -104,10 +104,10 @@ def test_what_shows_later_is_kept_from_the_middle():
     kept = list(shortened(long_run(), BYTES))
     assert [event for event in kept if event in MIDDLE] == MIDDLE
     assert Saved(2000 * MS, "0", 1) not in kept
-    reading = read(kept)
-    assert [(band.kind, band.end_order) for band in reading.bands] == [("disconnected", None)]
-    assert [interval.ended_by for interval in reading.intervals] == ["code"]
-    assert reading.calls[0].end == 2000 * MS
+    trace = read(kept)
+    assert [(band.kind, band.end_order) for band in trace.bands] == [("disconnected", None)]
+    assert [interval.ended_by for interval in trace.intervals] == ["code"]
+    assert trace.calls[0].end == 2000 * MS
 
 
 @pytest.mark.parametrize("size", [10_000, 40_000, 100_000])
@@ -125,9 +125,9 @@ def test_a_short_journal_stays_as_it_is():
 
 
 def test_a_server_cannot_say_that_events_are_left_out():
-    reading = read([Booted(0, "0", 1, 0, 0), Reported(1, "0", LEFT_OUT, "all of it", "", "not a time")])
-    assert reading.is_whole
-    assert reading.notes[-1].text == "all of it"
+    trace = read([Booted(0, "0", 1, 0, 0), Reported(1, "0", LEFT_OUT, "all of it", "", "not a time")])
+    assert trace.is_whole
+    assert trace.notes[-1].text == "all of it"
 
 
 # ------------------------------------------------------------------ a run that was stopped
@@ -187,8 +187,8 @@ def test_what_is_kept_is_small_and_opens(stopped, tmp_path):
 
 @pytest.mark.slow
 def test_the_page_shows_where_events_are_left_out(open_in_browser, tmp_path):
-    reading = read(shortened(long_run(), BYTES))
-    write_page(reading, tmp_path / "page.html", title="a run", facts={"note": reading.what_is_left_out})
+    trace = read(shortened(long_run(), BYTES))
+    write_page(trace, tmp_path / "page.html", title="a run", facts={"note": trace.what_is_left_out})
     page = open_in_browser(tmp_path / "page.html", "#t=2")
     page.wait_for_function("document.documentElement.dataset.ready === 'true'")
     assert "the run is long: " in page.inner_text("dl")

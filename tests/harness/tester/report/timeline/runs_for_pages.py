@@ -23,7 +23,7 @@ from labrpc.wire.journal import (
     Saving,
     Stopped,
 )
-from tester.judge.trace.run_elements import Message, Note, Progress, Reading, RoleSpan
+from tester.judge.trace.run_elements import Message, Note, Progress, RoleSpan, RunTrace
 from tester.porcupine import KvInput, KvOutput, Operation
 from tests.harness.journals import MS, sent
 
@@ -81,14 +81,14 @@ OPERATIONS = [
 ]
 
 
-def synthetic(events: int) -> Reading:
+def synthetic(events: int) -> RunTrace:
     """A run of about `events` events: the leader of five servers replicates 100 entries a virtual second."""
     hosts = [str(number) for number in range(5)]
-    reading = Reading(servers=hosts, events=events)
+    trace = RunTrace(servers=hosts, events=events)
     numbers = itertools.count(1)
     random = Random(1)
     at = index = 0
-    while 2 * len(reading.messages) + len(reading.notes) < events:
+    while 2 * len(trace.messages) + len(trace.notes) < events:
         index += 1
         at += 10 * MS
         entry = Record("LogEntry", {"term": 1 + index // 500, "command": random.getrandbits(40)})
@@ -105,17 +105,17 @@ def synthetic(events: int) -> Reading:
                 reply.arrivals = [reply.sent + random.randrange(MS, 8 * MS)]
             else:
                 reply.dropped, reply.reason = reply.sent, "lost"
-            reading.messages[request.number] = request
-            reading.messages[reply.number] = reply
+            trace.messages[request.number] = request
+            trace.messages[reply.number] = reply
         for host in hosts:
-            reading.notes.append(Note(at + 9 * MS, host, "apply", f"applies {index}: {entry.command}", value=index))
-            reading.progress.append(Progress(at + 9 * MS, host, index, 1 + index // 500, index, index))
-    reading.end = at + 20 * MS
+            trace.notes.append(Note(at + 9 * MS, host, "apply", f"applies {index}: {entry.command}", value=index))
+            trace.progress.append(Progress(at + 9 * MS, host, index, 1 + index // 500, index, index))
+    trace.end = at + 20 * MS
     for host in hosts:
-        for start in range(0, reading.end, 5000 * MS):
-            end = min(start + 5000 * MS, reading.end)
-            reading.roles.append(RoleSpan(host, start, end, "L" if host == "0" else "F", 1 + start // (5000 * MS)))
-    return reading
+        for start in range(0, trace.end, 5000 * MS):
+            end = min(start + 5000 * MS, trace.end)
+            trace.roles.append(RoleSpan(host, start, end, "L" if host == "0" else "F", 1 + start // (5000 * MS)))
+    return trace
 
 
 def lasting() -> list[Any]:

@@ -15,9 +15,9 @@ from labrpc.simulation.network import Network
 from labrpc.wire.journal import Booted, Faulted
 from tester.judge.trace.faults import FAULTS, fault_of
 from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.event_rows import rows_of
-from tester.report.timeline.decisions_in_words import tell
+from tester.report.timeline.decisions_in_words import describe
 from tester.report.timeline.page_data import data_of
 from tester.report.timeline.perfetto import trace_events
 from tester.report.timeline.terminal import lines
@@ -64,7 +64,7 @@ ACTS: dict[str, tuple[Act, Act | None, list[str]]] = {  # kind -> begins it, end
 }
 
 
-def after(*acts: Act | None) -> Reading:
+def after(*acts: Act | None) -> RunTrace:
     """The reading of a journal in which the n-th event comes at n ns."""
     network, events = Network(Streams(1)), []
     network.listeners.append(lambda kind, detail: events.append(Faulted(len(events) + 1, kind, detail)))
@@ -73,8 +73,8 @@ def after(*acts: Act | None) -> Reading:
     return read(events)
 
 
-def spans(reading: Reading) -> list[tuple[str, str, int, int | None]]:
-    return [(band.kind, band.detail, band.order, band.end_order) for band in reading.bands]
+def spans(trace: RunTrace) -> list[tuple[str, str, int, int | None]]:
+    return [(band.kind, band.detail, band.order, band.end_order) for band in trace.bands]
 
 
 @pytest.mark.parametrize("kind", ACTS)
@@ -86,19 +86,19 @@ def test_a_fault_of_the_network_is_declared_and_drawn_from_its_beginning_to_its_
 
 @pytest.mark.parametrize("kind", sorted({each.kind for each in FAULTS} - {"disconnect", "partition", "pause"}))
 def test_a_fault_that_no_legend_explains_has_the_same_sentence_in_every_timeline(kind):
-    reading = read([Booted(0, "0", 1, 0, 0), Booted(0, "1", 1, 0, 0), Faulted(5_000, kind, "0->1 2 s")])
-    sentence = rows_of(reading)[-1].phrase
+    trace = read([Booted(0, "0", 1, 0, 0), Booted(0, "1", 1, 0, 0), Faulted(5_000, kind, "0->1 2 s")])
+    sentence = rows_of(trace)[-1].phrase
     assert sentence == fault_of(kind).describe("0->1 2 s")
-    assert [band["text"] for band in data_of(reading)["bands"]] == [sentence]
-    assert sentence in [each.get("name") for each in trace_events(reading)]
+    assert [band["text"] for band in data_of(trace)["bands"]] == [sentence]
+    assert sentence in [each.get("name") for each in trace_events(trace)]
 
 
 def test_an_end_that_names_hosts_ends_only_their_fault_and_healing_leaves_a_pause():
-    reading = after(
+    trace = after(
         lambda n: (n.disconnect(0), n.disconnect(1), n.cut(0, 1), n.cut(1, 0), n.pause(0)),
         lambda n: (n.connect(1), n.mend(1, 0), n.heal()),
     )
-    assert spans(reading) == [
+    assert spans(trace) == [
         ("disconnected", "0", 1, 8),
         ("disconnected", "1", 2, 6),
         ("cut", "0->1", 3, 8),
@@ -108,8 +108,8 @@ def test_an_end_that_names_hosts_ends_only_their_fault_and_healing_leaves_a_paus
 
 
 def test_a_repeated_fault_goes_on_and_a_changed_one_replaces_it():
-    reading = after(lambda n: (n.partition([0], [1]), n.partition([0], [1]), n.partition([0, 1], [2])))
-    assert spans(reading) == [("partition", "0 | 1", 1, 3), ("partition", "0 1 | 2", 3, None)]
+    trace = after(lambda n: (n.partition([0], [1]), n.partition([0], [1]), n.partition([0, 1], [2])))
+    assert spans(trace) == [("partition", "0 | 1", 1, 3), ("partition", "0 1 | 2", 3, None)]
 
 
 def test_ends_without_a_fault_and_deleted_servers_are_not_drawn():
@@ -117,19 +117,19 @@ def test_ends_without_a_fault_and_deleted_servers_are_not_drawn():
 
 
 def test_an_unknown_kind_is_drawn_as_it_is():
-    reading = read([Booted(0, "0", 1, 0, 0), Faulted(5_000, "flood", "rack 7"), Booted(9_000, "1", 1, 0, 0)])
+    trace = read([Booted(0, "0", 1, 0, 0), Faulted(5_000, "flood", "rack 7"), Booted(9_000, "1", 1, 0, 0)])
 
-    assert any("flood rack 7" in line.plain for line in lines(reading, width=100))
-    assert [(band["kind"], band["detail"], band["start"], band["end"]) for band in data_of(reading)["bands"]] == [
+    assert any("flood rack 7" in line.plain for line in lines(trace, width=100))
+    assert [(band["kind"], band["detail"], band["start"], band["end"]) for band in data_of(trace)["bands"]] == [
         ("flood", "rack 7", 5_000, 5_000)
     ]
-    assert [each["ts"] for each in trace_events(reading) if each.get("name") == "flood rack 7"] == [5]
+    assert [each["ts"] for each in trace_events(trace) if each.get("name") == "flood rack 7"] == [5]
 
 
 def test_the_story_of_a_shrunk_run_tells_an_unknown_kind_as_it_is():
     ledger = Ledger()
     Events(Streams(1, ledger=ledger)).happens("flood", "rack {7}")
-    (sentence,) = tell(ledger, [])
+    (sentence,) = describe(ledger, [])
     assert sentence.text.endswith("flood rack {7}")
 
 

@@ -16,7 +16,7 @@ from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.message_text import call_text, fields_of, label_of, words
-from tester.judge.trace.run_elements import Message, Reading
+from tester.judge.trace.run_elements import Message, RunTrace
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.report.timeline.html_page import page_html, write_page
 from tests.harness.journals import MS
@@ -168,7 +168,7 @@ def test_the_culprit_and_the_explanation_are_in_it_with_times_as_the_page_gives_
 
 
 def test_a_run_of_nothing_has_a_page_too():
-    data = data_of(page_html(Reading(), title="nothing"))
+    data = data_of(page_html(RunTrace(), title="nothing"))
     assert data["hosts"] == []
     assert data["messages"]["sent"] == []
 
@@ -231,19 +231,19 @@ def test_a_typical_run_is_a_small_page():
     run = Run(1)
     with ReplicatedKVCluster(run, 5) as cluster:
         run_traffic(cluster, 5, partitions=True)
-        reading = read(cluster.journal)
+        trace = read(cluster.journal)
         info = check_operations_verbose(kv_model(), cluster.clerks.history)[1]
-    text = page_html(reading, title="a run", operations_verdict=(kv_model(), info))
+    text = page_html(trace, title="a run", operations_verdict=(kv_model(), info))
     data = data_of(text)
     assert sum(row >= 0 for row in data["order"]["call"]) == len(data["order"]["call"]) > 20
     assert len(text) < 1_000_000
-    assert len(text) < 100_000 + 40 * reading.events
+    assert len(text) < 100_000 + 40 * trace.events
 
 
 @pytest.mark.slow
 def test_a_long_run_is_a_page_of_a_few_megabytes():
-    reading = synthetic(100_000)
-    assert len(page_html(reading, title="a long run")) < 5_000_000
+    trace = synthetic(100_000)
+    assert len(page_html(trace, title="a long run")) < 5_000_000
 
 
 def test_it_is_written_to_a_path(tmp_path):

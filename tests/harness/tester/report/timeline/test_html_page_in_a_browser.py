@@ -21,7 +21,7 @@ from labrpc.wire.journal import (
 )
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import RunTrace
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.report.timeline.html_page import write_page
 from tests.harness.journals import MS, sent
@@ -34,9 +34,9 @@ def show(open_in_browser, tmp_path) -> Any:
     """Opens the page of a run."""
     count = itertools.count()
 
-    def open_page(reading: Reading, link: str = "", **said: Any) -> Any:
+    def open_page(trace: RunTrace, link: str = "", **said: Any) -> Any:
         path = tmp_path / f"page{next(count)}.html"
-        write_page(reading, path, title="a run", **said)
+        write_page(trace, path, title="a run", **said)
         page = open_in_browser(path, link)
         page.wait_for_function("document.documentElement.dataset.ready === 'true'")
         settle(page)
@@ -448,7 +448,7 @@ def test_a_browser_shows_hostile_texts_as_they_are(show):
 
 @pytest.mark.slow
 def test_a_run_of_nothing_is_shown(show):
-    page = show(Reading())
+    page = show(RunTrace())
     page.keyboard.press("n")
     page.keyboard.press("+")
     assert page.locator("#events").inner_text() == "nothing"

@@ -90,17 +90,17 @@ def test_the_trace_keeps_the_rules_of_the_format(traced):
 
 
 def test_there_is_an_arrow_for_every_arrival_and_a_reason_for_every_loss(traced):
-    reading = read(traced)
-    events = trace_events(reading)
+    run_trace = read(traced)
+    events = trace_events(run_trace)
     arrows: dict[int, list[int]] = {}
     for event in events:
         if event["ph"] in "sf":
             arrows.setdefault(event["id"], []).append(ns(event["ts"]))
     assert Counter(map(tuple, arrows.values())) == Counter(
-        (message.sent, arrival) for message in reading.messages.values() for arrival in message.arrivals
+        (message.sent, arrival) for message in run_trace.messages.values() for arrival in message.arrivals
     )
     assert {(event["args"]["message"], event["args"]["reason"]) for event in events if event.get("cat") == "lost"} == {
-        (message.number, message.reason) for message in reading.messages.values() if message.dropped is not None
+        (message.number, message.reason) for message in run_trace.messages.values() if message.dropped is not None
     }
 
 
@@ -288,9 +288,9 @@ def joined(events: list[dict[str, Any]]) -> list[tuple[str, int, str, int]]:
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("name", ["small", "raft", "store"])
 def test_perfetto_reads_the_trace_as_it_is_meant(perfetto, name):
-    reading = read(TRACED[name]())
-    events = trace_events(reading, verdict=ASSERTION.broken("it broke"))
-    trace = b"".join(trace_lines(reading, verdict=ASSERTION.broken("it broke")))
+    run_trace = read(TRACED[name]())
+    events = trace_events(run_trace, verdict=ASSERTION.broken("it broke"))
+    trace = b"".join(trace_lines(run_trace, verdict=ASSERTION.broken("it broke")))
     slices, everywhere, arrows, counters, errors = perfetto(trace, SLICES, GLOBAL, ARROWS, COUNTERS, ERRORS)
     assert errors == []
     processes = {event["pid"]: event["args"]["name"] for event in events if event["name"] == "process_name"}
@@ -300,9 +300,9 @@ def test_perfetto_reads_the_trace_as_it_is_meant(perfetto, name):
         (processes[each["pid"]], threads[each["tid"]], each["name"], ns(each["ts"]), ns(each.get("dur", 0)))
         for each in drawn
     )
-    assert everywhere == [["it broke", reading.end, 0]]
+    assert everywhere == [["it broke", run_trace.end, 0]]
     assert Counter(map(tuple, arrows)) == Counter(joined(events))
-    assert len(counters) == 3 * len(reading.progress)
+    assert len(counters) == 3 * len(run_trace.progress)
     assert {tuple(each) for each in counters} >= {
-        (f"server {each.lane}", "index commit", each.at, each.commit_index) for each in reading.progress
+        (f"server {each.lane}", "index commit", each.at, each.commit_index) for each in run_trace.progress
     }

@@ -396,24 +396,24 @@ def test_a_service_under_faults_is_drawn_whole_and_in_part():
     run = Run(5)
     cluster = ReplicatedKVCluster(run, 3, reliable=False, max_raft_state=1000)
     run_traffic(cluster, clients=2, partitions=True, crashes=True)
-    reading = read(cluster.journal)
+    trace = read(cluster.journal)
     run.close()
-    rows = rows_of(reading)
+    rows = rows_of(trace)
     assert [row.order for row in rows] == sorted(row.order for row in rows)
     assert {"c0", "0", ""} <= {row.actor for row in rows}
-    assert len(list(lines(reading, width=100))) <= 60
-    assert len(list(lines(reading, width=100, full=True))) > 200
+    assert len(list(lines(trace, width=100))) <= 60
+    assert len(list(lines(trace, width=100, full=True))) > 200
 
 
 def test_a_long_run_is_read_at_its_end_with_the_roles_it_has_there():
     events = [*ELECTION, *(Printed(1_000 + number, "1", "main", f"line {number}") for number in range(500))]
-    reading = read(events, last=50)
-    assert reading.left_out >= 400
-    assert reading.events == len(events)
-    assert len(reading.notes) <= 100
-    assert not reading.messages
-    assert "are left out" in reading.what_is_left_out
-    shown = [str(line) for line in lines(reading, width=80)]
+    trace = read(events, last=50)
+    assert trace.left_out >= 400
+    assert trace.events == len(events)
+    assert len(trace.notes) <= 100
+    assert not trace.messages
+    assert "are left out" in trace.what_is_left_out
+    shown = [str(line) for line in lines(trace, width=80)]
     assert shown[-1].split()[1:4] == ["L3", "F3", "F3"]
     assert read(events).what_is_left_out == ""
 

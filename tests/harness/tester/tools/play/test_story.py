@@ -36,9 +36,9 @@ def play():
 
 
 def logs(session):
-    reading = session.reader.so_far(session.now)
-    found = reading.logs_at(session.now)
-    return ["".join(map(str, found.get(name, [[0]])[0][1:])) for name in reading.servers]
+    trace = session.reader.so_far(session.now)
+    found = trace.logs_at(session.now)
+    return ["".join(map(str, found.get(name, [[0]])[0][1:])) for name in trace.servers]
 
 
 def roles(session):

@@ -27,7 +27,7 @@ from tester.clusters.run import Options, Plan, Run
 from tester.engine.graded import graded_test
 from tester.engine.pytest_command import run_pytest
 from tester.judge.trace.decision_origins import origin_of
-from tester.report.timeline.decisions_in_words import remaining_text, tell
+from tester.report.timeline.decisions_in_words import describe, remaining_text
 from tester.tools.shrink import command as shrink_command
 from tester.tools.shrink.delta_debugging import Budget, Shrinker, parse_budget
 from tester.tools.shrink.run import failure_kind
@@ -327,7 +327,7 @@ def test_decisions_are_told_in_sentences_with_their_times():
         Decision("host/1/1/disk/latency", 1, 2_000_000, 5_000_000_000, ""),
         Decision("host/1/1/disk/sync", 1, 2_000_000, 6_000_000_000, ""),
     ]  # fmt: skip
-    assert [(sentence.at / 1e9, sentence.text) for sentence in tell(decisions, [[], []])] == [
+    assert [(sentence.at / 1e9, sentence.text) for sentence in describe(decisions, [[], []])] == [
         (0.3, "server 2 crashes in place of the effect that is number 3 from now"),
         (0.485, "the test cuts off server 0"),
         (0.902, 'server 1\'s thread "Raft.append" is stalled for 3.1 ms at raft/raft.py:2'),
@@ -347,7 +347,7 @@ def test_what_befell_a_message_is_told_with_its_number_and_name():
     run = Run(2, plan=Plan(recorded=True))
     try:
         cluster = live(run)
-        texts = [sentence.text for sentence in tell(run.decisions, [cluster.journal])]
+        texts = [sentence.text for sentence in describe(run.decisions, [cluster.journal])]
     finally:
         run.close()
     patterns = (
