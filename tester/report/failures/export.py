@@ -11,7 +11,9 @@ import sys
 from collections.abc import Iterable
 from contextlib import closing
 from pathlib import Path
+from typing import Annotated
 
+import typer
 from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.text import Text
@@ -20,10 +22,11 @@ from labrpc.errors import UsageError
 from labrpc.wire.journal import Journal
 from tester.judge.trace.journal_reader import read
 from tester.report.failures import export_jsonl
+from tester.report.failures.commands import KeptSeed, Root, RunName, open_run
 from tester.report.failures.find_run import KeptRun, load
 from tester.report.timeline import perfetto
 
-__all__ = ["FORMATS", "export"]
+__all__ = ["FORMATS", "export", "register"]
 
 FORMATS = {"jsonl": ".jsonl", "perfetto": ".perfetto.json"}
 """Each format's file suffix, which is used if no file name is given."""
@@ -75,3 +78,27 @@ def _write(path: Path | None, lines: Iterable[bytes]) -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except OSError as error:
         raise UsageError(f"cannot write {path or 'stdout'}: {error.strerror or error}") from error
+
+
+def register(app: typer.Typer) -> None:
+    app.command("export", epilog="Exit codes: 0 written, 2 a usage error, 3 a harness error.")(export_command)
+
+
+def export_command(
+    run: RunName = None,
+    seed: KeptSeed = None,
+    file_format: Annotated[
+        str, typer.Option("--format", help="jsonl: every event; perfetto: a trace for ui.perfetto.dev.")
+    ] = "jsonl",
+    out: Annotated[
+        str | None, typer.Option(help="The file to write; - writes to stdout.", show_default="beside the journal")
+    ] = None,
+    root: Root = Path(),
+) -> None:
+    """Write a run as JSON Lines, or as a Perfetto trace.
+
+    docs/journal.md describes the lines of the jsonl format.
+
+    For example: tester export test_many_elections --seed 2 --format perfetto
+    """
+    export(*open_run(run, seed, root), file_format=file_format, out=out)

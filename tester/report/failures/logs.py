@@ -15,17 +15,21 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
+from pathlib import Path
+from typing import Annotated
 
+import typer
 from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.base.terminal_excerpt import Excerpt, clipped
+from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
 from tester.report.failures.log_layout import choose_layout
 from tester.report.failures.log_lines import LogLine, Survey, log_lines
 
-__all__ = ["show_logs"]
+__all__ = ["register", "show_logs"]
 
 _HINT = (
     "to see lines here, let the code under test call print(...), the logging module, or "
@@ -126,3 +130,51 @@ def _write_all(out: Console, rows: Iterable[str], header: str = "") -> int:
 
 def _write(out: Console, row: str) -> None:
     out.file.write(f"{row.rstrip()}\n")
+
+
+def register(app: typer.Typer) -> None:
+    app.command("logs", epilog="Exit codes: 0 shown, 2 a usage error, 3 a harness error.")(logs_command)
+
+
+def logs_command(
+    run: RunName = None,
+    seed: KeptSeed = None,
+    server: Annotated[
+        list[str] | None, typer.Option(help="Only this server (or clerk: c0). May be repeated.", show_default=False)
+    ] = None,
+    topic: Annotated[
+        list[str] | None,
+        typer.Option(
+            help="Only annotations with this topic; print: printed lines. May be repeated.", show_default=False
+        ),
+    ] = None,
+    grep: Annotated[
+        str | None, typer.Option(metavar="REGEX", help="Only lines whose text matches.", show_default=False)
+    ] = None,
+    start: Start = None,
+    end: End = None,
+    columns: Annotated[
+        bool, typer.Option("--columns", help="A column for each server, if the terminal has 80 columns or more.")
+    ] = False,
+    topics: Annotated[
+        bool, typer.Option("--topics", help="List only the topics, with their numbers of lines.")
+    ] = False,
+    root: Root = Path(),
+) -> None:
+    """Show what servers printed, logged and annotated in a run.
+
+    An annotation begins with its topic, as in \\[election]; a printed line with
+    its thread; a problem that the lab diagnosed with an exclamation mark.
+
+    For example: tester logs test_many_elections --seed 2 --topic election
+    """
+    show_logs(
+        *open_run(run, seed, root),
+        servers=server or (),
+        topics=topic or (),
+        grep=grep,
+        start=start,
+        end=end,
+        columns=columns,
+        list_topics=topics,
+    )

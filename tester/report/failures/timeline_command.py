@@ -6,19 +6,22 @@ import itertools
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from pathlib import Path
+from typing import Annotated
 
+import typer
 from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.base.terminal_excerpt import Excerpt
 from tester.judge.trace.journal_reader import read
+from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
 from tester.report.timeline import terminal, terminal_logs
 from tester.report.timeline.html_page import write_page
 from tester.report.timeline.terminal_code import watch_lines
 
-__all__ = ["show_timeline"]
+__all__ = ["register", "show_timeline"]
 
 _NEAR_THE_END = 200_000
 _MOST_EVENTS = 1_000_000
@@ -127,3 +130,47 @@ def _printer(out: Console) -> Callable[[Text], None]:
         return lambda line: out.print(line, soft_wrap=True)
     file = out.file
     return lambda line: print(line.plain, file=file)
+
+
+def register(app: typer.Typer) -> None:
+    app.command("timeline", epilog="Exit codes: 0 shown, 2 a usage error, 3 a harness error.")(timeline_command)
+
+
+def timeline_command(
+    run: RunName = None,
+    seed: KeptSeed = None,
+    full: Annotated[
+        bool, typer.Option("--full", help="Show everything: also heartbeats, replies, saves and lost messages.")
+    ] = False,
+    start: Start = None,
+    end: End = None,
+    server: Annotated[
+        list[str] | None,
+        typer.Option(
+            help="Show only what this server (or clerk: c0) did or received. May be repeated.", show_default=False
+        ),
+    ] = None,
+    html: Annotated[
+        Path | None,
+        typer.Option(help="Write the whole run as an HTML page into this file instead.", show_default=False),
+    ] = None,
+    watch: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME",
+            help="List the changes of this field of your code instead, with their lines. May be repeated.",
+            show_default=False,
+        ),
+    ] = None,
+    root: Root = Path(),
+) -> None:
+    """Show the events of a run, with a column for each server.
+
+    By default, shows the events that matter near the failure, in at most 60
+    lines; rows marked * concern what the verdict names. With --from, --to or
+    --full, shows every event in that time.
+
+    For example: tester timeline test_many_elections --seed 2 --from 0.4
+    """
+    opened = open_run(run, seed, root)
+    show_timeline(*opened, full=full, start=start, end=end, servers=server or (), html=html, watched=watch or ())
