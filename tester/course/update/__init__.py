@@ -3,7 +3,7 @@
     this lab --current_release.py--> release ---+
     the tree's release.json --marker.py--> base-+--changes.py--> Changes --apply.py--> the tree
     the tree's files ---------------------------+                   |
-                    changed_tests.py, missing_methods.py -----------+--report.py--> terminal
+                                        changed_tests.py -----------+--report.py--> terminal
 
 A file that the student has not touched since the release is replaced. The student's edits stay, or are backed up.
 

@@ -11,8 +11,10 @@ test's runs are included.
 
 from __future__ import annotations
 
+import csv
+import io
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from decimal import Decimal
 from pathlib import Path
 
@@ -21,11 +23,11 @@ from tester.course.rules.course_rules import Course
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.scores import SubmissionScore
+from tester.instructor.lists.safe_text import cell
 from tester.instructor.results.class_page import REPORT, class_page
 from tester.instructor.results.class_table import class_csv, class_json, class_workbook
 from tester.instructor.results.results_folder import ResultsWriter, is_ours
 from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
-from tester.instructor.results.roster_table import roster_csv
 from tester.instructor.results.similar_failures import failing_alike
 from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
 from tester.instructor.term.facts import Facts
@@ -106,3 +108,18 @@ def _write_submission(tree: ResultsWriter, score: SubmissionScore, store: Store,
             tree.write(f"{folder}/failures/{failure_folder(job)}/{name}", content)
     tree.write(f"{folder}/results.json", as_bytes(submission_json(score, reports)))
     tree.write(f"{folder}/{REPORT}", student_page(score, course, artefacts))
+
+
+def roster_csv(facts: Facts, parts: Sequence[str]) -> bytes:
+    """Returns CSV with a row for each student, including those who handed in nothing."""
+    teams = {part: team_of for part in parts if (team_of := facts.roster.teams_in(part))}
+    missing = missing_students(facts, parts)
+    lines = [["student", "key", "names", "addresses and IDs", "no submission", *(f"team in {p}" for p in teams)]]
+    for key, title in sorted(facts.roster.titles().items(), key=lambda item: item[1]):
+        if not (student := facts.roster.students[key]).is_team:
+            lists = student.names, {value for _, value in student.ids}, missing.get(title, ())
+            in_teams = (team_of[key].name if key in team_of else "" for team_of in teams.values())
+            lines.append([title, key, *(" / ".join(sorted(values)) for values in lists), *in_teams])
+    out = io.StringIO()
+    csv.writer(out, lineterminator="\n").writerows(map(cell, line) for line in lines)
+    return out.getvalue().encode("utf-8-sig")

@@ -5,6 +5,7 @@ run, error --> Evidence --report.py--> Report --> report_text.py, the page, fold
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -12,6 +13,7 @@ from msgspec.structs import replace
 
 from labrpc.analysis.recording.host import Recorder
 from labrpc.analysis.recording.recording import Recording
+from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
 from labrpc.wire.journal import Journal
@@ -19,7 +21,6 @@ from tester.clusters.run import Run
 from tester.engine.interrupts import TookTooLong
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import RunTrace
-from tester.report.failures.last_moments import last_moments
 from tester.report.failures.shortened_journal import shortened
 
 __all__ = ["Evidence"]
@@ -100,3 +101,20 @@ class Evidence:
         if self.recorder is None or not self.run.clusters or self.journal is not self.run.clusters[-1].journal:
             return None
         return self.recorder.recording
+
+
+_REQUESTS = 2_000
+"""How many requests at the end are looked at."""
+
+
+def last_moments(trace: RunTrace) -> str:
+    """Describes which host sent most of the run's last requests, and in what time. Returns "" if there are none.
+
+    This exposes a server that sends in an endless loop: it sends thousands of requests in a few milliseconds.
+    """
+    last = [message for message in trace.messages.values() if not message.reply_to][-_REQUESTS:]
+    if not last:
+        return ""
+    (host, method), count = Counter((message.source, message.method) for message in last).most_common(1)[0]
+    took = (trace.end - last[0].sent) / 1e9
+    return f"in the last {took:.4f} s of the run {host_title(host)} sent {count:,} {method} requests"

@@ -52,7 +52,6 @@ def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | N
     findings = [
         {
             "text": finding.text,
-            "is_cause": finding.is_cause,
             "stops": [stops.origin(origin) for origin in finding.origins if origin.stack],
         }
         for finding in cause.findings

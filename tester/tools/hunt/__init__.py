@@ -6,5 +6,5 @@
 
 A strategy chooses the next run: `seeds` tries new seeds, and `placements` enumerates faults. `trials` executes one run.
 `suspects` collects warnings, and aims further runs at them to provoke a failure. `races` does the same for data races,
-and `race_checks` chooses the runs that use the race detector.
+and chooses the runs that use the race detector.
 """

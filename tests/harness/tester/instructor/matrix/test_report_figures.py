@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tester.instructor.matrix.faulty_lines import faulty_lines
-from tester.instructor.matrix.report_figures import ReportFigures, ReportSummary, figures_of
+from tester.instructor.matrix.report_figures import ReportFigures, ReportSummary, faulty_lines, figures_of
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 
 FILE = "raft/raft.py"

@@ -19,11 +19,10 @@ from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.update.marker import MARKER
 from tester.instructor import mutants
-from tester.instructor.release.dead_links import without_dead_links
 from tester.instructor.release.release_rules import FILE, load_manifest
 from tester.instructor.release.skeleton import SUBSTANTIAL
 from tester.instructor.release.students_pyproject import constraints, pyproject
-from tester.instructor.release.students_tree import make_tree
+from tester.instructor.release.students_tree import make_tree, without_dead_links
 from tester.instructor.release.tree_checks import check_tree, leaks, mentions, missing_modules, secret_lines, strangers
 from tests.harness.conftest import ROOT
 
