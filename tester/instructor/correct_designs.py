@@ -25,8 +25,7 @@ class Variant(Planted, frozen=True):
     """One correct solution.
 
     Attributes:
-        folder: the folder that contains its packages.
-        title: how its design differs.
+        title: how its design differs from the reference.
         lacks: graded tests that it may fail, since they demand something that a correct solution need not have.
         of: the design that it changes; "" if it has packages of its own.
         changes: how it differs from that design.
@@ -40,7 +39,7 @@ class Variant(Planted, frozen=True):
 
     @property
     def parts(self) -> list[str]:
-        """The parts whose tests are run on this variant: those for which its design has a package of its own."""
+        """The parts whose tests run on this variant. A part is left out if all its packages are the reference's."""
         base = self.folder.parent / self.of if self.of else self.folder
         return [
             part

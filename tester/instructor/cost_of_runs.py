@@ -14,10 +14,10 @@ from tester.parts import TABLE
 __all__ = ["choices_table", "cpu_seconds"]
 
 _TUNED = "tuned-1"
-"""The run table that also supplies each test's CPU time, and how many mutants each number of runs catches."""
+"""The run table that this module takes its measurements from: CPU times, and mutants caught by number of runs."""
 _CHOICES: tuple[int | str, ...] = (3, 5, _TUNED, DEFAULT_RUNS)
 _RARE = 0.1
-"""The fraction of one test's runs in which a rare failure occurs."""
+"""A failure is called rare if it occurs in this fraction of a test's runs."""
 
 
 def cpu_seconds(course: Course) -> float:
@@ -58,9 +58,9 @@ def _range(numbers: list[int]) -> str:
 
 
 def _caught(course: Course) -> str:
-    """Describes how many of the held-out mutants the course's runs catch.
+    """Returns a text such as "at least 40 of 50": how many held-out mutants the course's runs would catch.
 
-    If exactly these run counts were not measured, the result for smaller counts is given as a lower bound.
+    It says "at least" if the course's run counts were not measured. The figure then comes from smaller counts.
     """
     mutants, caught, is_exact = 0, 0, True
     for name, part in tuned_table(_TUNED).items():

@@ -67,7 +67,10 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
 
 
 def _connect(distributed: Any, address: str) -> Any:
-    """Returns a Dask client. Connects in a thread, since Dask's timeout misses a scheduler that accepts but hangs."""
+    """Returns a Dask client.
+
+    It connects in a thread, since Dask's timeout does not fire if the scheduler accepts the connection and then hangs.
+    """
     client: Future[Any] = Future()
 
     def connect() -> None:
@@ -167,7 +170,10 @@ class DaskPool:
         return sum((await asyncio.wait_for(self._client.nthreads(), _PATIENCE_S)).values())
 
     async def _watch(self) -> None:
-        """Polls the scheduler, and raises when it stops answering. A machine that loses power closes no connection."""
+        """Polls the scheduler, and raises an error when it stops answering.
+
+        Polling is needed because a machine that loses power does not close its connections.
+        """
         while True:
             await asyncio.sleep(1)
             await self._ask_for_threads()

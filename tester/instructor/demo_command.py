@@ -99,8 +99,8 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
 def _plant(mutant: Mutant, root: Path, here: Path) -> Path:
     """Writes the mutant, and returns its folder as seen from `here`. It stays on disk so that users can replay the run.
 
-    A mutant is nearly the whole reference, so it is written below `here` only in a checkout. Any other folder may be a
-    student's, and may be handed in or published.
+    A mutant is nearly the whole reference, so it is written below `here` only if `here` is the project's checkout. Any
+    other folder may belong to a student, who could hand it in or publish it.
 
     Raises:
         UsageError: the folder cannot be written.
@@ -142,7 +142,7 @@ def _pytest(console: Console, here: Path, arguments: list[str], *not_shown: str)
 
 
 def _failure(console: Console, here: Path, arguments: list[str]) -> _Failure | None:
-    """Runs pytest, and returns its first failure, or None if its exit code is not that of failed tests."""
+    """Runs pytest, and returns the first failure. Returns None unless pytest's exit code says that tests failed."""
     with tempfile.TemporaryDirectory() as folder:
         results = Path(folder) / "results.xml"
         if _pytest(console, here, arguments, f"--junitxml={results}") != 1:

@@ -179,7 +179,7 @@ def register(app: typer.Typer) -> None:
 
 _UNFINISHED = 1
 _WORK = ".raftlab-work"
-"""The workers' folder below --out. It is removed at the end, so its name must not be one that others use."""
+"""The workers' folder below --out. It is deleted after the grading, so the name must not clash with a user's folder."""
 _MOST_NAMES = 8
 
 
@@ -293,14 +293,13 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
 
 
 def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Course) -> list[SubmissionScore]:
-    """Returns the scores of the students for whom one of the submissions named in `keys` counts."""
+    """Returns the scores of the students who get their points from one of the submissions in `keys`."""
     counted = facts.counted()
     work = {key: counted.get(key, {}).get(course.parts[0]) for key in points.scores}
     return [points.scores[key] for key, entry in work.items() if entry is not None and entry.name in keys]
 
 
 def _drift(request: GradeRequest, course: Course) -> list[str]:
-    """Returns warnings about how the students' lab differs from what they are graded with."""
     lab = request.course and has_table(request.course) and InstructorTable(request.course).value("lab", (), "")
     return drift(lab, request.course, course.parts) if lab and request.course else []
 
@@ -328,10 +327,10 @@ def _seeds(err: Console, request: GradeRequest) -> Seeds:
 
 
 def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
-    """Returns the protections that this machine cannot provide, or "" if none, and prints the state of the sandbox.
+    """Prints the state of the sandbox. Returns the protections that this machine lacks, or "" if it has them all.
 
     Raises:
-        UsageError: the sandbox is incomplete, and that is not allowed.
+        UsageError: a protection is missing, and `allow_unsandboxed` is False.
     """
     why_not = grading_options.why_not_sandboxed()
     if why_not and not allow_unsandboxed:
@@ -347,9 +346,10 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
 
 
 def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Course:
-    """Returns `course` without the tests that newer releases added to a part after its grading began, and warns.
+    """Returns `course` without the tests that were added after a part was first graded, and warns about them.
 
-    This keeps a part's total as it was announced, and grades all students by the same tests.
+    A newer release of the lab may add tests. Leaving them out keeps the part's total as it was announced, and grades
+    all students by the same tests.
     """
     added = course.added_since(earlier)
     if added:

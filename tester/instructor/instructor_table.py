@@ -34,7 +34,10 @@ KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least")
 _OF_TERM = ("lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least")
 """Keys that have one value for the whole term, and so for all parts."""
 _OF_PART = ("submissions", "submitted", "teams", "column")
-"""Keys that need a value for each part. Otherwise a regrade of 2A would use a file since replaced by that of 2B."""
+"""Keys that need a separate value for each part.
+
+If the parts shared one file, 2B's download would overwrite 2A's, and a regrade of 2A would read the wrong one.
+"""
 _ALTERNATIVES = (("hidden_seed_file", "seeds", "hidden_seed"), ("submitted", "late_by_commit", "at_deadline"))
 
 
@@ -53,7 +56,10 @@ def has_table(path: Path) -> bool:
 
 
 def without_table(path: Path) -> bytes:
-    """Returns the course file without [instructor]. If it had the table, comments go too, as they may be about it."""
+    """Returns the course file's content without [instructor].
+
+    If the file has that table, all comments are removed too, since they may be about the table.
+    """
     data = read_course(path)
     return path.read_bytes() if data.pop(INSTRUCTOR, None) is None else tomli_w.dumps(data).encode()
 

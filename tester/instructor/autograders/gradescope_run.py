@@ -86,7 +86,7 @@ def run(root: Path) -> dict[str, Any]:
 
 
 def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
-    """Returns a file with a secret that is derived for this submission's students, or `secret` if they are unknown.
+    """Derives a secret for this submission's students, and returns its file. Returns `secret` if they are unknown.
 
     All submissions have the same name here, so with one secret they would all get the same seeds.
     """

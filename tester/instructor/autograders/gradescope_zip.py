@@ -160,7 +160,10 @@ def _requirements(root: Path) -> bytes:
 
 
 def _zipped(files: dict[str, tuple[bytes, int]]) -> bytes:
-    """Zips `files` (content and mode by path) without compression, whose output would differ between machines."""
+    """Zips `files`, which maps each path to (content, mode).
+
+    Nothing is compressed, since compressed bytes would differ between machines.
+    """
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as archive:
         for path, (content, mode) in sorted(files.items()):

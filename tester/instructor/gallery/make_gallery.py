@@ -38,7 +38,6 @@ def make_gallery(
         names: the mutants to show; empty means all.
         folder: the folder of the pages and saved runs; None means docs/gallery.
         search: whether to search for new failing runs even where a saved run still fails.
-        check: whether to compare the pages instead of writing them.
 
     Raises:
         UsageError: a mutant does not exist, does not fit the reference or is not caught, or a saved run is damaged.
@@ -84,7 +83,6 @@ def _from_saved_run(entry: GalleryEntry, mutant: Mutant, solution: Path, folder:
 
 
 def _from_new_run(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path, progress: Progress) -> Exhibit:
-    """Searches for a new failing run, saves it, and returns its exhibit."""
     try:
         kept = catch(entry, solution, progress)
     except CannotShrink as reason:
@@ -120,7 +118,6 @@ def _text(file: Path) -> str | None:
 
 @contextlib.contextmanager
 def _progress(err: Console, name: str) -> Iterator[Progress]:
-    """Yields a callback that updates the progress line of the mutant `name`."""
     with ProgressLine(err, f"{name}: replaying") as line:
         yield lambda text: line.update(f"{name}: {text}")
 

@@ -80,7 +80,7 @@ class ClassArchive:
         return self._entries[name].is_folder
 
     def archives(self, name: str) -> list[str]:
-        """Returns the paths of the inner archives that the entry `name` contains, or is."""
+        """Returns the paths of the archives inside the entry `name`, or its own path if the entry is an archive."""
         return self._entries[name].archives
 
     def source_of(self, name: str) -> SubmissionSource:
@@ -94,7 +94,7 @@ class ClassArchive:
     def contents_of(self, name: str) -> dict[str, bytes]:
         """Returns the content of each file in the entry `name`, by relative path.
 
-        If the entry is a file, that is "".
+        If the entry is itself a file, its relative path is "".
         """
         files = {member.path: path for path, member in self._entries[name].inside if member.kind is FileType.FILE}
         return {files[path]: content for path, content in self._source.read(files, MOST_ARCHIVE).items()}

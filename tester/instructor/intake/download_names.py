@@ -11,7 +11,7 @@ __all__ = ["is_download", "owners_in"]
 
 
 def owners_in(names: Iterable[str], folder: str = "") -> dict[str, Owner]:
-    """Returns the owner of each entry in `names` that a course system has named. `folder` is their parent's name."""
+    """Maps each file or folder in `names` to its owner, if a course system named it. They all lie in `folder`."""
     names = list(names)
     found = moodle.owners_in(names)
     found |= canvas.owners_in(name for name in names if name not in found)
@@ -21,6 +21,9 @@ def owners_in(names: Iterable[str], folder: str = "") -> dict[str, Owner]:
 
 
 def is_download(names: Iterable[str], folder: str = "") -> bool:
-    """Whether these entries of `folder` are a course system's download. A download is a class, even with one entry."""
+    """Whether the entries `names` of `folder` are a course system's download.
+
+    A download is treated as a class even if it has only one entry.
+    """
     names = list(names)
     return gradescope.METADATA in names or bool(owners_in(names, folder))

@@ -1,4 +1,4 @@
-"""Describes a person as a file name or a row of a list mentions them, and the spellings used to match mentions."""
+"""Describes one mention of a person, in a file name or a row of a list, and the spellings by which mentions match."""
 
 from __future__ import annotations
 
@@ -16,13 +16,19 @@ from tester.instructor.platforms.owner import Owner
 __all__ = ["CANVAS", "STEPS", "Id", "Identity", "Spelling", "identity_of", "owner_of", "spellings", "team_spelling"]
 
 Id = tuple[str, str]
-"""(kind, value). The kind is a list's column, since a student may have another address in each course system."""
+"""(kind, value), such as ("sid", "12345").
+
+The kind names the column that the id came from, since a student may have a different address in each course system.
+"""
 CANVAS = canvas.ID
 
 Spelling = tuple[int, str, str]
 """(step, kind, text). The step is one of `STEPS`, and the kind is a key of `_MATCHING_KINDS`."""
 STEPS = range(4)
-"""Names are compared as written, then without case and accents, then in either order, then as Canvas joins them."""
+"""The four steps of matching a name, from strict to loose.
+
+0: as written. 1: without case and accents. 2: first and last name in either order. 3: joined as Canvas does, `amesann`.
+"""
 _MATCHING_KINDS = {"name": ("name", "id"), "id": ("name",), "joined": ("Canvas",), "Canvas": ("joined",)}
 
 
@@ -33,7 +39,7 @@ class Identity:
     Attributes:
         name, where: the person's name and the place of the mention, for messages.
         files: the names of the person's files in a download.
-        hints: texts that may match a submission's name, but are valid only for this list.
+        hints: numbers in the row that may be a submission's name. Unlike ids, they are valid only for this list.
         participant: Moodle's participant number, which is valid for one assignment.
         is_file: whether the mention comes from a file name, not from a list.
         is_trial: whether the person is Canvas's test student.
@@ -57,7 +63,7 @@ class Identity:
 
     @property
     def aliases(self) -> list[str]:
-        """The texts by which a row of `--names` can refer to this person and not to a namesake."""
+        """The texts that identify this person in a row of `--names`, even if somebody else has the same name."""
         values = [value for _, value in sorted(self.marks)]
         numbered = (f"{self.name}_{value}" for value in values)
         return [alike(text) for text in (*self.files, *map(plain_name, self.files), *numbered, *values)]

@@ -40,10 +40,10 @@ class LateList:
     Attributes:
         lines: (row, arrival, days late) for each student. The days are 0 if the arrival has a time.
         has_times: whether the list has timestamps, whose lateness is counted from the course's due date.
-        empty: the students whose lateness is left blank in an instructor's own list.
+        empty: the students whose lateness is blank, if the instructor wrote the list.
         is_whole_class: whether a course system exported the list. It then also has students who are not being graded.
         near_a_change: the students whose days late depend on summer time, if the course names no time zone.
-        ignored: warnings about what else is in the file.
+        ignored: warnings about the columns and sheets that were not read.
     """
 
     lines: tuple[tuple[SheetRow, Arrival, float], ...]
@@ -68,7 +68,8 @@ def extension_in(
     """Parses a row's extension for `parts`. Returns (days, None), or (0, the new deadline in seconds since 1970).
 
     Args:
-        is_known: returns whether a deadline was accepted before. It is then valid even if the due date is now later.
+        is_known: returns whether an earlier command accepted this deadline. Such a deadline stays valid even if the due
+            date has since moved past it.
 
     Raises:
         UsageError: the cell is malformed, the extension ends before the due date, or the parts have no common due date.
@@ -114,7 +115,7 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
 
 
 def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
-    """Yields the list in the file at `path`. If the encoding is unknown, yields one list for each candidate.
+    """Yields the list in the file at `path`. If the file's encoding is unknown, yields a list for each possible one.
 
     Raises:
         UsageError: the file cannot be read, a line is invalid, or it has times but the course has no due date.

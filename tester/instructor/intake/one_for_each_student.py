@@ -37,7 +37,6 @@ class Taken:
 
     @property
     def original(self) -> str:
-        """The student's name, or the name under which the submission was handed in."""
         return self.result.original or self.result.name
 
 

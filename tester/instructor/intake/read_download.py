@@ -53,7 +53,7 @@ __all__ = [
 ]
 
 Deadlines = Callable[[str], float | None]
-"""Returns the deadline for a repository's folder name, in seconds since 1970, or None."""
+"""Maps a repository's folder name to its deadline in seconds since 1970, or to None if it has no deadline."""
 
 _FEW = 5
 """An archive with fewer submissions than this gets a warning, since they may be versions of one student's work."""
@@ -160,7 +160,7 @@ def _is_class_folder(path: Path) -> bool:
 
 
 def _class_in(folder: Path) -> Path:
-    """Returns the class's folder: `folder` itself, or its only subfolder if that is a course system's download."""
+    """Returns the folder that holds the class. That is `folder`, unless it only wraps a course system's download."""
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry)]
     if len(entries) != 1 or entries[0].is_symlink() or not entries[0].is_dir() or not _is_class_folder(entries[0]):
         return folder
@@ -240,7 +240,10 @@ def _may_be_submitted(entry: Path) -> bool:
 
 
 def _with_owners(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
-    """Returns `taken` with the file name `name` and its owners. A submission from a nested class stays unchanged."""
+    """Returns `taken` with its file name and its owners filled in.
+
+    A submission from a nested class is returned unchanged.
+    """
     if taken.among:
         return taken
     return replace(taken, handed_in=readable(name), owners=owners.get(name, ()))

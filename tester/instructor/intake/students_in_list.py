@@ -25,18 +25,20 @@ _OTHERS = (
     "id number", "student id", "github username", "student repository name", "roster identifier", "login id",
 )  # fmt: skip
 _NUMBERS = {column: system.NAME for system in (moodle, canvas, gradescope) for column in system.NUMBER_COLUMNS}
-"""Columns with the numbers that each course system puts into file names. If a system has several, the first counts."""
+"""The columns that hold the number which a course system puts into file names, each mapped to that system.
+
+If a row has several columns of one system, the first with a number counts.
+"""
 WHO = frozenset((*_NAMES, *_FIRST, *_LAST, *_OTHERS, *_NUMBERS))
 """All columns that identify a student."""
 TEAM = ("team", "team name", "group", "group name")
-"""The columns that say in which team a student is."""
 EXPORTED = re.compile("|".join(system.OTHER_COLUMNS for system in (moodle, canvas, gradescope, github)))
 """Matches the other columns that course systems export. Any further column was added by hand, and gets a warning."""
 
 _NOTHING = ("", "-", "n/a")
 
 _STUDENT = ("student", "roster identifier", "identifier")
-"""The columns from which `--names` takes the student: its own column, and those of GitHub Classroom's lists."""
+"""The columns that name the student in the file of `--names`: "student", and those of GitHub Classroom's lists."""
 
 
 def name_in(row: SheetRow) -> str:
@@ -69,7 +71,7 @@ def identity_in(row: SheetRow) -> Identity:
 
 
 def students_of(rows: Iterable[SheetRow]) -> list[SheetRow]:
-    """Returns the rows without those that Canvas adds to a gradebook above its students."""
+    """Returns the rows that name a student. This drops the rows that Canvas puts at the top of a gradebook."""
     return [row for row in rows if name_in(row).lower() not in ("", canvas.POINTS_POSSIBLE)]
 
 

@@ -63,7 +63,10 @@ def unescaped(text: str) -> str:
 
 
 def csv_text(lines: Iterable[Iterable[str]]) -> str:
-    """Returns CSV text with formulas escaped. Negative numbers and Moodle's `-` are escaped only in column 1."""
+    """Returns CSV text with formulas escaped.
+
+    Negative numbers and Moodle's `-` stay as they are, except in the first column.
+    """
     out = io.StringIO()
     csv.writer(out, lineterminator="\n").writerows(
         (text if at and re.fullmatch(r"-[\d.,]*", text) else _escaped(text) for at, text in enumerate(line))

@@ -93,7 +93,7 @@ class Table:
     numbers: tuple[int, ...] = ()
 
     def ignored(self, path: Path, is_known: Callable[[str], bool]) -> list[str]:
-        """Returns a warning that names the unread sheets and the unknown columns with content, if there are any."""
+        """Returns a warning that lists what was ignored: other sheets, and unknown columns that are not empty."""
         names = [
             f"column {plain(self.written[at])!r}" if column else f"column {number}, which has no name"
             for at, (column, number) in enumerate(zip(self.columns, self.numbers or itertools.count(1), strict=False))
@@ -110,7 +110,7 @@ class Table:
 
 
 def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bool], expected: str) -> Iterator[Table]:
-    """Yields the table in the file at `path`. If the encoding is unknown, yields one table for each candidate.
+    """Yields the table in the file at `path`. If the file's encoding is unknown, yields a table for each possible one.
 
     Args:
         option: the command-line option that names the file, for messages.
@@ -144,7 +144,7 @@ def list_bytes(path: Path, option: str) -> bytes:
 
 
 def _from_csv(text: str) -> Iterator[_Lines]:
-    """Yields a lazy iterator over the rows of a CSV text for each separator that the text may use."""
+    """Parses `text` once for each separator that it may use. Yields a lazy iterator over the rows of each attempt."""
     declared = re.match(r"sep=(.)\r?\n", text, re.IGNORECASE)  # Excel's own line, which names the separator
     for separator in [declared[1]] if declared else _SEPARATORS:
         yield enumerate(

@@ -71,8 +71,9 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
 def _cells(sheet: Any, merged: list[Any]) -> Iterator[tuple[int, int, str]]:
     """Yields (row, column, text) for each cell with content. At the end, adds the sheet's merged areas to `merged`.
 
-    This uses openpyxl's parser directly. Its public interface makes every cell up to the last coloured one, gives
-    either formulas or their results, and has merged areas only after it has loaded all sheets.
+    This calls openpyxl's parser directly, because the public interface has three drawbacks. It creates every cell up to
+    the last coloured one. It gives either formulas or their results, not both. And it knows merged areas only after
+    loading all sheets.
     """
     from openpyxl.cell.read_only import ReadOnlyCell
     from openpyxl.worksheet._reader import FORMULA_TAG, WorkSheetParser

@@ -1,4 +1,4 @@
-"""Chooses the runs that show how often each test fails on a mutant. Most mutants are easy, and get few runs.
+"""Chooses the runs that measure how often each test fails on a mutant. Most mutants are easy to catch and get few runs.
 
              seed 1   2   3   4   5 …
 test_a            .   .                   the search: all tests, up to the first seed that fails
@@ -20,12 +20,10 @@ __all__ = ["Rate", "RateRuns"]
 _FAILURES, _MOST_REPEATS = 3, 7
 """A test that has failed is repeated until it has `_FAILURES` failures, but at most `_MOST_REPEATS` times."""
 _EASY_RUNS = 4
-"""A mutant is easy if one test's repeats end within this many seeds. No other test is then tried on it."""
+"""A mutant is easy if a test fails `_FAILURES` times within this many seeds. The remaining tests are then skipped."""
 
 
 class Rate(NamedTuple):
-    """How many runs of a test failed on a mutant, and how many passed."""
-
     failed: int
     passed: int
 
@@ -34,7 +32,10 @@ class RateRuns(PlannedRuns[Mutant]):
     """The runs that measure a mutant's failure rates. Each run is chosen from the results of the earlier ones."""
 
     def missing(self, known: Known) -> list[Group]:
-        """Returns the runs that may still be needed. This is an upper bound, since results decide which are made."""
+        """Returns the runs that may still be needed.
+
+        Some of them may be skipped, depending on the results of others.
+        """
         is_complete = all(run in known for run in self._chosen(lambda: known))
         return [[] if is_complete else [run for run in self.groups[self.planted.part] if run not in known]]
 

@@ -4,8 +4,8 @@
                                                                                                 |
                                       table, page (--out), record of passed runs (--record) <---+
 
-The table and the page show all results for the current code, also from earlier calls; with the record, also from other
-machines.
+The table and the page show all results for the current code, including those of earlier commands. With --record, they
+also include results from other machines.
 """
 
 from __future__ import annotations
@@ -45,17 +45,18 @@ __all__ = ["FalseAlarmsRequest", "false_alarms", "register"]
 class FalseAlarmsRequest:
     """Check that the graded tests pass on correct solutions.
 
-    One of them is the reference, the others are in tests/correct. A failing run
-    shows a mistake in that solution, or a test or rule that demands too much.
+    The solutions are the reference and the designs in tests/correct. If a run
+    fails, either that solution has a mistake, or a test or rule demands too much.
 
     Results are kept in .raftlab/false-alarms, and count until the code changes:
     stop with Ctrl-C, and the same command continues from there. The table and the
     page show all kept results.
 
-    --record FILE also keeps them in a small file that you can commit, or take to
-    another machine. A change of the simulator or the judge voids all its runs; a
-    change of a solution or of one part's tests voids only theirs. The file is
-    copied to .raftlab/false-alarms before void runs are removed from it.
+    --record FILE also keeps the results in a small file that you can commit, or
+    take to another machine. Changing the simulator or the judge voids all
+    recorded runs. Changing a solution or one part's tests voids only the runs
+    that used them. Before void runs are removed, the file is copied to
+    .raftlab/false-alarms.
 
     For example: tester false-alarms batching --part 2B --runs 100
     """
@@ -89,7 +90,6 @@ class FalseAlarmsRequest:
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "false-alarms",
         epilog="Exit codes: 0 no false positive, 1 a test fails a correct solution, 2 a usage error, "
@@ -100,7 +100,7 @@ def register(app: typer.Typer) -> None:
 _KEPT = Path(".raftlab") / "false-alarms"
 
 _SEEDS_A_JOB = 10
-"""Seeds are split into jobs of this size. All designs then progress evenly, and the workers finish together."""
+"""The most seeds in one job. Small jobs let all designs progress evenly, and let the workers finish together."""
 
 _PAGE = """\
 # False positives: the graded tests on correct solutions
@@ -122,7 +122,7 @@ solutions that they had not seen. `tester false-alarms --help` says how to write
 
 @dataclass(frozen=True)
 class _Tally:
-    """The results of a part's tests on a design."""
+    """The results of one part's tests on one design."""
 
     seeds: Sequence[int]
     """For each test, the number of seeds it has run under."""
@@ -132,7 +132,7 @@ class _Tally:
 
     @property
     def cell(self) -> str:
-        """The numbers of seeds as text, for a table."""
+        """The number of seeds for each test as a table cell, such as "20" or "10 to 20". It is "" if no test ran."""
         return _span(self.seeds) if self.seeds else ""
 
 
@@ -142,11 +142,11 @@ def _span(counts: Sequence[int]) -> str:
 
 
 def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int:
-    """Runs the graded tests on correct solutions; returns the exit code: 0 if none has failed, else 1.
+    """Runs the graded tests on correct solutions. Returns the exit code: 1 if a run failed, 130 if stopped, else 0.
 
     Raises:
         UsageError: a design, part or schedule does not exist, no test applies, the record is invalid, or --carry-over
-            has no record.
+            is given without a record.
         HarnessError: a run ended in an error that is not a verdict.
     """
     names, parts, schedule, record_file = request.names or [], request.part or [], request.schedule, request.record
@@ -191,7 +191,7 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
 
 
 def _keep_a_copy(err: Console, record_file: Path, outdated: int) -> None:
-    """Copies a record that is about to lose runs, and says so: they may have taken hours."""
+    """Backs up the record before its outdated runs are removed, since they may have taken hours. Prints the path."""
     content = record_file.read_bytes()
     copy = _KEPT / f"record-{hashlib.sha256(content).hexdigest()[:8]}.json"
     copy.write_bytes(content)
@@ -212,7 +212,6 @@ def _plans(chosen: Sequence[Variant], parts: Sequence[str], runs: int, schedule:
 
 
 def _tests(variant: Variant, part: str) -> list[str]:
-    """The tests of the part that apply to this design."""
     if part not in variant.parts:
         return []
     return [test.name for test in graded_tests(part) if test.name not in variant.lacks]
@@ -227,7 +226,7 @@ def _describe(plan: PlannedRuns[Variant], known: Known) -> str:
 
 
 def _tallies(variant: Variant, known: Known) -> dict[str, _Tally]:
-    """part -> the results of its tests on the design."""
+    """Maps each part to the results of its tests on `variant`. Skipped runs do not count."""
     tallies = {}
     for part in PARTS:
         tests = set(_tests(variant, part))
@@ -259,7 +258,7 @@ def _verdict(tallies: Mapping[str, Mapping[str, _Tally]]) -> str:
 
 
 def _rows(tallies: Mapping[str, Mapping[str, _Tally]]) -> Iterator[list[str]]:
-    """A row for each design: its name, the seeds of each part's tests, and how many runs that were."""
+    """Yields a row for each design: its name, the number of seeds in each part, and its total number of runs."""
     for name, parts in tallies.items():
         yield [name, *(tally.cell for tally in parts.values()), f"{_count(parts):,}"]
 

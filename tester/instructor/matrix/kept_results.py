@@ -25,7 +25,7 @@ class StoredRun(Result, frozen=True):
     """The result of a test under a seed.
 
     Attributes:
-        carried_over: whether it passed under an earlier, stricter judge, and has not been made again.
+        carried_over: whether the run passed under an earlier, stricter judge, and has not been repeated since.
     """
 
     test: str
@@ -44,8 +44,8 @@ class Results:
     """A cache of run results that is stored in `file`.
 
     Args:
-        keys: the current key of each subject. Its results under any other key are dropped.
-        tests: the current key of each test. Its results under any other key are dropped too.
+        keys: the current cache key of each subject. Stored results with a different key are dropped.
+        tests: the current cache key of each test, with the same effect.
         fresh: the subjects whose runs are to be repeated. Their old results count until new ones replace them.
     """
 

@@ -62,9 +62,9 @@ class MutantsRequest:
 
     A mutant is a copy of the reference with one mistake. The tests of its part
     run on it: all under seed 1, then all under seed 2, and so on, until one
-    fails. A mutant that survives shows a gap in the tests. The report of the
-    first failure is measured: whether it cites a changed line, how many lines it
-    has, and how many functions it cites.
+    fails. A mutant that survives shows a gap in the tests. The command also
+    measures the report of the first failure: whether it cites a changed line, how
+    many lines it has, and how many functions it cites.
 
     Results are kept in .raftlab/mutants, and count until the mutant or the code
     changes: stop with Ctrl-C, and the same command continues from there.

@@ -29,7 +29,7 @@ class Measurement:
 
     @classmethod
     def here(cls, root: Path, command: Iterable[str]) -> Measurement:
-        """Describes a measurement that begins now, on this machine, of the code in `root`."""
+        """Describes a measurement of the code in `root` that begins now on this machine."""
         cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
         machine = f"{platform.system()}, {cores} core{'s' * (cores != 1)}, Python {platform.python_version()}"
         return cls(f"`{shlex.join(command)}`", _code(root), machine)

@@ -65,7 +65,6 @@ class MutantResult:
 
     @property
     def seeds_caught(self) -> int:
-        """The number of seeds under which a test of the mutant's own part fails."""
         return len({trial.seed for trial in self.own if trial.verdict})
 
     @property

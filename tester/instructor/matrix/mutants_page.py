@@ -74,7 +74,10 @@ each mutant and schedule, so a difference of a few runs means little.
 
 
 def rates(findings: Sequence[MutantResult]) -> list[tuple[str, int, int, int]]:
-    """(part or "all", mutants, caught, caught under seed 1), for each part and then for all."""
+    """Returns a row (part, mutants, caught, caught under seed 1) for each part that has mutants.
+
+    If there are several parts, a last row "all" has the totals.
+    """
     groups = [(part, [each for each in findings if each.mutant.part == part]) for part in PARTS]
     groups = [(part, found) for part, found in groups if found]
     rows = [] if len(groups) == 1 else [("all", list(findings))]
@@ -85,14 +88,13 @@ def rates(findings: Sequence[MutantResult]) -> list[tuple[str, int, int, int]]:
 
 
 def report_summaries(findings: Sequence[MutantResult]) -> dict[str, ReportSummary]:
-    """Part or "all" -> the figures of its caught mutants' reports. It is empty if none was measured."""
+    """Summarises the failure reports of the caught mutants, by part and for "all". Returns {} if none was measured."""
     caught = [each for each in findings if each.catch] if _has_reports(findings) else []
     groups = {name: [each.report for each in caught if name in ("all", each.mutant.part)] for name in (*PARTS, "all")}
     return {name: ReportSummary.of(reports) for name, reports in groups.items() if reports}
 
 
 def table(findings: Sequence[MutantResult]) -> Table:
-    """The findings as a table for the terminal."""
     full = any(finding.full for finding in findings)
     has_reports = _has_reports(findings)
     shown = Table(box=None, pad_edge=False, header_style="bold")
@@ -112,7 +114,7 @@ def table(findings: Sequence[MutantResult]) -> Table:
 
 
 def page(findings: Sequence[MutantResult], measurement: Measurement, comparison: Sequence[ScheduleRow] = ()) -> str:
-    """The whole page, with the comparison of schedules at its end if there is one."""
+    """Returns the page as Markdown. If `comparison` is given, a last section compares the schedules."""
     seeds, full = findings[0].runs, findings[0].full
     rows = [(name, count, _share(caught, count), at_once) for name, count, caught, at_once in rates(findings)]
     how = (_FULL if full else _FIRST_ONLY).format(seeds=seeds)
@@ -139,7 +141,7 @@ def _has_reports(findings: Sequence[MutantResult]) -> bool:
 
 
 def _reports(findings: Sequence[MutantResult]) -> str:
-    """The section on the reports; "" if none was measured."""
+    """Returns the page's section on failure reports, or "" if no report was measured."""
     titles = ["reports of", "cite the faulty line", "median lines", "median functions"]
     rows = [
         (f"{name}: {it.reports}", _share(it.citing, it.reports), f"{it.median_lines:g}", f"{it.median_functions:g}")
@@ -154,7 +156,7 @@ def _report_cells(finding: MutantResult) -> list[str]:
 
 
 def _section(comparison: Sequence[ScheduleRow]) -> str:
-    """The section that compares the schedules."""
+    """Returns the page's section that compares the schedules."""
     head = "schedule", "under seed 1", f"within {comparison[0].runs}", "runs to the catch, mean", "median", "CPU s"
     notes = []
     for row in comparison:

@@ -1,11 +1,11 @@
-"""Reads and writes a record of passed runs that is small enough to commit, so that other machines need not repeat them.
+"""Reads and writes a record of passed runs, so that other machines need not repeat them. It is small enough to commit.
 
     [{"solution": "batching", "schedule": "mix", "key": "…", "tests": ["…"], "passed": {"test_…": 100}}]
 
-The number 100 means that the test has passed under all seeds from 1 to 100. An entry counts only if its key is current,
-and a test only if the current key of its file is among "tests". If runs have failed, the entry also has
-"failed": [{"test": …, "seed": …, "verdict": …, "details": {"rule": …}}]. So a page that is made from the record cannot
-hide a known failure.
+The number 100 means that the test has passed under all seeds from 1 to 100. An entry counts only if its "key" is
+current. A test in it counts only if "tests" has the current hash of the test's file. If runs have failed, the entry
+also has "failed": [{"test": …, "seed": …, "verdict": …, "details": {"rule": …}}]. So a page that is made from the
+record cannot hide a known failure.
 
 An entry may also have "carried_over": {"test_…": 60}. Of that test's seeds, those from 1 to 60 passed under an earlier
 judge, and someone has declared that the judge has only become more lenient since.
@@ -54,7 +54,7 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_ove
         carry_over: whether runs that passed under another judge are valid too. Runs that failed under it never are.
 
     Returns:
-        The number of outdated runs of the subjects in `keys`. `write` drops them.
+        The number of outdated runs in `file`, counting only the subjects in `keys`. `write` will drop these runs.
 
     Raises:
         UsageError: the file is not a record of passed runs.

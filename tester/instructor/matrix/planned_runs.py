@@ -55,7 +55,6 @@ class PlannedRuns(Generic[P]):
         groups: the runs of each part, by the part's name.
         runs: the number of seeds of each test.
         full: whether a group continues after its first failure.
-        schedule: the schedule of all these runs.
     """
 
     planted: P
@@ -66,7 +65,6 @@ class PlannedRuns(Generic[P]):
 
     @property
     def subject(self) -> Subject:
-        """The pair (solution name, schedule) under which the results are stored."""
         return self.planted.name, self.schedule
 
     def missing(self, known: Known) -> list[Group]:
@@ -84,7 +82,10 @@ class PlannedRuns(Generic[P]):
         return groups
 
     def to_make(self, known: Callable[[], Known]) -> Iterator[tuple[str, str, int]]:
-        """Yields (part, test, seed) for each run to make. Its result must be in `known()` before the next is taken."""
+        """Yields (part, test, seed) for each run to make.
+
+        The caller must add each run's result to `known()` before it asks for the next run.
+        """
         for part, group in zip(self.groups, self.missing(known()), strict=True):
             for test, seed in group:
                 yield part, test, seed

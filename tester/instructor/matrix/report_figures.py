@@ -38,7 +38,7 @@ class ReportFigures(Struct, frozen=True):
     """The measurements of one failure report.
 
     Attributes:
-        cites: whether it cites a changed statement, or a function from which code is removed.
+        cites: whether it cites a statement that the mutant changes, or a function from which the mutant removes code.
         lines: its length in a terminal that is `COLUMNS` wide.
         functions: how many functions of the solution it cites, by `file:line` or as `Class.method`.
     """
@@ -156,7 +156,7 @@ class _Statement(NamedTuple):
 def faulty_lines(solution: ChangedSolution) -> FaultyLines:
     """Finds the places of the mistake by comparing the original and the changed files statement by statement.
 
-    A change of indentation counts only in a function in which nothing else differs.
+    A statement that is only re-indented counts as changed if nothing else in its function differs.
 
     Raises:
         UsageError: a change does not fit.

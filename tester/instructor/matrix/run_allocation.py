@@ -21,9 +21,9 @@ __all__ = ["CatchModel", "allocate", "chance_to_pass"]
 _UNSEEN = 0.5
 """The model's weight for unseen mistakes. The known mutants have the remaining weight."""
 _PRIOR_CATCHES = 0.5
-"""A pseudocount added to each test's catches.
+"""A pseudocount added to each test's catches, so that every test gets a share of the unseen mistakes.
 
-A test's share of the unseen mistakes is proportional to the mutants that it catches in only some of its runs.
+A test's share grows with the number of mutants that it catches in some runs but not in all.
 """
 
 
@@ -52,7 +52,10 @@ class CatchModel:
         self._shares = {test: weight / sum(weights.values()) for test, weight in weights.items()}
 
     def gain(self, test: str, runs: Mapping[str, int]) -> float:
-        """Returns the fraction of all mistakes that the run counts `runs` miss, but one more run of `test` catches."""
+        """Returns the extra fraction of all mistakes that one more run of `test` would catch.
+
+        `runs` holds the number of runs that each test has so far.
+        """
 
         def first_failure(rate: Rate) -> float:
             return chance_to_pass(rate, runs[test]) - chance_to_pass(rate, runs[test] + 1)
@@ -75,7 +78,10 @@ def allocate(
     share: float,
     budgeted: Collection[str],
 ) -> dict[str, int]:
-    """Returns how often to run each test. Starts from `least`, and adds the best run until it would exceed the budget.
+    """Returns how often to run each test.
+
+    Starts from the counts in `least`. Then it repeatedly adds the run that catches the most mistakes per CPU second,
+    and stops when that run would exceed the budget.
 
     Args:
         cpu_s: the CPU time of one run of each test.

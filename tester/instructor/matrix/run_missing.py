@@ -31,7 +31,7 @@ __all__ = ["CONTINUES", "run_missing"]
 CONTINUES = "stopped; the results are kept, and the same command continues from there"
 
 _LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
-"""These limits only catch workers that hang. A run is ended by its own CPU limit, however busy the machine is."""
+"""Limits that only serve to catch hung workers. Each run has its own CPU limit, which does not depend on the load."""
 
 
 def run_missing(
@@ -111,14 +111,16 @@ def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[
 
 
 def _files(plan: PlannedRuns[Any], root: Path) -> dict[str, bytes]:
-    """Returns the content of each of the solution's Python files, by relative path."""
     with TemporaryDirectory() as folder:
         solution = plan.planted.plant(root, Path(folder))
         return {path.relative_to(solution).as_posix(): path.read_bytes() for path in solution.rglob("*.py")}
 
 
 def _check_code(plan: PlannedRuns[Any], root: Path, results: Results) -> None:
-    """Raises `UsageError` unless the code, which the worker has loaded by now, still matches the cache keys."""
+    """Raises `UsageError` if the code has changed since the cache keys were computed.
+
+    Call it after the worker has loaded the code.
+    """
     fingerprint.forget()
     if key_of(plan.planted, root) != results.keys[plan.subject] or keys_of_tests() != results.tests:
         raise UsageError("the code has changed since this command began; run it again to test the new code")

@@ -31,7 +31,7 @@ class ScheduleRow:
         at_once, caught: how many mutants are caught under seed 1, and under any seed.
         mean_runs, median_runs: runs up to the first failure. For a mutant that survives, all of its runs count.
         cpu_s: the CPU time of these runs.
-        only: mutants that no other schedule catches, except mix.
+        only: mutants that only this schedule catches. The schedule "mix" is not counted as another one.
         sooner: mutants that this schedule catches much sooner than every other one; see `MUCH_SOONER`.
     """
 

@@ -42,10 +42,11 @@ __all__ = ["TuneRunsRequest", "is_held_out", "register", "tune_runs"]
 class TuneRunsRequest:
     """Compute from the mutants how often to run each test.
 
-    A hash of their names splits the mutants in two. One half shows how often
-    each test fails, and the sandboxed reference what a run costs. Each further
-    run goes to the test where it catches most for its CPU time. The other half,
-    under other seeds, then shows what these runs catch.
+    The mutants are split in two halves by a hash of their names. The first half
+    shows how often each test fails. The reference, run in the sandbox, shows what
+    a run costs. Each further run goes to the test that catches the most for its
+    CPU time. The resulting table is then tried on the second half, with new
+    seeds.
 
     Every test starts with 3 runs, or 5 in parts 1, 5 and 6. Few mutants are hard
     to catch, so every test is also credited with unseen mistakes. CPU times
@@ -76,7 +77,7 @@ def register(app: typer.Typer) -> None:
 
 
 _LEAST_RUNS = 3
-"""The minimum runs of a test. It applies even to a test that catches no mutant, since students make other mistakes."""
+"""The fewest runs that a test gets, even if it catches no mutant: students make mistakes that no mutant has."""
 _LEAST_ELECTIVE_RUNS = 5
 """The minimum in elective parts is higher, since they have fewer mutants to learn from."""
 
@@ -144,7 +145,10 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
 
 
 class _Campaign:
-    """Takes the measurements for a tuning. Each method makes the runs that are not cached, and may raise `_Stopped`."""
+    """Takes the measurements for `tester tune-runs`.
+
+    Each method uses cached results where it can, makes the remaining runs, and may raise `_Stopped`.
+    """
 
     def __init__(self, err: Console, chosen: Sequence[Mutant], workers: int) -> None:
         self._err, self._workers, self._root = err, workers, reference_root()

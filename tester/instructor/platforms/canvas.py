@@ -111,7 +111,7 @@ def is_assignment(column: str) -> bool:
 
 
 def columns_to_upload(gradebook: Table, assignment: int) -> list[int]:
-    """Returns the indexes of the columns that identify the student, and of `assignment`.
+    """Returns the indexes of the gradebook columns to upload: those that identify the student, then `assignment`.
 
     Other assignments are left out, since their grades may have changed since the export.
     """
@@ -151,10 +151,11 @@ def read_submissions(path: Path) -> list[Table]:
 
 
 def _cells_of_entry(entry: dict[str, Any]) -> dict[str, str]:
-    """Converts a submission from Canvas's API into cells, following `Tardiness` in its app/models/submission.rb.
+    """Converts a submission from Canvas's API into cells, following `Tardiness` in Canvas's app/models/submission.rb.
 
-    `seconds_late` counts from the due date even if the work is excused, or has the status Extended, None, Missing or a
-    custom one. Only `late` says whether it counts. Under the status Late, it is the time that the instructor entered.
+    Canvas fills in `seconds_late` even if the work is excused, or has the status Extended, None, Missing or a custom
+    one. So only `late` says whether the work is late. `seconds_late` is measured from the due date, except under the
+    status Late, where it is the time that the instructor entered.
     """
     status, at = entry.get("late_policy_status"), entry.get("submitted_at")
     is_waived = entry.get("late") is False or status not in (None, "late")

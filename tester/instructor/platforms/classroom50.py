@@ -2,9 +2,9 @@
 
     ds-2a_submissions_2026_10_02_T_08_30_00/ds-2a-zoe     a repository: the classroom, the assignment, the account
 
-Each of the three may contain hyphens, so only the name of the download's folder shows where the account begins. If the
-folder is renamed, a student gets a different name in each assignment. The format in which Classroom 50 accepts points
-is in `tester.course.check.classroom50_result`.
+Classroom, assignment and account may all contain hyphens, so only the name of the download's folder shows where the
+account begins. If that folder is renamed, a student gets a different name in each assignment. The format in which
+Classroom 50 accepts points is in `tester.course.check.classroom50_result`.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ ROSTER = frozenset(("username", "first name", "last name"))
 
 
 def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
-    """Maps each account, normalised by `alike`, to the student's name. A shared name gets the account appended.
+    """Maps each account, normalised by `alike`, to the student's name. Namesakes get their account appended.
 
     Raises:
         UsageError: an account has two names.
@@ -48,7 +48,10 @@ def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
 
 
 def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
-    """Returns a warning if no name is in `earlier`, which suggests that the same students now have other names."""
+    """Returns a warning if none of `names` is among the names of `earlier` gradings.
+
+    The students are then probably the same as before, under different names.
+    """
     endings = {name.rpartition("-")[2] for name in earlier}
     is_like_one = any(name.rpartition("-")[2] in endings for name in names)
     if not earlier or not set(names).isdisjoint(earlier) or not (len(names) > 1 or is_like_one):
@@ -63,7 +66,6 @@ def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
 
 
 def owners_in(names: Iterable[str], folder: str) -> dict[str, Owner]:
-    """Returns the owner of each repository in `folder`, if that is a download of Classroom 50."""
     return github.owners_in(names, folder, r"_submissions_\d{4}_\d\d_\d\d_T_\d\d_\d\d_\d\d")
 
 

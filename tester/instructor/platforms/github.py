@@ -153,7 +153,11 @@ def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, m
 
 
 def check_options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list[str]:
-    """Returns the options for `tester check`. Raises `UsageError` if `tree` is too old to have the module `needs`."""
+    """Returns the options for `tester check`.
+
+    Raises:
+        UsageError: `tree` is not a students' tree, or it is too old to have the module named in `needs`.
+    """
     if marker_in(tree) is None:
         raise UsageError(f"{tree} is no students' tree: it has no {MARKER}; make one with tester release")
     if not (is_small_lab(tree) or any(tree.glob(f"tester/**/{needs}"))):

@@ -115,9 +115,9 @@ def modified_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
 
 
 def seconds_late(row: SheetRow) -> float:
-    """Parses a status such as `Submitted for grading - 1 day 2 hours late`.
+    """Returns the seconds late in a status such as `Submitted for grading - 1 day 2 hours late`.
 
-    Moodle cuts the time off after two units, so one second is added to a late submission.
+    Moodle shows only the two largest units, and drops the rest. One second is added to make up for that.
     """
     found = _LATE.search(row.cells.get(STATUS, ""))
     if found is None:
@@ -134,8 +134,8 @@ def report_name(student: str, number: str) -> str:
 def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool) -> list[str]:
     """Returns the instructor's steps for an upload, in order.
 
-    Moodle skips a line whose grade it has changed since the worksheet was downloaded. An upload of reports counts as
-    such a change for each student who had no grade.
+    The worksheet must be uploaded before the reports. Moodle skips a row if its grade was saved after the worksheet was
+    downloaded, and uploading reports saves a grade for each student who had none.
     """
     found = [
         has_deductions and "if the assignment has 'Grade penalties', set them to No, or late work is charged twice",

@@ -64,7 +64,10 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
 
 
 def drift_from_course(lab: Path) -> list[str]:
-    """If the current folder's course names `lab`, returns warnings about outdated rules and own tests in `lab`."""
+    """Returns warnings if `lab` has outdated copies of the course's rules or of the course's own tests.
+
+    The course is the current folder's course.toml. Returns [] unless that file names `lab` as its lab.
+    """
     course = Path(FILE)
     named = has_table(course) and InstructorTable(course).value("lab", (), "")
     if not named or named.resolve() != lab.resolve():

@@ -42,7 +42,7 @@ def files_of_own_parts() -> dict[str, bytes]:
 
 
 def own_secret_lines() -> dict[str, str]:
-    """Maps each line of the course's solutions that students must not see to a file that contains it.
+    """Returns the secret lines of the course's own solutions. Each line is mapped to a file that contains it.
 
     Raises:
         UsageError: as for `files_of_own_parts`.

@@ -34,7 +34,7 @@ def leaks_in_pages(root: Path, files: Mapping[str, bytes], quoting: Collection[s
 
 
 def _text(name: str, content: bytes) -> bytes:
-    """Returns a file's readable text: without HTML or SVG tags, which split code lines, and with data unpacked."""
+    """Returns a file's readable text. Packed data is unpacked, and HTML and SVG tags are removed: they split lines."""
     if not name.endswith((".html", ".svg")):
         return content
     page = content.decode("utf-8", "replace")

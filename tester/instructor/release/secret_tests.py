@@ -169,7 +169,10 @@ def _needed_by(first: Iterable[_Piece], pieces: Sequence[_Piece]) -> set[_Piece]
 
 
 def _lines_with_comments(body: Sequence[ast.stmt], place: int, lines: Sequence[str]) -> tuple[int, int]:
-    """Returns the slice bounds in `lines` of `body[place]`, with the comments above it and indented ones below it."""
+    """Returns the (start, stop) indexes in `lines` of the statement `body[place]`.
+
+    The range includes the comments above the statement, and the indented comments below it.
+    """
     statement = body[place]
     first = min(_end(body[place - 1]), statement.lineno - 1) if place else 0
     if place == len(body) - 1:

@@ -26,7 +26,7 @@ __all__ = [
 
 LINE_LENGTH = 120
 SUBSTANTIAL = 25
-"""The minimum length of a line in the leak check. Such a line is unlikely to occur twice by chance."""
+"""The leak check ignores lines shorter than this. A longer line is unlikely to occur twice by chance."""
 
 Definition = ast.FunctionDef | ast.ClassDef | ast.Assign | ast.AnnAssign
 _DEFINITION = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.AnnAssign)
@@ -37,7 +37,7 @@ class Cut(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     Attributes:
         part: the part of the lab in which students write it.
-        todo: what students are to write, in one sentence without a full stop; if "", nothing is raised.
+        todo: the text of its `NotImplementedError`, one sentence without a full stop. If "", the body raises nothing.
         keep: statements of the reference's body that stay, exactly as they are written there.
         code: statements that are given in place of the reference's.
         hint: comments for the student after these statements, with a paragraph on each line.
@@ -90,7 +90,6 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
                 )
 
     def named(self) -> set[str]:
-        """Returns all names that the rules mention."""
         return {*self.given, *self.left_out, *self.cut, *self.docstrings}
 
 
@@ -182,7 +181,6 @@ class _Module:
             yield member
 
     def stays(self, name: str, node: Definition) -> bool:
-        """Whether `name`, which `node` defines, is in the skeleton."""
         rules = self.rules
         if name in rules.given or name in rules.cut:
             return True
@@ -288,7 +286,6 @@ class _Module:
         return (alias.asname or alias.name) in used
 
     def _segment(self, node: ast.stmt) -> str:
-        """Returns the source lines of a statement, with its decorators."""
         first, last = _span(node)
         return "".join(f"{line}\n" for line in self.lines[first - 1 : last])
 
@@ -457,7 +454,6 @@ def _head_numbers(node: ast.FunctionDef | ast.ClassDef, lines: list[str]) -> set
 
 
 def _quoted(text: str, indent: str) -> str:
-    """Formats `text` as the source of an indented docstring."""
     text = text.strip("\n")
     escaped = text.replace("\\", "\\\\").replace('"""', '\\"""')
     lines = [f"{indent}{line}" if line else "" for line in escaped.split("\n")]
@@ -468,7 +464,6 @@ def _quoted(text: str, indent: str) -> str:
 
 
 def not_implemented(text: str, indent: str) -> str:
-    """Returns the source of `raise NotImplementedError(text)`, wrapped to `LINE_LENGTH`."""
     one_line = f'{indent}raise NotImplementedError("{text}")'
     if len(one_line) <= LINE_LENGTH:
         return one_line + "\n"

@@ -21,13 +21,15 @@ __all__ = ["lab_skeletons", "skeleton_files", "skeleton_json"]
 
 
 class _Release(msgspec.Struct):
-    """The skeleton rules of release.toml alone. Loading all rules fails if the checkout has an unlisted file."""
+    """Only the skeleton rules of release.toml.
+
+    Loading all its rules would fail if the checkout has an unlisted file.
+    """
 
     modules: dict[str, ModuleRules]
 
 
 def skeleton_files() -> dict[str, bytes]:
-    """Returns the skeletons of the lab's packages and of the current course's own packages, as source by path."""
     # Not `reference_root`: in a student's lab, `raft` is the student's own package.
     rules = {file: replace(module, file=file) for file, module in load(INSTALLED / FILE, _Release).modules.items()}
     return lab_skeletons(INSTALLED, rules) | own_skeletons()

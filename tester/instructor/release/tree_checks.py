@@ -57,7 +57,7 @@ def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
 
 
 def secret_lines(manifest: Manifest) -> dict[str, str]:
-    """Maps each line of the solutions that students must not see to a file that contains it.
+    """Returns the solution lines that students must not see. Each line is mapped to a file that contains it.
 
     Raises:
         UsageError: release.toml allows a line that no solution has.
@@ -111,7 +111,7 @@ class _Search:
 
 
 def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
-    """Returns an error for each line in the tree that names a file that students do not get, or the checkout's path."""
+    """Returns an error for each line in the tree that names a left-out file, or the path of the checkout."""
     left_out = manifest.of_kind("left_out")
     shipped = {str(folder) for file in tree for folder in PurePosixPath(file).parents}
     folders = {str(folder) for file in left_out for folder in PurePosixPath(file).parents} - shipped
@@ -135,7 +135,7 @@ def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
 
 
 def _may_import_others(source: str, modules: set[str]) -> bool:
-    """Whether `source` might import a project module outside `modules`. This quick text check saves parsing it."""
+    """Whether `source` might import a project module outside `modules`. If not, the caller can skip parsing it."""
     lines = "\n".join(line for line in source.replace("\\\n", " ").splitlines() if "import" in line)
     return "tester import" in lines or not modules.issuperset(_MODULE.findall(lines))
 

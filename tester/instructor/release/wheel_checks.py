@@ -25,7 +25,7 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
     """Checks the wheel's files for solution lines and secret tests, both of the project and of the current course.
 
     Raises:
-        UsageError: the wheel contains any, or edited files cannot be checked without --course.
+        UsageError: the wheel contains such a line or test, or it has edited files that need --course to be checked.
     """
     files = wheel.files
     marker = read_marker(files[MARKER])

@@ -144,7 +144,7 @@ def check_place(root: Path, out: Path) -> None:
 
 
 def _files_to_replace(out: Path, *, force: bool) -> list[str]:
-    """Returns the files of the earlier release in `out` that will be replaced, after checking that they may be."""
+    """Returns the files of the earlier release in `out`. Raises `UsageError` if `out` must not be overwritten."""
     if out.exists() and not out.is_dir():
         raise UsageError(f"{out} is not a folder; name one that is empty or does not exist")
     if not out.exists() or not any(out.iterdir()):
@@ -165,7 +165,6 @@ def _files_to_replace(out: Path, *, force: bool) -> list[str]:
 
 
 def _is_changed(file: Path, digest: str) -> bool:
-    """Whether `file` exists, and its content does not match `digest`."""
     return file.exists() and (not file.is_file() or digest_of(file.read_bytes()) != digest)
 
 

@@ -78,7 +78,6 @@ def _table(caption: str, columns: Sequence[Column], rows: Sequence[Sequence[str]
 
 
 def _some(pieces: Sequence[Markup], most: int = _MOST_NAMES) -> Markup:
-    """Joins the first `most` pieces with commas, and adds "and N more" for the rest."""
     return join([join(pieces[:most], ", "), f" and {len(pieces) - most} more" if len(pieces) > most else ""])
 
 
@@ -119,7 +118,10 @@ def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 
 def _quartiles(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal, Decimal]:
-    """Returns the minimum, the three quartiles and the maximum. Only the median may be interpolated."""
+    """Returns the minimum, the three quartiles and the maximum.
+
+    All are actual totals, except that the median may lie between two.
+    """
     ordered = sorted(totals)
     last = len(ordered) - 1
     return (
@@ -145,7 +147,7 @@ def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 
 def _by_test(scores: Sequence[SubmissionScore]) -> Iterator[tuple[Markup, list[TestScore]]]:
-    """Yields each test's name, with its scores on the submissions that it was run on."""
+    """Yields each test's name and its scores, one for each submission that the test was run on."""
     for same in zip(*(score.tests for score in scores), strict=True):
         yield join([f"{same[0].rule.part} ", code(same[0].rule.test)]), [test for test in same if not test.absent]
 
@@ -296,7 +298,6 @@ def _share(tests: Sequence[TestScore]) -> float | None:
 
 
 def _rate(tests: Sequence[TestScore]) -> tuple[str, str]:
-    """Returns a bar and a percentage for the mean pass rate of `tests`."""
     share = _share(tests)
     return ("", "no run") if share is None else (bar(share), f"{percent(share)} %")
 

@@ -1,9 +1,9 @@
-"""Builds the feedback for students: a comment, and a report named so that the course system delivers it to them.
+"""Builds each student's feedback: a comment and a report. The course system delivers a report by its file name.
 
     Ann Ames_501_assignsubmission_file_report.zip    Moodle reads the number: a participant's, or a team's
     amesann_101_9001_hand-in.zip                     Canvas reads the numbers of the student and of the submitted file
 
-Each is an archive of `report.html` and `failures/`. `results.json` is left out, because it shows the hidden tests.
+A report is an archive of `report.html` and `failures/`. `results.json` is left out, because it shows the hidden tests.
 """
 
 from __future__ import annotations
@@ -62,7 +62,9 @@ class Reports:
 
 
 def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_report: bool = False) -> str:
-    """Returns `comment` with a summary of the points, which replaces an earlier summary or is appended.
+    """Returns `comment` with a summary of the points.
+
+    An earlier summary is replaced; otherwise the summary is appended.
 
     The summary has only numbers and the names of parts. So it is safe as HTML, and in a spreadsheet.
     """
@@ -92,7 +94,10 @@ def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
 
 
 def name_for_canvas(row: SheetRow, score: SubmissionScore) -> str:
-    """Returns the submitted file's name in Canvas's download, or "". Canvas passes the report on to the whole team."""
+    """Returns the report's file name, which must equal that of the student's file in Canvas's download.
+
+    Returns "" if the work did not come from such a download. Canvas passes a team's report on to all members.
+    """
     return next((file for file, owner in owners_in(_files(score)).items() if owner.system == "Canvas"), "")
 
 
@@ -107,5 +112,5 @@ def _report_of(grades: Path, score: SubmissionScore, name: str) -> bytes:
 
 
 def _files(score: SubmissionScore) -> list[str]:
-    """Returns the file name of the first submission as a list, which is empty if all points were set by hand."""
+    """Returns a list with the file name of the student's first submission, or [] if all points were set by hand."""
     return [part.submission.handed_in for part in score.parts if part.submission.digest][:1]

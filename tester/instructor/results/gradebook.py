@@ -110,7 +110,7 @@ def fill(
         teams: a list of teams, needed if neither the grading nor the gradebook has them.
         with_reports: whether to pack the reports of the students who get points.
         course, names: see `Upload`.
-        missing_as_zero: whether an empty cell of a student without a submission gets 0.
+        missing_as_zero: whether a student without a submission gets 0, if the student's cell is empty.
 
     Raises:
         UsageError: the grading, a part or the column does not exist; the column has a different maximum; a row fits
@@ -232,7 +232,10 @@ def _number(text: str) -> Decimal | None:
 
 
 def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
-    """Returns a warning for each Canvas file that has the student's ID but another name, since it may be a team's."""
+    """Returns a warning for each Canvas file that has the student's ID but another name.
+
+    Such a file may be a team's work, since Canvas names a team's file with the ID of one member.
+    """
     return [
         f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
         "with --teams FILE"

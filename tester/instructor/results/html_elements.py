@@ -73,7 +73,6 @@ def link(text: str, *path: str, fragment: str = "") -> Markup:
 
 
 def anchor(test: TestScore) -> str:
-    """Returns the HTML ID of a test's section on the student's page."""
     return f"{test.rule.part}-{test.rule.test}"
 
 

@@ -84,7 +84,7 @@ class ResultsWriter:
             raise self._refused(error) from error
 
     def keep_others(self) -> None:
-        """Marks all earlier result files that this writer has not written as current, so that they are not removed."""
+        """Keeps the earlier result files that this writer has not written. Otherwise they are removed as outdated."""
         for path in self._before.keys() - self._now.keys():
             digests = sorted(self._before[path])
             self._now[path] = next((sha for sha in digests[1:] if not _is_edited(self._out / path, [sha])), digests[0])
@@ -141,7 +141,10 @@ def _is_edited(file: Path, digests: Collection[str]) -> bool:
 
 
 def keep_copy(file: Path, wanted: Path) -> Path:
-    """Copies `file` to `wanted`, numbering the name if it is taken. Returns the copy's path, or raises `OSError`."""
+    """Copies `file` to `wanted`, and adds a number to the name if that path exists.
+
+    Returns the copy's path, or raises `OSError`.
+    """
     names = itertools.chain([wanted], (wanted.with_stem(f"{wanted.stem}-{number}") for number in itertools.count(2)))
     copy = next(name for name in names if not name.exists())
     _write(copy, file.read_bytes())

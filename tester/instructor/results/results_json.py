@@ -37,7 +37,7 @@ __all__ = [
 ]
 
 MOST_KINDS = 3
-"""For each test, this many kinds of failure are described, each with one run."""
+"""The most kinds of failure that are described for one test. Each kind is shown with one run."""
 
 _MOST_REPORT = 12_000
 """The most bytes of a report in results.json."""
@@ -51,7 +51,10 @@ _COMMON = {
 }
 
 _NOT_YET_SEEN = frozenset(VISIBILITIES) - {"visible"}
-"""Gradescope hides tests with these visibilities, but always shows the overall output, which must not reveal them."""
+"""The visibilities under which Gradescope hides a test.
+
+Gradescope always shows the overall output, so that output must not reveal these tests.
+"""
 
 _FAULT = (
     "The autograder itself failed, so this 0 is not your score, and says nothing about your submission. "
@@ -139,7 +142,10 @@ def points_sentence(seen: SubmissionScore, score: SubmissionScore) -> str:
 
 
 def why_no_points(score: SubmissionScore) -> str:
-    """Returns a sentence with the commonest verdict if tests failed and none earned points, and "" otherwise."""
+    """Returns a sentence with the commonest verdict, if tests failed and no test earned points.
+
+    Otherwise returns "".
+    """
     found = kinds(failure for test in score.tests for failure in test.failed)
     if score.earned or not found:
         return ""
@@ -183,7 +189,6 @@ def days_sentence(days: float, extension: float, slip_days: int) -> str:
 
 
 def signed(points: Decimal) -> str:
-    """Formats points with their sign, such as `+2` or `-3.5`. Returns "" for 0."""
     return f"{'+' if points > 0 else ''}{shown(points)}" if points else ""
 
 

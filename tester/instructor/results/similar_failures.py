@@ -23,7 +23,6 @@ class SimilarFailures:
 
     @property
     def verdict(self) -> str:
-        """The verdict of the example, safe to show."""
         return verdict_of(self.failures[0])
 
 
@@ -47,5 +46,4 @@ def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
 
 
 def verdict_of(failure: Outcome) -> str:
-    """Returns the text of the failure's verdict, made safe to show."""
     return plain(str(failure.verdict or "")) or NO_VERDICT

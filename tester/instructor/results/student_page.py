@@ -41,7 +41,6 @@ _HOW_TO_READ = (
 
 
 def failure_folder(job: Job) -> str:
-    """Returns the name of the folder for a failing run's files, below failures/."""
     return f"{job.test}-seed-{job.seed}"
 
 

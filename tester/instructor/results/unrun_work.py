@@ -46,13 +46,16 @@ def foreseen_causes(score: SubmissionScore, parts: Collection[str]) -> list[str]
 
 
 def unrun_lines(causes: Iterable[tuple[SubmissionScore, list[str]]], title: str = "never ran") -> list[str]:
-    """Returns the lines that a command prints for each student's causes; none if there are no causes."""
+    """Returns the lines to print about work that never ran: one for each student and cause, then the remedy.
+
+    Returns [] if there are no causes.
+    """
     lines = [plain(f"{title}: {score.original}, {cause}") for score, texts in causes for cause in texts]
     return [*lines, REMEDY] if lines else []
 
 
 def _of_tests(score: SubmissionScore, parts: Collection[str]) -> Iterator[PartScore]:
-    """Yields those of `parts` whose points come from testing a submission, and were not set by hand."""
+    """Yields the scores of `parts` whose points come from tests, and were not set by hand. Empty `parts` means all."""
     chosen = (part for part in score.parts if not parts or part.part in parts)
     return (part for part in chosen if part.submission.digest and part.allowed.points is None and part.tests)
 

@@ -1,4 +1,4 @@
-"""Brings a term up to date for an upload, and finds the points for each row of the gradebook."""
+"""Prepares a gradebook upload: applies the current rules to the stored results, and finds each row's points."""
 
 from __future__ import annotations
 
@@ -69,7 +69,8 @@ class Upload:
     def match(self, rows: Sequence[SheetRow], teams: Path | None) -> list[dict[str, str]]:
         """Matches the gradebook's rows with the roster, and computes `points`.
 
-        Returns a dict for each row, from a part to the key that holds its points or refusal. That may be a team's key.
+        Returns a dict for each row. It maps each part to the roster key under which the row's points or refusal are
+        stored: the student's key, or the key of the student's team.
 
         Raises:
             UsageError: `Matcher.find` fails, two rows are the same student, or `teams` contradicts the grading.
@@ -145,7 +146,7 @@ class Upload:
             write_roster(self._facts, self.course, self._out, self._note_edit)
 
     def _page_details(self) -> tuple[object, ...]:
-        """Returns the other data on the pages that a gradebook can change: names, missing work and test students."""
+        """Returns what a gradebook can change on the pages apart from points: names, missing work and test students."""
         facts = self._facts
         trials = [key for key, student in facts.roster.students.items() if student.is_trial]
         return facts.roster.titles(), missing_students(facts, self.course.parts), trials

@@ -44,7 +44,8 @@ def similar_command(
     """List submissions that may contain copied code.
 
     Names, comments, layout, the order of functions and the skeleton are ignored.
-    A flag is a hint to read both. It changes no points, and is in no report.
+    A flagged pair is only a hint to read both submissions. It changes no points,
+    and appears in no report.
 
     A part's own package is compared, with the modules that it imports. No code
     is run. A fingerprint is the shortest run of statements with 16 syntax nodes,

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator, Sequence
 __all__ = ["Function", "Index", "functions_in"]
 
 Function = tuple[tuple[int, int], ...]
-"""A function as the shapes of its statements. A shape is a hash of a statement's node types, and its node count."""
+"""A function as the shapes of its statements. A shape is the pair (hash of the node types, number of nodes)."""
 
 _NODES = 16
 """A fingerprint is the shortest run of statements that has this many nodes: two or three statements."""
@@ -44,7 +44,7 @@ class Index:
         return found
 
     def contained_in(self, functions: Iterable[Function]) -> set[int]:
-        """Returns the ids of the indexed fingerprints, and of their prefixes, that `functions` contain."""
+        """Returns the ids of all indexed fingerprints and prefixes of fingerprints that occur in `functions`."""
         found: set[int] = set()
         for function in functions:
             runs = {0}

@@ -75,7 +75,7 @@ class Pair:
 
     Attributes:
         first, second: the students of each work; `second` may be `REFERENCE`.
-        percent: how much of one work is in the other, in the direction where that is larger, rounded down.
+        percent: how much of one work occurs in the other, rounded down. Of the two directions, the larger counts.
         is_equal: whether both have exactly the same fingerprints.
     """
 
@@ -147,7 +147,7 @@ def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], li
 
 
 def similar_line(store: Store, parts: Sequence[str]) -> str:
-    """Returns a line for the end of a grading that counts the flagged pairs in `parts`, or "" if there are none."""
+    """Returns the line that `tester grade` prints about flagged pairs in `parts`, or "" if no pair is flagged."""
     try:
         found, _ = comparisons(store, parts)
     except UsageError as error:  # a hint must not make a grading fail

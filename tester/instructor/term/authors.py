@@ -59,7 +59,7 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
 
 
 def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
-    """Returns the roster entry that holds a team's work if the file is a team's, and None if it is a student's."""
+    """If `identity` comes from a team's file, returns the roster entry that holds the team's work. Otherwise None."""
     given = [matcher.names[alias] for alias in (*identity.aliases, alike(identity.name)) if alias in matcher.names][:1]
     roster, author = matcher.facts.roster, None
     for part in matcher.parts:

@@ -76,7 +76,10 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
 
 
 def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:
-    """Returns a warning for each part whose due date has moved while some students' lateness is known only in days."""
+    """Returns a warning for each part whose due date has moved, if some students' days late cannot be recomputed.
+
+    That is the case if a list gave only their days late, and no hand-in time.
+    """
     titles, warnings = facts.roster.titles(), []
     for part in (part for part in before.due if now.due_at(part) != before.due_at(part)):
         work = (works.get(part) for works in facts.work.values())

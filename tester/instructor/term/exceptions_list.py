@@ -51,9 +51,10 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
 
 
 def _beside(course: Path | None) -> Path | None:
-    """Returns the path of the exceptions list beside the file `course`, or None.
+    """Returns the path of the exceptions list beside the course file `course`, or None if there is no list.
 
-    Raises `UsageError` if there are two.
+    Raises:
+        UsageError: there are two lists.
     """
     found = [] if course is None else [path for path in course.parent.iterdir() if path.name.lower() in _FILES]
     if len(found) > 1:
@@ -155,7 +156,10 @@ class _Names:
                 keys["row", alike(student.name)].append(key)
 
     def meant_by(self, row: SheetRow) -> list[str]:
-        """Returns the roster keys that `row` refers to. A team's name or file name means its members in this part."""
+        """Returns the roster keys of the students that `row` refers to.
+
+        If the row names a team or a team's file, these are the team's members in this part.
+        """
         keys, name, identity = self._keys, name_in(row), identity_in(row)
         team = keys["team", team_spelling(name)] or keys["Canvas's team", team_spelling(name, is_canvas=True)]
         if holders := ([] if identity.marks else team or keys["team's work", name]) or keys["file", name]:

@@ -32,7 +32,10 @@ Exceptions = dict[str, dict[str, Allowance]]
 """The extensions and points that the instructor has granted, by roster key and then by part."""
 
 SECOND = "~"
-"""The key `KEY~2` holds the refusal of a student's second submission in one command. No roster key contains `~`."""
+"""Marks a second submission: if a student has two in one command, the refusal of the second is stored as `KEY~2`.
+
+No roster key contains `~`.
+"""
 
 
 class Shown(msgspec.Struct, frozen=True):
@@ -120,7 +123,7 @@ class Facts:
             raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
 
     def merge(self, source: Student, target: Student) -> None:
-        """Merges the roster entry `source` into `target`. Parts in which their work differs become `contested`."""
+        """Merges the roster entry `source` into `target`. If both have different work for a part, it is `contested`."""
         own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
         for part in own.keys() & others.keys():
             if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
@@ -144,7 +147,10 @@ class Facts:
         self.roster.remove(source)
 
     def counted(self) -> dict[str, dict[str, Work]]:
-        """Returns a copy of `work` in which a shared team's work belongs to each member who has none of their own."""
+        """Returns a copy of `work` in which the work of each shared team is moved to its members.
+
+        A member who has work of their own for that part keeps it.
+        """
         found = {key: dict(works) for key, works in self.work.items()}
         for part, teams in self.roster.teams.items():
             for team in teams:

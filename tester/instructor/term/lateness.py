@@ -120,9 +120,10 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
 
 
 def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:
-    """Whether `taken` seems newer than its row in a course system's list.
+    """Whether the student seems to have handed in `taken` after the course system's list was exported.
 
-    That is so if the row shows no submission, or has the time of a stored submission with different files.
+    There are two signs of that: the row shows no submission, or the row's time belongs to a stored submission with
+    different files.
     """
     if not isinstance(taken.result, Submission):
         return False
@@ -132,9 +133,9 @@ def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None
 
 
 def _authors(matcher: Matcher, download: Mapping[str, Taken]) -> Callable[[str], str]:
-    """Returns a function that maps a team's or a file's name to its author's key, or to "" if it is unknown.
+    """Returns a function that finds an author's key from the name of a team or a file. It gives "" for unknown names.
 
-    The function searches `download` before the stored work.
+    The function searches `download` first, then the stored work.
     """
     new: dict[tuple[bool | None, str], str] = {}
     old: dict[tuple[bool | None, str], str] = {
@@ -204,7 +205,10 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
 
 
 def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
-    """Returns a warning that the late days of `names` depend on summer time, if the course deducts points for them."""
+    """Returns a warning that the students `names` may be counted late wrongly, since the course names no time zone.
+
+    Returns [] if the course deducts no points for lateness.
+    """
     if not names or not course.late.percent_per_day:
         return []
     return [

@@ -2,8 +2,8 @@
 
     --names --> ids, and Moodle's number in this part --> names: exact matches first, then similar spellings
 
-A student who is matched by an id cannot match another person in the same list, so namesakes with ids are told apart
-automatically. A mention that fits two students, or contradicts a known id, is an error.
+Once an id has matched a student, no other row of the same list can match that student. So namesakes with ids are told
+apart automatically. A mention that fits two students, or contradicts a known id, is an error.
 """
 
 from __future__ import annotations
@@ -54,7 +54,6 @@ class Matcher:
                 self._by_mark[_comparable(mark)].add(student)
 
     def knows(self, identity: Identity) -> bool:
-        """Whether any student matches a spelling of `identity`."""
         return not self._by_spelling.keys().isdisjoint(identity.sought)
 
     def record(
@@ -79,7 +78,9 @@ class Matcher:
         return found
 
     def find(self, identities: Sequence[Identity], *, among: Collection[str] = ()) -> list[Student | None]:
-        """Returns the student for each identity, or None for an unknown one. All come from one list or one download.
+        """Returns the student for each identity, or None if unknown.
+
+        All identities must come from one list or download.
 
         Args:
             among: the keys of the students to prefer if a name fits several.
@@ -108,7 +109,7 @@ class Matcher:
     def called(self, name: str, holders: Collection[Student]) -> Student | None:
         """Returns the student that a `name` in `--names` refers to, or None.
 
-        Among namesakes, `holders` are preferred.
+        If the name fits several students, those in `holders` are preferred.
         """
         if name in self._by_title and self._by_title[name].key in self.facts.roster.students:
             return self._by_title[name]
@@ -169,9 +170,10 @@ class Matcher:
         return sorted(found, key=lambda student: student.key)
 
     def _is_participant(self, identity: Identity, student: Student) -> bool:
-        """Whether a matching Moodle number really means `student`, judging by the names.
+        """Whether `student` really is the person in `identity`, given that their Moodle numbers are equal.
 
-        Moodle numbers teams and participants separately: `Team Blue_13` is not the work of Participant 13.
+        The names decide, because Moodle numbers teams and participants separately: `Team Blue_13` is not the work of
+        Participant 13.
         """
         files, names = (identity.files, student.names) if identity.is_file else (student.files, identity.names)
         in_files = [owner.student for owner in map(owner_of, files) if owner.number == identity.participant]
@@ -204,9 +206,10 @@ class Matcher:
         return self._one([student for student in fitting if student.key in among] or fitting, identity)
 
     def _join_work(self, student: Student, identity: Identity, taken: dict[Student, Identity]) -> None:
-        """Merges a listed `student` who has no work with the unlisted entry that is named after an id in `identity`.
+        """Gives a listed `student` the work that was handed in under one of the student's ids, such as a login.
 
-        For example, a list may reveal that a submission was handed in under the student's login.
+        Until a list revealed that id, the work had a roster entry of its own. That entry is merged into `student`.
+        Nothing happens if `student` has work already.
         """
         if student.key in self.facts.work or student.is_named or identity.is_file or not identity.ids:
             return
@@ -217,9 +220,10 @@ class Matcher:
             self.facts.merge(other, student)
 
     def _join_names(self, taken: Mapping[Student, Identity]) -> dict[Student, Student]:
-        """Merges each student who is known only by an id into the entry that has only the student's name.
+        """Merges two roster entries of one student, where one entry has only an id and the other only a name.
 
-        This happens when one list has only ids and another only names. Maps each removed entry to the one that stays.
+        Such pairs arise when one list has only ids and another only names. The entry with the name stays. Returns a
+        dict from each removed entry to the entry that stays.
         """
         nameless: dict[Student, Student] = {}
         for student, identity in taken.items():
@@ -265,7 +269,10 @@ class Matcher:
     # -------------------------------------------------------------- errors
 
     def _check_namesakes(self, identities: Sequence[Identity], found: Sequence[Student | None]) -> None:
-        """Raises `UsageError` if a list reveals a namesake of a student whose files were matched by name alone."""
+        """Raises `UsageError` if a list reveals that two students share a name that files were matched by.
+
+        The files stored for one of the students may then have different authors.
+        """
         pairs = [(row, student) for row, student in zip(identities, found, strict=True) if not row.is_file]
         new = {row.name for row, student in pairs if student is None and row.marks}
         for row, student in pairs:
@@ -307,17 +314,17 @@ def near(name: str, names: Iterable[str]) -> str:
 
 
 def _comparable(mark: Id) -> Id:
-    """Drops an id's kind, so that an address or a login matches in any column.
+    """Returns the id without its kind, so that an address or a login matches in any column.
 
-    Canvas and Moodle numbers keep theirs.
+    Canvas's and Moodle's numbers keep their kind.
     """
     return mark if mark[0] in (CANVAS, "participant") else ("", mark[1])
 
 
 def _conflict(some: Collection[Id], others: Collection[Id]) -> str:
-    """Returns a kind of id that both sides have, but with no value in common, or "" if there is no such kind.
+    """Returns a kind of id on which `some` and `others` disagree: both have ids of that kind, but none in common.
 
-    A conflict in Canvas's ID is returned first, since that ID never changes.
+    Returns "" if there is no such kind. Canvas's ID is preferred among several, since that ID never changes.
     """
     kinds = ({kind for kind, _ in some} & {kind for kind, _ in others}) - {mark[0] for mark in some if mark in others}
     return CANVAS if CANVAS in kinds else min(kinds, default="")
@@ -331,7 +338,10 @@ def _differ(first: Identity, second: Identity) -> bool:
 
 
 def _listed_name(student: Student, line: Identity) -> str:
-    """Returns the name in `line`, or the current `listed_name` if `line` has only an ID or a part of that name."""
+    """Returns the name to store as the student's `listed_name`.
+
+    That is the name in `line`. The stored name stays if `line` has only an ID, or only some words of the stored name.
+    """
     is_id = not line.names or any(alike(line.name) == value for _, value in student.ids) or "@" in line.name
     return student.listed_name if is_id or _words(line.name) <= _words(student.listed_name) else readable(line.name)
 

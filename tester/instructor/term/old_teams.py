@@ -20,9 +20,10 @@ __all__ = ["name_old_teams", "names_of_copies"]
 
 
 def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
-    """Finds work that is stored under a name other than its file's. Maps its key to the possible names of its author.
+    """Finds the students who may hold a copy of a team's work in `part`, since the file is not named after them.
 
-    For example, `lab-2a-team-red` beside `lab-2a-team-blue` may be the work of `red`, `team-red`, and so on.
+    Maps each such student's key to the possible names of the team. For example, if the files are `lab-2a-team-red` and
+    `lab-2a-team-blue`, the first team may be called `red`, `team-red`, and so on.
     """
     work = {key: works[part] for key, works in facts.work.items() if part in works and works[part].handed_in}
     common = os.path.commonprefix([copy.handed_in for copy in work.values()])  # noqa: RUF071 (these are no paths)
@@ -36,7 +37,7 @@ def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
 
 
 def name_old_teams(facts: Facts, teams: TeamNames, listed: Iterable[Identity]) -> None:
-    """Adds each `listed` student who holds a copy of a team's work to that team, if it is among `teams`."""
+    """Restores the members of `teams`: a `listed` student who holds a copy of a team's work joins that team."""
     sought = {spelling for identity in listed for spelling in identity.sought}
     for part in sorted({part for works in facts.work.values() for part in works}):
         stored = facts.roster.teams_in(part)

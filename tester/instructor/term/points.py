@@ -35,7 +35,7 @@ class Points:
 
     @property
     def refusals(self) -> list[Refusal]:
-        """One combined refusal for each student who has no score at all."""
+        """The refusals of the students who have no score at all. Each student's refusals are combined into one."""
         only = (list(by_part.values()) for key, by_part in self.refused.items() if key not in self.scores)
         return [replace(own[0], reason="; ".join(dict.fromkeys(work.reason for work in own))) for own in only]
 

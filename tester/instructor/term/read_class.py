@@ -143,7 +143,10 @@ def record_download(
 
 
 def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
-    """Reads the list of late students in the encoding under which the most names match a student or a file."""
+    """Reads the list of late students.
+
+    Of the possible encodings, it picks the one in which the most names are known.
+    """
     files = {spelling for who in map(identity_of, taken) for spelling in spellings(who.names, (), who.files)}
 
     def met(late_list: LateList) -> int:
@@ -156,7 +159,7 @@ def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Tak
 def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[SheetRow]) -> None:
     """Records the students and teams in the command's lists. `of_system` holds the rows that a course system exported.
 
-    This must precede matching the download, since the lists tell its namesakes and its teams apart.
+    Call it before matching the download, since the lists are needed to tell namesakes apart and to recognise teams.
     """
     of_teams = () if request.teams is None else read_teams(request.teams, matcher)
     claim_work(matcher.facts, of_teams or of_system)
@@ -175,7 +178,6 @@ def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[She
 
 
 def _same_stored(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:
-    """Returns the stored submission if it has the same files as `taken`, and None otherwise."""
     before = facts.work.get(key, {}).get(part)
     return before if isinstance(before, Submission) and before.digest == getattr(taken.result, "digest", "") else None
 
@@ -188,7 +190,7 @@ def _record_work(
     course: Course,
     repairs: Repairs,
 ) -> list[str]:
-    """Puts the download into `facts`. Returns a warning for each replaced submission, in case the new one is older."""
+    """Puts the download into `facts`. Warns of each submission that is replaced, since the new one may be older."""
     before, titles = facts.counted(), facts.roster.titles()
     is_timed = request.submitted is not None or request.late_by_commit or request.at_deadline
     needed = {key for key, student in facts.roster.students.items() if student.is_listed or student.is_team}

@@ -1,7 +1,8 @@
 """Applies the list of `--names` to the students who are in the roster already.
 
-A row renames a student, or merges two entries that are one student. If the row names only some of an entry's files, or
-if the list also keeps that entry's name, the entry is split: only the named files or id go to the row's student.
+A row renames a student, or merges two roster entries that are one student. A row can also split an entry, so that only
+the files or the id in that row go to the row's student. That happens if the row names only some of the entry's files,
+or if another row gives the entry's current name to a student.
 """
 
 from __future__ import annotations
@@ -62,9 +63,9 @@ def apply_names(matcher: Matcher) -> None:
 
 
 def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) -> Student:
-    """Moves the work of `holder` in `parts` to a new entry, with the related names, files and ids.
+    """Moves the work of `holder` in `parts` to a new roster entry, and returns that entry.
 
-    Returns that entry.
+    The names, files and ids that belong to the work move with it.
     """
     new = facts.roster.enrol(f"the author of {alias}")
     facts.move(holder, new, parts)

@@ -1,8 +1,9 @@
-"""Keeps work that the instructor has repaired in place until the student hands in something new.
+"""Keeps the instructor's repair of a submission until the student hands in something new.
 
     the download: refused  -->  the repair, graded alone: counts  -->  the same download again: the repair stays
 
-A replaced upload is remembered if it earned nothing, or if its replacement came from outside a download. Otherwise the
+A submission that replaces an upload is a repair if the upload earned nothing, or if the submission did not come from a
+download. The replaced upload is remembered, so that it cannot displace the repair later. In all other cases the
 download that is graded last counts, so grading the wrong download can be undone.
 """
 
@@ -38,9 +39,9 @@ class Repairs:
         """The repairs that stay in place, by (key, part)."""
 
     def keep(self, download: dict[str, Taken]) -> list[str]:
-        """Swaps each upload in `download` that was repaired before for its stored repair. Returns a message for each.
+        """Replaces each upload in `download` that has a stored repair with that repair. Returns a message for each.
 
-        An upload that is graded on its own is never swapped, which lets the instructor withdraw a repair.
+        An upload that is graded on its own is never replaced, which lets the instructor withdraw a repair.
         """
         messages = []
         for key, taken in download.items():
@@ -60,7 +61,7 @@ class Repairs:
     def record(self, key: str, part: str, taken: Taken, new: Work, *, is_timed: bool) -> Work:
         """Returns the work to store for `taken`, and remembers what it replaces.
 
-        A repair takes over the upload's name in the course system, through which its report reaches the student.
+        A repair inherits the upload's file name, since the course system needs that name to deliver the report.
 
         Args:
             new: the work of `taken`, with its hand-in time.

@@ -22,7 +22,7 @@ class Student(Struct, omit_defaults=True, eq=False):
         listed_name: the name in the latest list of the class; see `Roster.titles`.
         participants: Moodle's participant numbers for each part.
         is_named: whether `--names` has set `name`. Otherwise the name follows the downloads.
-        is_listed: whether a list has the student, who then stays in the roster even without work.
+        is_listed: whether the student appears in a list. A listed student stays in the roster even without work.
         is_team: whether the entry holds a team's work, and is not a person.
         is_trial: whether this is Canvas's test student, with which instructors try an assignment.
         old_title: the student's name in a database of the older format 2, which used the key as the folder's name.
@@ -60,7 +60,8 @@ class Team(Struct, omit_defaults=True):
     Attributes:
         members: the roster keys of the members.
         author: the key under which the team's work is stored; "" if it has none.
-        is_shared: whether that work counts as each member's own. Otherwise the team has a row and slip days itself.
+        is_shared: whether that work counts as each member's own. If not, the team is treated like one student, with its
+            own row in the results and its own slip days.
     """
 
     name: str
@@ -69,7 +70,10 @@ class Team(Struct, omit_defaults=True):
     is_shared: bool = False
 
     def is_called(self, name: str, file: str = "") -> bool:
-        """Whether `name` is this team's name, when both are normalised as by the course system that named `file`."""
+        """Whether `name` is this team's name.
+
+        Both names are normalised by the rules of the system that named `file`.
+        """
         is_canvas = owner_of(file).system == "Canvas"
         return team_spelling(name, is_canvas=is_canvas) == team_spelling(self.name, is_canvas=is_canvas)
 
@@ -92,11 +96,13 @@ class Roster(Struct):
         self.retired.append(student.key)
 
     def teams_in(self, part: str) -> dict[str, Team]:
-        """Maps each member's key to the member's team in `part`."""
         return {key: team for team in self.teams.get(part, ()) for key in team.members}
 
     def titles(self) -> dict[str, str]:
-        """Maps each key to the name shown in all results. A name from a list wins over a file's, such as `amesann`."""
+        """Maps each key to the name shown in all results.
+
+        A name from a list is preferred to one from a file name, such as `amesann`.
+        """
         return self._unique(lambda who: who.name if who.is_named or who.is_team else who.listed_name or who.name)
 
     def handles(self) -> dict[str, str]:

@@ -27,11 +27,10 @@ class TeamNames:
             self._by_spelling[is_canvas, team_spelling(team.name, is_canvas=is_canvas)].append(team)
 
     def like(self, name: str, *, is_canvas: bool) -> list[Team]:
-        """Returns the teams whose names have the same `team_spelling` as `name`."""
         return self._by_spelling.get((is_canvas, team_spelling(name, is_canvas=is_canvas)), [])
 
     def of_file(self, names: Collection[str], file: str) -> Team | None:
-        """Returns the team that matches one of `names`, the possible names of the author of `file`, or None.
+        """Returns the team that handed in `file`, or None. `names` are the possible names of the file's author.
 
         Raises:
             UsageError: several teams match.
@@ -84,9 +83,9 @@ class TeamIndex:
         return None
 
     def author_of(self, team: Team, name: str, entry: Student | None = None) -> Student:
-        """Returns the roster entry that holds the work of all teams with this team's name, in any part.
+        """Returns the roster entry that holds the work of `team`. Teams of the same name share one entry across parts.
 
-        If there is none yet, `entry` takes that role. Without `entry`, a new entry called `name` is enrolled.
+        If there is no such entry yet, `entry` becomes it. Without `entry`, a new entry called `name` is enrolled.
         """
         author = self._authors.get(team_spelling(team.name)) or entry or self._roster.enrol(name)
         author.is_team, author.names, author.ids = True, [team.name], []

@@ -2,7 +2,7 @@
 
     name,team                 or Moodle's worksheet, or Canvas's export of a group set
 
-A list replaces the teams that it names, in the parts of its command. Other teams and other parts stay as they are.
+A list replaces only the teams that it names, and only in the parts of the current command. All other teams stay.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
 
 
 def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
-    """Moves stored work to a team in `rows` if it has the team's name but was mistaken for a student's work.
+    """Finds stored work that is named after a team in `rows` but was credited to a student, and moves it to the team.
 
     Call it before the rows are matched, because Canvas names a team's file with the ID of one member.
     """
@@ -88,7 +88,7 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
 def set_teams(
     matcher: Matcher, rows: Sequence[SheetRow], students: Sequence[Student | None], *, replaces: str
 ) -> list[str]:
-    """Records the teams of a list. Returns a message for each student whose stored team overrules the list.
+    """Records the teams of a list. Returns a message for each student who keeps a stored team despite the list.
 
     Args:
         students: the student of each row.

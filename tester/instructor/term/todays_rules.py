@@ -27,7 +27,8 @@ class CourseFile(msgspec.Struct):
     """Where the course's file was, and the parts that it governs.
 
     Attributes:
-        places: paths to try, from the results folder. The relative path still works if the whole course is moved.
+        places: the file's path relative to the results folder, then its absolute path. The relative path still works if
+            the whole course is moved.
     """
 
     places: list[str] = []
