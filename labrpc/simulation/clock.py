@@ -3,8 +3,8 @@
     Coordinator --at, deliver--> Clock --items--> hosts
     Coordinator <----happen----- Clock <-effects- hosts
 
-There are two clocks: `labrpc.virtual.clock.VirtualClock` steps its hosts, and the hosts of
-`labrpc.real.clock.RealClock` run by themselves.
+There are two clocks. `labrpc.virtual.clock.VirtualClock` runs its hosts one step at a time. With
+`labrpc.real.clock.RealClock`, the hosts run by themselves.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Stall(NamedTuple):
 class Clock(Protocol):
     """Keeps the time of one run, processes its scheduled events, and runs its hosts.
 
-    On virtual time `stall` and `lost` have length 0. Neither is ever the fault of the code under test.
+    `stall` and `lost` are delays for which the code under test is not to blame. On virtual time both have length 0.
 
     Attributes:
         is_real: whether time passes by itself.

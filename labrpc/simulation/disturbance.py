@@ -9,9 +9,9 @@
     mix       the seed draws one of these three
     none      no thread is ever preempted; the default network profile
 
-Swarm follows Groce, Zhang, Eide, Chen and Regehr, Swarm Testing (ISSTA 2012): a run with all kinds of disturbance at
-once hides mistakes that a run with few of them shows. Its figures are limited so that a correct service can still meet
-the time limits of the graded tests.
+Swarm follows Groce, Zhang, Eide, Chen and Regehr, Swarm Testing (ISSTA 2012): some bugs show only when few kinds of
+disturbance are on, because the other kinds hide them. Each intensity is limited so that a correct service can still
+meet the time limits of the graded tests.
 """
 
 from __future__ import annotations
@@ -28,8 +28,10 @@ __all__ = ["SCHEDULES", "Disturbance", "check_schedule"]
 SCHEDULES = ("mix", "uniform", "swarm", "pct", "none")
 
 _SHARES = {"uniform": 34, "swarm": 33, "pct": 33}
-"""The percentage of seeds that get each schedule under "mix". The shares are even because each schedule is best at
-different bugs, and all three find about equally many of the bugs that show only under some seeds.
+"""The percentage of seeds that get each schedule under "mix".
+
+The shares are even because no schedule is best: each finds different bugs, and all find about equally many of the
+seed-dependent ones.
 """
 
 MS = 1_000_000
@@ -38,7 +40,6 @@ T = TypeVar("T")
 
 
 def check_schedule(name: str) -> None:
-    """Raises `UsageError` unless `name` is one of `SCHEDULES`."""
     if name not in SCHEDULES:
         raise UsageError(f"--schedule {name} is not one of {', '.join(SCHEDULES)}")
 
@@ -61,7 +62,7 @@ class Disturbance:
         check_schedule(schedule)
         self._draws = streams.sub("run")
         self.schedule = self._drawn_schedule() if schedule == "mix" else schedule
-        """The schedule in use. "mix" has been replaced by the schedule that the seed drew."""
+        """The schedule in use. It is never "mix": in that case it is the schedule that the seed drew."""
         self.mean_gap_steps = 0
         self.longest_stall_ns = self._pick("stall-length", self._LENGTHS)
         self.stretch_steps = 0

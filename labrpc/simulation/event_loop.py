@@ -165,7 +165,10 @@ class EventLoop:
             self._fail(error)
 
     def _where(self) -> str:
-        """Describes the source line at which the test waits, or, during a `join`, that of the joined task."""
+        """Describes the source line at which the test waits.
+
+        If the test is joining a task, describes that task's line.
+        """
         task = self._main
         while joined := next((other for other in self._tasks if task in other.joiners), None):
             task = joined

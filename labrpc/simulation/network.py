@@ -2,10 +2,11 @@
 
     fate = network.send("0", "1", size)     deliver after these delays, or drop for this reason
 
-The same policy serves all modes, so a fault means the same on the virtual and on the real clock. Each random decision
-about the n-th message of a link is decision n of a named stream, such as `net/0->1/drop`; 0 is the benign choice. The
-beginning of a fault is an event of its kind, such as `event/cut`, which a shrunk run can leave out. The end of a fault
-does no harm and is never left out.
+The same policy serves all modes, so a fault means the same on the virtual and on the real clock.
+
+Each random decision about the n-th message of a link is draw n of a named stream, such as `net/0->1/drop`. A draw of 0
+is the harmless choice. The start of a fault is also tied to a stream, such as `event/cut`, so that a shrunk run can
+leave the fault out. The end of a fault does no harm and is never left out.
 
 Methods take a server's number or a host's name; see `labrpc.base.host_names`.
 """
@@ -31,7 +32,7 @@ MS = 1_000_000
 _DEAD_NOTICE_NS = 100 * MS
 _LONG_DELAY_NS = 7_000 * MS
 _NOT_HELD_BACK = 333
-"""How many of 1000 messages are not held back under `long_reordering` and under `late_requests`."""
+"""Out of 1000 messages, how many travel normally under `long_reordering` or `late_requests`. The rest are held back."""
 _REORDER_LEAST_NS = 200 * MS
 _REORDER_MOST_NS = 2_200 * MS
 _DUPLICATE_LATER_NS = 10 * MS
@@ -85,7 +86,7 @@ class _Link:
     def __init__(self, streams: Streams, source: str, target: str, counts: Counts, jitter_ns: int) -> None:
         name = f"{source}->{target}"
         self.jitter_ns = jitter_ns
-        """The most by which a message may take longer than the fastest possible one."""
+        """The largest random delay that this link adds to its lowest latency."""
         self.number = 0
         self.steady = 0, 0
         """In a steady profile: (extra delay of each message, extra time until a call fails if the link is closed)."""
@@ -119,7 +120,7 @@ class Network:
     long_reordering: bool
     """Whether two of three replies are held back by 0.2–2.2 s."""
     late_requests: bool
-    """Whether two of three requests between servers are held back by 0.2–2.2 s, mostly until their caller gave up."""
+    """Whether two of three requests between servers are held back by 0.2–2.2 s. By then most callers have given up."""
     long_delays: bool
     """Whether a call over a closed link fails after 0–7 s instead of 0–0.1 s."""
 
@@ -153,7 +154,7 @@ class Network:
         self.name_of: Callable[[int | str], str] = str
         """Converts a test's host argument to the host's name. A cluster with named servers replaces this function."""
         self.places: dict[str, str] = {}
-        """Maps a named server to its number among its peers. Slow links are chosen by these numbers."""
+        """Maps a server's name to its index among its peers. `Climate.slow` picks the slow links by these indices."""
         self.listeners: list[Listener] = []
         """Called with (kind, detail) when a fault begins or ends, for the journal."""
         self.clock_listeners: list[Callable[[str, int, int], None]] = []
@@ -380,7 +381,9 @@ class Network:
         return tuple.__new__(Fate, (number, (delay,), ""))  # in half the time of Fate(…)
 
     def make_late(self, fate: Fate, seconds: float, detail: str, *, is_copy: bool) -> Fate:
-        """Returns `fate` with the message delayed by `seconds`, or, if `is_copy`, with a copy added that late.
+        """Returns `fate` with the message delayed by `seconds`.
+
+        With `is_copy`, the message stays on time, and an extra copy arrives `seconds` later.
 
         `detail` describes the fault in the journal.
         """
@@ -397,10 +400,10 @@ class Network:
         return 0 if at is None else 1 + at
 
     def notice(self, source: str, target: str, number: int, *, closed: bool) -> int:
-        """Returns how long, in ns, a caller waits before its call fails because message `number` of the link was lost.
+        """Returns how long it takes, in ns, until a call fails because the link has lost its message `number`.
 
-        On an open link (`closed` False) the wait is no longer than for a delayed message. On a closed link it is as
-        long as for a dead server.
+        On an open link, that takes no longer than a delayed message would. On a `closed` link, it takes as long as a
+        call to a dead server.
         """
         link = self._links[source, target]
         if closed and self.climate.is_steady:

@@ -37,9 +37,10 @@ class Climate:
         late_per_thousand, late_ns: how many of 1000 messages are late, and by how much at most.
         lost_per_thousand: how many of 1000 requests, and of 1000 replies, an unreliable network loses.
         delay_ns: an unreliable network delays each message by a random time below this bound.
-        duplicated_per_thousand: how many of 1000 messages between servers arrive twice. Messages of clerks never do,
-            because a put that is executed twice may be refused in the reply that arrives first.
-        is_steady: whether each link draws its latency and its time to fail a call once, instead of for each message.
+        duplicated_per_thousand: how many of 1000 messages between servers arrive twice. A clerk's messages never do:
+            the second copy of a put could be refused, and that refusal could reach the clerk first.
+        is_steady: whether each link has a fixed latency and a fixed time until a call fails. Otherwise both are drawn
+            for each message.
     """
 
     spread_ns: int = 0

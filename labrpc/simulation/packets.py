@@ -2,13 +2,14 @@
 
     host --Packet--> Flow: one direction of a connection --Network: delay, lose, double--> reassembled --Packet--> host
 
-A lost segment is sent again after 0.2 s, then after twice as long each time. Until it has arrived, later ones wait.
+A lost segment is sent again after 0.2 s, and the delay doubles with each further loss. Later segments wait for it.
 
 Deviation: acknowledgements are not sent as messages. Instead, a segment counts as lost if the reverse link is closed.
 The retransmission delay stops growing at 1.6 s, so that a connection recovers soon after a long partition.
 
-When a process is killed, its machine closes its connections, resets those with unread data, and answers later segments
-with a reset. A machine that has lost power does none of this, so its peers' connections stay half open.
+When a process is killed, its machine closes the process's connections, or resets them if they have unread data. It
+answers later segments with a reset. A machine that has lost power does none of this, so its peers' connections stay
+half open.
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ class Packets:
         self._dialed: dict[str, str] = {}
         """The host that each connection was made to, by connection name."""
         self._owners: dict[tuple[bool, int, str], str] = {}
-        """The host that last bound each (is UDP, port, `Packet.address`). Packets for `localhost` go to that host."""
+        """Maps (is UDP, port, `Packet.address`) to the host that bound it last. Packets for `localhost` go there."""
         self._unread: dict[tuple[Node[Any], str], tuple[str, int]] = {}
         """Maps (receiver, connection) to the sender and the number of bytes that have arrived but were not read."""
         self._unpowered: set[Node[Any]] = set()

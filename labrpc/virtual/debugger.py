@@ -35,10 +35,10 @@ from labrpc.wire import frames
 __all__ = ["Break", "DebuggedMachines", "Debugger", "Terminal", "check_line"]
 
 _LEVELS = 2
-"""Extra stack frames below the code under test on a debugged host."""
+"""How many stack frames the debugger adds below the code under test."""
 
 _PROMPT_LEVELS = 1000
-"""The recursion allowance for the prompt and for the code that is evaluated there."""
+"""How many calls may be nested at the prompt, including those of the code that is evaluated there."""
 
 _STOPPED = "no other thread runs while this prompt is open, so nothing here can wait"
 
@@ -139,7 +139,6 @@ class DebuggedMachines:
 
     @property
     def missed(self) -> list[Break]:
-        """The breaks that the run did not reach."""
         return [point for debugger in self._debuggers.values() for point in debugger.missed]
 
 
@@ -174,7 +173,6 @@ class Debugger(Prompt):
 
     @property
     def missed(self) -> list[Break]:
-        """The breaks that the run did not reach, sorted by time."""
         return sorted((*self._timed_breaks, *self._lines), key=lambda point: point.at)
 
     @property
@@ -215,7 +213,6 @@ class Debugger(Prompt):
             self._resume()
 
     def gone(self, host: _DebuggedHost) -> None:
-        """Stops stepping when `host` ends."""
         if host is self._host:
             self._thread = None
             self._resume()

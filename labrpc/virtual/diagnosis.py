@@ -1,4 +1,4 @@
-"""Finds deadlocks and describes the threads of a host: what each waits for, who holds that, and where.
+"""Finds deadlocks, and describes each thread of a host: where it is, what it waits for, and who holds that lock.
 
 Nothing here changes a thread. Reports go out through `Kernel.report`.
 """
@@ -49,10 +49,10 @@ _CONTAINERS = {list, tuple, dict, set, frozenset, OrderedSet, OrderedFrozenSet}
 
 
 def examine_acquire(host: Kernel, lock: Any) -> bool:
-    """Reports a deadlock if the running thread would close a cycle of waiting threads by waiting for `lock`.
+    """Checks whether the running thread would deadlock by waiting for `lock`. If so, reports that and returns True.
 
-    Returns whether it reported one. A lock that some thread has released without holding it serves as a signal between
-    threads. Nobody owns such a lock, so it closes no cycle.
+    A deadlock is a cycle of threads that wait for each other's locks. A lock cannot be part of a cycle if it has ever
+    been released by a thread that did not hold it: such a lock serves as a signal, and has no owner.
     """
     me = host.current
     chain: list[tuple[GreenThread, Any]] = []
@@ -98,7 +98,7 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
 
 
 def _describe_missing_release(host: Kernel, lock: Any) -> str:
-    """Describes where `lock` was taken, if that function has returned without releasing it. Otherwise returns ""."""
+    """Describes the function that took `lock` and returned without releasing it. Returns "" if there is none."""
     code, offset = lock.taken_at or (None, 0)
     if code is None or any(frame.f_code is code for frame in server_frames(host, lock.owner)):
         return ""
@@ -107,7 +107,6 @@ def _describe_missing_release(host: Kernel, lock: Any) -> str:
 
 
 def warn_of_foreign_release(host: Kernel, lock: Any) -> None:
-    """Warns that the running thread releases `lock`, which another thread holds."""
     host.warn("foreign-release", lambda: f"{lock_name(host, lock)} is released by a thread that does not hold it")
 
 
@@ -139,7 +138,7 @@ def thread_states(host: Kernel) -> list[ThreadState]:
 
 
 def describe_objects(host: Kernel) -> str:
-    """Describes the objects whose methods the threads and tasks are running, one line each.
+    """Describes each object that is the `self` of a thread's or a task's method, one line for each.
 
     Shows only the attributes whose values can be formatted without running any code under test.
     """
@@ -160,7 +159,10 @@ def describe_objects(host: Kernel) -> str:
 
 
 def _format_value(value: Any) -> str:
-    """Formats `value` briefly, or returns only its size. Returns "" if both would run code under test."""
+    """Formats a short, plain `value`. Of any other built-in container or string, returns only the size, as in "of 12".
+
+    Returns "" for all other values, since formatting them could run code under test.
+    """
     kind = type(value)
     if isinstance(value, enum.Enum):
         return value._name_
@@ -191,10 +193,10 @@ def functions(host: Kernel, thread: GreenThread) -> list[str]:
 
 
 def lock_name(host: Kernel, lock: Any) -> str:
-    """Returns the name by which the code under test knows `lock`.
+    """Returns the name by which the code under test knows `lock`, such as `mu` or `Raft.mu`.
 
-    That is a variable's name, or a name like `Raft.mu` for an attribute of an object whose method some thread is
-    running. If there is no such name, returns the lock's class and number.
+    It searches the locals, the globals and the attributes of `self` on all threads' stacks. If none of them is `lock`,
+    it returns the lock's class and number.
     """
     named = (name for name, value in _named_values(host) if _lock_of(value) is lock)
     return next(named, f"{type(lock).__name__} {lock.number}")

@@ -60,9 +60,9 @@ class GreenThread:
         self.cpu_steps = 0
         """The number of preemption points that the thread has passed since it last blocked."""
         self.free_steps = 0
-        """The cost of the thread's output since it last blocked, in preemption points.
+        """How much output the thread has produced since it last blocked, measured in preemption points.
 
-        Output takes no virtual time, but it counts towards the limit for a spin.
+        Output takes no virtual time. It is counted so that a loop that only prints is still reported as a spin.
         """
         self.parks = 0
         """How many times the thread has blocked."""
@@ -83,12 +83,11 @@ class GreenThread:
         self.locals: dict[Any, dict[str, Any]] = {}
         """The attributes of `threading.local` objects in this thread, by the object's key."""
         self.on_exit: list[Callable[[], None]] = []
-        """Functions to call when the thread ends."""
         self.on_visible: Callable[[GreenThread, Any], None] | None = None
-        """A callback for the moments at which other threads may see this thread's assignments.
+        """Called whenever other threads may get to see this thread's assignments.
 
-        Its second argument is None after a lock was released, or the thread's `waits_for` just before it blocks. It is
-        set only while `labrpc.virtual.watch` has assignments to check.
+        After the thread releases a lock, the call is `on_visible(thread, None)`. Just before it blocks, the call is
+        `on_visible(thread, waits_for)`. `labrpc.virtual.watch` sets this only while it has assignments to check.
         """
         self.observed: Any = None
         """The data that the host's observer keeps about this thread."""

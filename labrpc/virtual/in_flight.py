@@ -30,7 +30,6 @@ class Flight(NamedTuple):
 
     @property
     def ends(self) -> tuple[str, str]:
-        """The names of the sending host and the receiving host."""
         caller, callee = self.rpc.source.name, self.rpc.target
         return (callee, caller) if self.is_reply else (caller, callee)
 

@@ -14,11 +14,11 @@ from contextlib import contextmanager
 __all__ = ["collecting_afterwards", "enter", "leave"]
 
 _LOOKS_AT_ALL_EACH_S = 10.0
-"""The least CPU time between two collections that include frozen objects.
+"""The least CPU time between two full collections, which also scan the frozen objects.
 
-Such a collection also requires that memory use has grown by the factor `_GROWTH`. Runs leave megabytes of reference
-cycles behind. The next run collects them before it begins, and freezes the surviving objects with `gc.freeze`. Scanning
-those before every run would double the time of short runs.
+Each run leaves megabytes of reference cycles behind. The next run collects them before it begins, and freezes the
+survivors with `gc.freeze`. Scanning the frozen objects before every run would double the time of short runs. So a full
+collection happens only after this time, and only if memory use has grown by the factor `_GROWTH`.
 """
 _GROWTH = 1.25
 
@@ -28,7 +28,7 @@ class _Before:
 
     runs = 0
     full_check_at = 0.0
-    """The process's CPU time at the last check whether to collect the frozen objects."""
+    """The process's CPU time when `enter` last considered a full collection."""
     blocks = 0
     """The number of allocated memory blocks after the frozen objects were last collected."""
     recursion_limit = 0

@@ -15,7 +15,7 @@ from labrpc.virtual.kernel import Kernel
 __all__ = ["KeptModules"]
 
 _EVENT_LOOP_KEYS = "loop", "loops", "sockets"
-"""The entries of `host.stdlib` that are of no use once the host's threads have ended."""
+"""The entries of `host.stdlib` that belong to event loops. They are useless once the host's threads have ended."""
 
 
 class KeptModules:

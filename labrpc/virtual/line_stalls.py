@@ -3,7 +3,7 @@
     if bid > self.highest:           the racing line
         self.highest = bid           a stall does harm here, between the check and the act
 
-These are ordinary stalls: the ledger pins them to their threads, so a recorded or shrunk run replays without the lines.
+The ledger pins these stalls to their threads like any other. So a recorded or shrunk run replays without the lines.
 """
 
 from __future__ import annotations
@@ -25,13 +25,16 @@ __all__ = ["LineStalls"]
 _LONGEST_NS = 30_000_000
 """The longest stall. Ordinary seeded stalls can be as long, so every test tolerates it."""
 _WINDOWS = (4, 12, 36)
-"""The choices for the window: how many steps after the line a thread may still stall."""
+"""For how many steps after the line a thread may still stall. The seed picks one of these windows."""
 _GAPS = (2, 5, 12)
-"""The choices for n, where 1 in n steps of the window stalls. Threads that always stalled would keep their order."""
+"""One in n steps of the window stalls, and the seed picks n from these.
+
+If every step stalled, all threads would be delayed alike, and would keep their order.
+"""
 
 
 class LineStalls:
-    """The preemption points of a host whose threads stall at `line`.
+    """Replaces a host's preemption points with ones that stall threads at `line`, or shortly after it.
 
     Args:
         storm_ns: returns the length of the stalls that a storm currently injects on this host. The judge tolerates a
@@ -88,9 +91,9 @@ class LineStalls:
 
 @functools.lru_cache(maxsize=64)
 def _lines_of_points(source: str, line: int) -> frozenset[int]:
-    """Returns the lines of the preemption points that belong to `line`.
+    """Returns the line numbers at which a preemption point counts as being at `line`.
 
-    A statement's preemption point is on its first line. The next statement is included, because some statements have no
+    A statement's preemption point is on its first line. The next statement counts too, because some statements have no
     point, and a loop header has one only before the first iteration.
     """
     starts = [node.lineno for node in ast.walk(ast.parse(source.removeprefix("\ufeff"))) if isinstance(node, ast.stmt)]

@@ -22,7 +22,7 @@ _UNWATCHED_TURNS = 100
 """How many iterations a loop may run without waiting before the monitor starts to count what runs in it."""
 
 _SPINNING_TURNS = 10_000
-"""A line gets a warning once it has run in this many iterations of a loop that has not waited in between."""
+"""A line is reported as spinning once it has run in this many iterations, during which the loop never waited."""
 
 SPIN_REMEDY = "await an asyncio.Event, or sleep longer than 0 s, in the code that spins"
 _SPINNING = f"the event loop has run {_SPINNING_TURNS:,} times without waiting; {SPIN_REMEDY}"
@@ -71,7 +71,10 @@ class LoopMonitor:
         return busy.sites.most_common(1)[0][0]
 
     def before_wait(self, thread: GreenThread) -> None:
-        """Checks whether `thread`, which is about to wait, blocks its own loop or a loop that needs its lock."""
+        """Called before `thread` waits.
+
+        Checks whether that blocks an event loop: its own, or one that needs its lock.
+        """
         for loop_thread in list(self._loops):
             if loop_thread.ident not in self._host.threads:
                 del self._loops[loop_thread]

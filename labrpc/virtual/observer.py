@@ -42,7 +42,10 @@ class Observer(Protocol):
         """Called when the running thread releases `lock`, which `owner` had taken."""
 
     def call_begins(self, answered: int) -> None:
-        """Called when a thread begins a call from the test. The test had the results of `answered` calls by then."""
+        """Called when a thread begins a call from the test.
+
+        When the test made this call, it had received the results of `answered` earlier calls.
+        """
 
     def call_returns(self) -> None:
         """Called when the running thread has finished a call from the test."""
@@ -51,7 +54,7 @@ class Observer(Protocol):
         """Called before the lab encodes `value`, a result of the code under test."""
 
     def drop_garbage(self) -> None:
-        """Releases the objects that only the observer keeps alive, so that they are finalized before time passes."""
+        """Releases the objects that only the observer keeps alive, so that their `__del__` runs before time passes."""
 
     def take_races(self) -> list[Race]:
         """Returns the races that were found since the last call."""

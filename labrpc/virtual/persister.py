@@ -101,10 +101,10 @@ class HostPersister(LatestContents):
         future.call_back()
 
     def _complete(self, number: int) -> None:
-        """Makes save `number` durable, after all earlier saves in order.
+        """Makes all saves up to `number` durable, in order.
 
-        The earlier saves are due too, but their threads may not have run yet. Their callbacks run on those threads
-        later: the calling thread may hold a lock that a callback needs.
+        An earlier save may be pending because its own thread has not run yet. That thread still runs the save's
+        callbacks later. They cannot run here, since the calling thread may hold a lock that a callback needs.
         """
         host = self._host
         while self._saved < number:

@@ -1,4 +1,4 @@
-"""Stalls and turns (changes to the order of ready threads), pinned to threads so that a replay can repeat them.
+"""Pins each stall and each turn to its thread, so that a replay can repeat it. A turn lets a thread overtake others.
 
     host/1/2/stall/Raft.request_vote#7.0, number 41, value 3100000
     server 1, incarnation 2: its 8th thread of that name stalls for 3.1 ms after 41 steps, before it first blocks
@@ -33,7 +33,10 @@ _FAR = 1 << 30
 
 
 def pin_of(streams: Streams, thread: GreenThread) -> str:
-    """Returns the name of the stream for `thread`'s stalls until it next blocks. Its draws are numbered by step."""
+    """Returns the name of the stream that holds `thread`'s stalls until its next wait.
+
+    Draw n is the stall at step n.
+    """
     return f"{streams.path}/stall/{thread.anchor}.{thread.parks}"
 
 
@@ -47,7 +50,7 @@ def pin_at(streams: Streams, thread: GreenThread, place: str) -> tuple[str, int]
 
 
 def turn_of(streams: Streams, thread: GreenThread) -> str:
-    """Returns the name of the stream for `thread`'s turns until it next blocks. Draws are numbered by its `turns`."""
+    """Returns the name of the stream that holds `thread`'s turns until its next wait. `thread.turns` is the draw."""
     return f"{streams.path}/turn/{thread.anchor}.{thread.parks}"
 
 
@@ -69,7 +72,7 @@ class TurnPins:
         return bool(self._pins)
 
     def overtaken(self, thread: GreenThread, ready: Sequence[GreenThread]) -> int:
-        """Returns how many threads at the end of `ready` are overtaken by `thread`, which is becoming ready."""
+        """Returns how many threads at the end of `ready` the newly ready `thread` overtakes."""
         wanted = self._pins.get((turn_of(self._streams, thread), thread.turns), 0)
         count = 0
         while count < min(wanted, len(ready)) and not ready[-1 - count].atomic:
@@ -88,7 +91,7 @@ class StallPins:
                 self._pins.setdefault(stream, {})[step] = length
 
     def steps_to_next(self, thread: GreenThread | None) -> int:
-        """Returns how many preemption points `thread` passes before the one at which it stalls."""
+        """Returns how many preemption points `thread` will pass before its next pinned stall."""
         pins = self._of(thread)
         return max(0, min(pins) - thread.cpu_steps - 1) if pins and thread is not None else _FAR
 

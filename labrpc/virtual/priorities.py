@@ -15,13 +15,13 @@ Deviations from the paper:
   k steps, each with d - 1 change points.
 - A thread gets the lowest priority when it yields, and when it uses up a quantum (1 ms of CPU time). Otherwise a
   busy-wait would starve the other threads.
-- A thread that a message or a timer makes ready waits until the running thread blocks, stalls or uses up its quantum.
-  Only a thread that the running thread itself makes ready can preempt it, at the next preemption point.
+- If a message or a timer wakes a thread, that thread waits until the running one blocks, stalls or uses up its quantum.
+  The running thread is preempted only by a thread that it has woken itself, at its next preemption point.
 - A lock goes to the thread that has waited longest, whatever its priority.
 
-So the bound holds for bugs of d ordered steps among the n threads that are active on one host within one stretch. It
-takes the arrival of messages as given, and needs a drawn stall as long as the bug requires. It does not hold across
-hosts, nor for a bug whose first and last steps lie in different stretches.
+So the bound holds only within one stretch of one host, and n counts the threads that are active in that stretch. It
+takes the arrival times of messages as given, and assumes that the drawn stall is long enough for the bug. It does not
+cover a bug that spans several hosts or several stretches.
 """
 
 from __future__ import annotations
@@ -61,7 +61,6 @@ class Priorities:
         thread.priority = 1 + self._priority.draw(_PRIORITIES)
 
     def demote(self, thread: GreenThread) -> None:
-        """Gives `thread` a lower priority than every other thread."""
         self._lowest -= 1
         thread.priority = self._lowest
 
@@ -75,7 +74,7 @@ class Priorities:
         return max(1, self._gaps.pop())
 
     def overtaken(self, thread: GreenThread, ready: Sequence[GreenThread]) -> int:
-        """Returns how many threads at the end of `ready` are overtaken by `thread`, which is becoming ready."""
+        """Returns how many threads at the end of `ready` the newly ready `thread` overtakes."""
         count = 0
         for other in reversed(ready):
             if other.priority >= thread.priority or other.atomic:

@@ -58,7 +58,6 @@ _COMPARED_EFFECTS = (
     frames.ControlResult,
     frames.Packet,
 )
-"""The effects that are compared."""
 
 
 _MOST_SAVED = 1024
@@ -75,8 +74,6 @@ class _Record(msgspec.Struct, array_like=True, tag=True, gc=False):
 
 
 class Born(_Record):
-    """Records that an incarnation was created."""
-
     settings: frames.HostSettings
 
 
@@ -104,8 +101,7 @@ class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
     """The header in the file's first line, which identifies the recorded host and its run.
 
     Attributes:
-        host: the host's name.
-        world: the options that, besides test and seed, determine the run.
+        world: the options that determine the run, apart from the test and the seed.
         python: the Python version, since versions count nested calls differently.
         project: the project under test, or None for a solution of the lab.
     """
@@ -121,8 +117,6 @@ class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
 
 
 class Inbox(NamedTuple):
-    """The contents of a recorded file."""
-
     head: InboxHead
     records: list[Born | Stepped | Ended]
 
@@ -187,7 +181,10 @@ def _read_records(path: Path, file: IO[bytes]) -> Iterator[Born | Stepped | Ende
 
 
 def size_of(saved: bytes) -> int:
-    """Returns the size of a save in bytes, given either its contents or the digest that replaced them."""
+    """Returns the original size of a save in bytes.
+
+    `saved` is the save's contents, or the digest that replaced them.
+    """
     return int(saved.split()[1]) if saved.startswith(_DIGEST) else len(saved)
 
 

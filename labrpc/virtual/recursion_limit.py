@@ -21,7 +21,7 @@ ALLOWANCE = 1000
 def allow(levels_above: int) -> int:
     """Sets the recursion limit for the threads of hosts, and returns the previous limit.
 
-    Code that runs `levels_above` calls above the caller may then nest `ALLOWANCE` calls.
+    The threads start `levels_above` stack frames deeper than the caller. From there they may nest `ALLOWANCE` calls.
     """
     before = sys.getrecursionlimit()
     sys.setrecursionlimit(recursion_depth() - 2 + levels_above + ALLOWANCE)  # without that call and this one
@@ -32,7 +32,7 @@ def allow(levels_above: int) -> int:
 def deeper(levels: int) -> Iterator[None]:
     """Raises the recursion limit by `levels` inside the `with` block.
 
-    Callers that add stack frames between a run and its hosts use this to compensate for them.
+    Use it in code that adds stack frames between a run and its hosts, so that the hosts keep their full allowance.
     """
     before = sys.getrecursionlimit()
     sys.setrecursionlimit(before + levels)

@@ -65,7 +65,7 @@ class Bounds:
 
 
 class BrokenClaim(Exception):
-    """A host sent something impossible, or too much. The message lacks a subject, as in "used a socket"."""
+    """A host sent something impossible, or too much. The message continues "it …", as in "used a socket"."""
 
 
 class RunBudget:
@@ -105,7 +105,7 @@ class RunBudget:
 
 
 class Claims:
-    """Records the requests that one incarnation receives, and checks its effects against them and the `bounds`.
+    """Checks the effects of one incarnation against the `bounds`, and against the requests that it has received.
 
     Args:
         output_limit: how many bytes the host may print and annotate.
@@ -117,7 +117,10 @@ class Claims:
         self._bounds = bounds
         self._output_limit = output_limit
         self._has_disk = False
-        """Whether the host's files survive a crash. A submission's never do, so changes need no further checks."""
+        """Whether the host has files that survive a crash.
+
+        A student's submission never has such files. So for a `DiskChange` effect, checking this flag is enough.
+        """
         self._begin(frozenset())
 
     def _begin(self, ends: frozenset[str]) -> None:

@@ -1,4 +1,4 @@
-"""Checks the invariants of Figure 2's variables where another thread could see them.
+"""Checks the invariants of the variables in Figure 2 of the Raft paper, whenever another thread could see their values.
 
     assignment --watched_names--> VariableWatch --at the end of the host's step--> Diagnosis of kind "breach"
 
@@ -31,7 +31,7 @@ T = TypeVar("T")
 
 _MISSING: Any = object()
 _PLAIN = frozenset({int, str, type(None), MemberDescriptorType, GetSetDescriptorType})
-"""The types of class attributes that can be read without running Python code, unlike a property."""
+"""The types of class attributes that are safe to read, because reading them runs no Python code. A property is not."""
 _CONSTRUCTORS = frozenset({"__init__", "__new__", "__post_init__", "__setstate__"})
 _PERSISTENT = frozenset({"current_term", "voted_for"})
 _COLLECTIONS: tuple[tuple[type, Any], ...] = ((list, list.__iter__), (tuple, tuple.__iter__), (dict, dict.values))
@@ -60,7 +60,7 @@ class _Vote(NamedTuple):
 
 
 class _Change(Struct):
-    """The net change that one thread has made to an attribute since other threads could last see it.
+    """How one thread has changed an attribute, from the last value that other threads could see to the current one.
 
     Attributes:
         locks: how many locks the thread held at the first assignment.
@@ -81,7 +81,7 @@ class _Suspicion(NamedTuple):
     report: frames.Diagnosis
     thread: GreenThread
     undone: _Vote | None
-    """The vote that was replaced without a lock. That is no breach if the thread goes on to change the term."""
+    """The earlier vote, if the thread replaced it without a lock. That is no breach if it then changes the term too."""
 
 
 class VariableWatch:
@@ -94,7 +94,7 @@ class VariableWatch:
         self._unseen: dict[GreenThread, dict[tuple[int, str], _Change]] = {}
         """Each thread's changes that have not been judged yet, by (the object's id, attribute)."""
         self._votes: dict[int, _Vote] = {}
-        """For each class, by id: the object whose `voted_for` changed last, and its term when that was judged."""
+        """Maps a class's id to the instance whose `voted_for` changed last, and to the term when that was judged."""
         self._reported: set[str] = set()
         self.suspicions: list[_Suspicion] = []
         """The possible breaches that `settle` has not yet reported or dismissed."""
@@ -197,7 +197,7 @@ class VariableWatch:
                 self._judge(thread, change)
 
     def _vote_in_term(self, voter: object) -> _Vote | None:
-        """Returns the last vote of `voter` that other threads could see, or None if its term has changed since."""
+        """Returns the record of `voter`'s last judged vote, or None if its term has changed since that vote."""
         last = self._votes.get(id(type(voter)))
         return last if last and last.voter is voter and last.term is not None and last.term == _term_of(voter) else None
 
@@ -220,7 +220,7 @@ class VariableWatch:
             self.suspicions.append(_Suspicion(report, thread, undone if term_may_follow else None))
 
     def _is_state(self, owner: object, variable: str) -> bool:
-        """Whether `owner` holds a server's own state, and is not a message, a copy or a leader's record of a peer."""
+        """Whether `owner` holds a server's own state. Messages, copies and a leader's records of its peers do not."""
         services = self._host.services
         if any(owner is service for service in services):
             return True
@@ -238,7 +238,7 @@ class VariableWatch:
         )
 
     def settle(self, effects: list[frames.Effect], began: int) -> None:
-        """Inserts a report for each confirmed breach into `effects`, the output of the step that started at `began`.
+        """Inserts a report into `effects` for each confirmed breach. `began` is when the step with these effects began.
 
         A report goes before the effects that followed its assignment, since one of them may end the run.
         """
@@ -278,7 +278,6 @@ def _has(owner: object, variable: str) -> bool:
 
 
 def _holds(owner: object, value: object) -> bool:
-    """Whether `value` is an attribute of `owner`."""
     return any(attribute is value for attribute in _values(owner))
 
 
@@ -318,7 +317,7 @@ def _is_number(value: Any) -> bool:
 
 
 def _is_vote(value: Any) -> bool:
-    """Whether `value` is valid for `voted_for`: a server's number or name, or a placeholder for no vote."""
+    """Whether `value` is valid for `voted_for`: a server's number or name, or a value such as None for "no vote"."""
     return value is None or _is_number(value) or _is_candidate(value)
 
 

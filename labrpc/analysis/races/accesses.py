@@ -160,7 +160,10 @@ def _container_hooks(memory: Memory) -> Hooks:
 
 
 def _iterate(memory: Memory, iterable: object, iterator: Iterator[Any], mode: int, site: Any) -> Iterator[Any]:
-    """Yields the items of `iterator`, and records a read of `iterable` in each epoch that the loop spans."""
+    """Yields the items of `iterator`, and records a read of `iterable`.
+
+    The read is recorded again whenever the loop's body has begun a new epoch, for example by releasing a lock.
+    """
     me = memory.running()
     epoch = me and me.epoch
     memory.use_all(iterable, mode, site)
@@ -172,7 +175,7 @@ def _iterate(memory: Memory, iterable: object, iterator: Iterator[Any], mode: in
 
 
 class _Items:
-    """A proxy for a container that records the write when a statement assigns or deletes an item."""
+    """Wraps the container in `c[key] = value` or `del c[key]`, to record the write."""
 
     __slots__ = ("_container", "_memory", "_site")
 

@@ -4,7 +4,7 @@ An epoch is the work of one thread between two releases (of a lock, for example)
 and a clock is a bit set of these numbers. Deviation: FastTrack's vector clocks have an entry for each thread, which
 would be too many here, because each RPC runs on a new thread.
 
-An epoch that ended more than `window` releases ago may count as known to all threads, so clocks have a bounded size.
+Clocks have a bounded size: once `window` further epochs have ended, an epoch may count as known to all threads.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Epoch:
 
 
 class Clock:
-    """A set of epochs: all with a position below `base`, and position `base + n` for each bit n set in `bits`."""
+    """A set of epochs. It contains all epochs below position `base`. Bit n of `bits` stands for epoch `base + n`."""
 
     __slots__ = ("base", "bits")
 

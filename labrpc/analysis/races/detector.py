@@ -1,4 +1,4 @@
-"""The race detector of one host, as its `labrpc.virtual.observer.Observer`."""
+"""The race detector of one host. It implements `labrpc.virtual.observer.Observer`."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class Detector:
         self._memory.clear()
         self._memory.assigned |= self._assigned
         self._test, self._answered = Clock(), 0
-        """The test's own clock, merged from the calls whose results it has received, and the number of those calls."""
+        """The test's own clock, and how many call results the test has received. Each result advances that clock."""
         self._returned: deque[Clock] = deque()
         """The clocks of calls that have returned, but whose results the test has not received yet."""
 

@@ -1,4 +1,4 @@
-"""Decides whether to report two unordered accesses as a race, and names their variable, locks and callers."""
+"""Decides whether two unordered accesses are reported as a race, and finds the names that the report shows."""
 
 from __future__ import annotations
 
@@ -40,7 +40,10 @@ class Findings:
         return found[1 : _MOST_CALLERS + 1]
 
     def add(self, place: Place, earlier: Record, wrote: bool, now: Record, writes: bool) -> None:
-        """Records a race between `earlier` and the running thread's access `now`, unless it is harmless or known."""
+        """Records a race between the access `earlier` and the running thread's access `now`.
+
+        Does nothing if the race is harmless or has been recorded before.
+        """
         if place.is_marked or (earlier[1][0] | now[1][0]) & MARKED or len(self._reported) >= _MOST_RACES:
             return
         if _is_polled_flag(place, earlier, wrote, now, writes):

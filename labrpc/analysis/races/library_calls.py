@@ -1,4 +1,4 @@
-"""Models how container methods, built-ins, the standard library and the lab read and write their arguments."""
+"""Models which arguments a call reads or writes, for container methods, built-ins, the standard library and the lab."""
 
 from __future__ import annotations
 
@@ -53,23 +53,24 @@ _EFFECTS = {
     "set": "builtins.setattr builtins.delattr",
 }
 _EFFECT_OF = {name: effect for effect, names in _EFFECTS.items() for name in names.split()}
-"""The effect of each `package.function`.
+"""How each `package.function` accesses its arguments.
 
-`change`, `copy`, `get` and `set` apply to the first argument, and the other effects to all arguments.
+The effects "change", "copy", "get" and "set" apply to the first argument. All other effects apply to every argument.
 """
 
 
 class LibraryCalls:
-    """Wraps a library function that is about to be called, so that its accesses are reported to `memory`."""
+    """Wraps calls to library functions, and reports to `memory` what each call reads and writes."""
 
     def __init__(self, memory: Memory, is_server_file: Callable[[str], bool]) -> None:
         self._memory, self._kinds, self._is_server_file = memory, memory.kinds, is_server_file
         self._effects: dict[tuple[str | None, str], str] = {}
 
     def callee(self, function: Any, owner_site: Any, site: Any) -> Any:
-        """Returns a wrapper of `function` that records its accesses, or `function` itself if none are known.
+        """Returns a wrapper that calls `function` and records its accesses. If none are known, returns `function`.
 
-        The sites differ only in their source text: `owner_site` has the method's object, `site` the first argument.
+        The two sites differ only in their source text. In `log.extend(new)`, `owner_site` has `log`, and `site` has
+        `new`.
         """
         cls = type(function)
         try:

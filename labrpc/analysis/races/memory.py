@@ -1,4 +1,4 @@
-"""Checks each read and write against earlier accesses. The only code under test that it runs is a key's `__hash__`."""
+"""Checks each read and write against earlier accesses. It runs no code under test, except to hash and look up a key."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ SOURCES   the containers that a view reads
 _PLAIN_KEYS = frozenset({int, str, bytes, bool, type(None)})
 _MOST_ITEMS = 4096
 _MOST_VISITS, _VISITS_A_VALUE = 1000, 4
-"""Limits the nested values that `read_deeply` visits, in one call and on average: each save encodes the whole log."""
+"""How many nested values `read_deeply` may visit in one call, and how many on average.
+
+Without a limit, each save would visit the whole log.
+"""
 
 
 class Memory:
@@ -53,7 +56,7 @@ class Memory:
         """See `Observer.list_accesses`."""
         self._in_class: dict[tuple[type, str], type | None] = {}
         self.assigned: set[str] = set()
-        """The names of attributes that may change after their object is shared. Only reads of these can race."""
+        """The names of attributes that may change after their object is shared. Reading any other attribute is safe."""
         self.clear()
 
     def clear(self) -> None:
@@ -148,7 +151,10 @@ class Memory:
             self.clocks.release(me, place.published)
 
     def _callers(self, place: Place, site: Any) -> Any:
-        """Returns the callers of an unlocked access, or None if a report is unlikely: walking the stack is slow."""
+        """Returns the callers of an unlocked access.
+
+        Collecting them is slow, so it returns None if a race is unlikely.
+        """
         if id(site) in self._unlocked_sites and not (place.guard and place.write):
             return None
         self._unlocked_sites.add(id(site))
@@ -201,7 +207,7 @@ class Memory:
         return contents
 
     def _publish(self, me: ThreadClock, contents: Contents, mode: int) -> None:
-        """Orders the accesses to a container that is marked `# race: ok`, as if the container were a queue."""
+        """Orders an access after all earlier writes to a container that is marked `# race: ok`, as a queue would."""
         contents.published = contents.published or Clock()
         me.learn(contents.published)
         if mode >= WRITE_ITEM:
@@ -234,7 +240,10 @@ class Memory:
         (self.write if mode >= WRITE_ITEM else self.read)(me, place, site)
 
     def use_all(self, value: object, mode: int, site: Any) -> None:
-        """Checks and records an access to a whole container, or to those that a view reads. Ignores other values."""
+        """Checks and records an access to all of `value`, if that is a container.
+
+        Reading a view, such as `d.items()`, counts as reading its containers. Any other value is ignored.
+        """
         kind = self.kinds[type(value)]
         if kind >= VIEW and (me := self.running()) is not None:
             if kind > VIEW:
@@ -244,11 +253,11 @@ class Memory:
                     self.use(me, container, mode, site)
 
     def behind(self, view: object) -> Sequence[object]:
-        """Returns the containers that a view or an iterator reads."""
+        """Returns the containers behind a view or an iterator: for `zip(a, b)`, these are `a` and `b`."""
         return cast(Sequence[object], self.shadows.by_id.get(id(view), {}).get(SOURCES, ()))
 
     def record_view(self, view: object, arguments: Iterable[object]) -> None:
-        """Records that `view` reads the containers among `arguments`, and those of any views among them."""
+        """Records which containers are behind `view`. If an argument is itself a view, its containers are used."""
         sources = [base for arg in arguments for base in ([arg] if self.kinds[type(arg)] > VIEW else self.behind(arg))]
         if sources and self.kinds[type(view)] == VIEW:
             self.shadows.of(view)[SOURCES] = sources

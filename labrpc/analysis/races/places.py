@@ -1,4 +1,4 @@
-"""Stores the earlier accesses to a variable or a container, which a later access may race with."""
+"""The access history of each variable and container. Each new access is checked against it for races."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ CONFLICTS = (
     {WRITE_ALL, READ_ALL, READ_SIZE},
     {WRITE_ALL, READ_ALL, READ_SIZE, READ_ITEM, RESIZE, WRITE_ITEM},
 )
-"""For each mode, the modes that conflict with it. Two accesses to one item are compared in that item's `Place`."""
+"""For each mode, the modes that conflict with it.
+
+Conflicts between two accesses to the same item are not listed here. The item has its own `Place`, which finds them.
+"""
 
 
 class Place:
@@ -35,21 +38,21 @@ class Place:
 
     write: Record | None = None
     guard: tuple[object, ...] = ()
-    """The locks of the latest access that held any."""
+    """The locks that are presumed to guard this place: those held at the latest access under a lock."""
     token: object = None
     """The `ThreadClock.token` of the last checked access. A further read with this token needs no check."""
     latest: Record | None = None
     """The latest read with `token`. It replaces earlier reads with that token, since it is ordered after them."""
     is_marked = False
-    """Whether the statement that initializes it is marked `# race: ok`, which allows all its races."""
+    """Whether the variable is initialized on a line marked `# race: ok`. If so, none of its races is reported."""
     flag = 0
-    """`SETS` or `CLEARS`, whichever the first racing write did. Only writes of that kind may race on a flag."""
+    """Whether the first racing write set (`SETS`) or cleared (`CLEARS`) this flag. Other racing writes must agree."""
     turns = 0
     """How often the flag has flipped. A stop flag such as `running` flips once; a role flips more often."""
     published: Clock | None = None
-    """The merged clocks of the threads that wrote it as a flag, or in a deliberate race."""
+    """The merged clocks of all threads that have set or cleared this flag, or written it under `# race: ok`."""
     inherited: Place | None = None
-    """The class attribute of the same name, which reads fall back to until the object has its own."""
+    """The place of the class attribute of the same name. Reads go there until the instance attribute is assigned."""
 
     def __init__(self, owner: str, name: str) -> None:
         self.owner, self.name = owner, name
@@ -58,7 +61,11 @@ class Place:
 
 
 class Contents(Place):
-    """The access history of a container. Its `token` is ordered after all earlier accesses, so it skips all checks."""
+    """The access history of a container.
+
+    Here `token` is set only if it is ordered after all earlier accesses. So even a write with that token needs no
+    check.
+    """
 
     def __init__(self) -> None:
         self.owner = self.name = ""
@@ -67,9 +74,9 @@ class Contents(Place):
 
 
 def pruned(records: dict[Epoch, Record], thread: ThreadClock) -> dict[Epoch, Record]:
-    """Returns the records that are not ordered before the next access of `thread`.
+    """Returns the records that can still race with `thread`: those that are not ordered before its next access.
 
-    If too many remain, it keeps only the oldest and the newest record of each site, up to a limit.
+    If too many remain, only the oldest and the newest record of each site are kept, up to a limit.
     """
     kept = [record for record in records.values() if not thread.knows(record[0])]
     if len(kept) > MOST_RECORDS // 2:

@@ -14,7 +14,7 @@ Function = tuple[str, str]
 
 
 def distinct(races: Iterable[Race]) -> list[Race]:
-    """Returns one race for each function that lacks a lock. Races in the functions that it calls are merged in."""
+    """Returns one race for each function that lacks a lock. That race also stands for the races in its callees."""
     races = list(races)
     racing = {(access.file, access.function) for race in races for access in _unguarded(race)}
     blamed_for: dict[Function, Function] = {}
@@ -44,7 +44,10 @@ def _outermost(access: Access, racing: set[Function]) -> Function:
 
 
 def _summary(races: list[Race], racing: set[Function]) -> Race:
-    """Picks one race to represent a group, preferably with a known lock and in the function that should take it."""
+    """Picks the race that represents a group.
+
+    It prefers a race whose missing lock is known, and then a race in the function that should take the lock.
+    """
     called = {race.first.function for race in races if _outermost(race.first, racing)[1] != race.first.function}
     best = min(races, key=lambda r: (not r.guard, r.first.function in called, not r.second.locks, r.first.line))
     return replace(best, others=tuple(sorted({race.variable for race in races} - {best.variable})))

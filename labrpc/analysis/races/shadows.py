@@ -62,17 +62,22 @@ class Kinds(dict[type, int]):
 
 
 def class_with(cls: type, name: str) -> type | None:
-    """Returns the first class in the MRO of `cls` that defines `name`, or None."""
     return next((base for base in cls.__mro__ if name in vars(base)), None)
 
 
 def is_computed(attribute: object) -> bool:
-    """Whether a class attribute is a descriptor such as a property. The accesses in its code are tracked instead."""
+    """Whether a class attribute is a descriptor, such as a property.
+
+    The detector does not track such an attribute. It tracks the accesses that the descriptor's code makes.
+    """
     return type(attribute) not in (MemberDescriptorType, FunctionType) and hasattr(type(attribute), "__get__")
 
 
 class Shadows:
-    """The shadows of all tracked objects. A shadow is a dict, keyed by attribute names and by the caller's own keys."""
+    """The shadows of all tracked objects.
+
+    A shadow is a dict; its keys are attribute names and constants of `memory`.
+    """
 
     def __init__(self) -> None:
         self.by_id: dict[int, dict[Any, Any]] = {}

@@ -1,4 +1,4 @@
-"""Records what the code under test does when a run is repeated: changes of its fields, and the lines behind each event.
+"""Records what the code under test does in a repeated run: how its fields change, and which lines cause each event.
 
     labrpc.hosts.code.recorded_lines --calls--> host.py --> fields.py --> Recording --> reports and pages
 

@@ -3,8 +3,10 @@
     Raft --.log--> Log --.entries--> list --[3]--> Entry --.term--> 2
     a part         a part            the field Log.entries, and its item [3].term
 
-A part is an object of the code under test whose method a thread started in, or that was built while the server started,
-or that is an attribute of another part. A field is an attribute of a part. Locals and globals are not tracked.
+A part is an object of the code under test that holds a server's state. An object is a part if a thread started in one
+of its methods, if it was built while the server started, or if it is an attribute of another part.
+
+A field is an attribute of a part. Locals and globals are not tracked.
 """
 
 from __future__ import annotations
@@ -24,7 +26,10 @@ _GONE: Any = object()
 
 
 class _Shadow:
-    """A copy of an object's contents as they were last seen, for one place where the state refers to the object."""
+    """A copy of an object's contents as they were last seen.
+
+    An object that occurs twice in the state has two shadows.
+    """
 
     __slots__ = ("below", "contents", "key", "kind", "name", "parent", "value")
 
@@ -64,7 +69,11 @@ class Fields:
         return bool(shadows)
 
     def adopt(self, value: object) -> None:
-        """Tracks `value` as a part. It replaces an earlier part of the same class, unless another part owns that."""
+        """Tracks `value` as a part.
+
+        If a part of the same class exists already, `value` replaces it. But if that part is an attribute of another
+        part, it stays, and `value` is ignored.
+        """
         if id(value) in self._shadows or self._values.kind(value) != OBJECT:
             return
         earlier = self._parts.get(type(value).__name__)
@@ -97,7 +106,11 @@ class Fields:
         return [] if before is not _GONE and text == self._values.text(before, 100) else [f" = {text}"]
 
     def _follow(self, parent: _Shadow, key: Any, value: Any) -> list[str] | None:
-        """Tracks the new value at `key`. Returns the changed items if the old value had the same type, else None."""
+        """Starts to track `value`, which has just been stored at `key` of `parent`.
+
+        If it replaces a tracked value of the same type, returns the items in which the two differ. Otherwise returns
+        None.
+        """
         known = parent.below.get(key)
         if known is not None and type(known.value) is type(value) and not self._part_of(value):
             return self._replace(known, value)
@@ -183,7 +196,10 @@ def _ancestors(shadow: _Shadow | None) -> list[_Shadow]:
 
 
 def _differences(old: Any, new: Any) -> Iterable[tuple[Any, Any, Any]]:
-    """Returns (key, old value, new value) for each key whose object has changed. The loops run in C."""
+    """Returns (key, old value, new value) for each key that now refers to another object.
+
+    It uses `map` and `compress` for speed, since their loops run in C.
+    """
     if type(new) is list:
         keys = [*compress(count(), map(is_not, old, new)), *range(min(len(old), len(new)), max(len(old), len(new)))]
         return [(n, old[n] if n < len(old) else _GONE, new[n] if n < len(new) else _GONE) for n in keys]

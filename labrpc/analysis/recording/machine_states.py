@@ -23,7 +23,10 @@ __all__ = ["MachineState", "MachineStates", "MachineTap"]
 
 _METHODS = "do_op", "snapshot", "restore"
 _WORK_PER_COMMAND = 128
-"""A state with more mutable objects than this is copied only at every 2nd, 4th, 8th, … log index, to bound the cost."""
+"""How many mutable objects may be copied per command, on average.
+
+A larger state is copied only at every 2nd, 4th, 8th, … log index.
+"""
 
 
 class MachineState(NamedTuple):
@@ -43,7 +46,7 @@ class MachineStates:
         self.snapshots: dict[tuple[str, bytes], list[MachineState]] = {}
         """The states from which each snapshot was taken, by (group, snapshot)."""
         self.restores: list[tuple[MachineState, MachineState]] = []
-        """Pairs of the state when a snapshot was taken and the state after it was restored."""
+        """For each restore: (the state when the snapshot was taken, the state after the restore)."""
         self.replicas: dict[tuple[str, int, int], list[MachineState]] = {}
         """Each replica's state after a request, by (group, log index, the request's position within the command)."""
         self.held: dict[tuple[str, bytes], int] = {}
@@ -69,9 +72,12 @@ class MachineTap:
         self._host, self._states, self._copier, self._origin, self._is_over = host, states, copier, origin, is_over
         self._group = group_of(host.name)
         self._inside: dict[object, str] = {}
-        """The outermost wrapped method that each thread is in. A state machine may contain another one."""
+        """For each thread, the outermost wrapped method that it is in. Calls nest if state machines are nested."""
         self._requests: dict[int, tuple[object, int, int]] = {}
-        """(object, log index, position) for each object in an applied command, by `id`. The index is 0 if ambiguous."""
+        """Maps the `id` of each object in an applied command to (object, log index, position in the command).
+
+        The index is 0 if the same object was applied more than once.
+        """
         self._offered: list[tuple[int, bytes]] = []
         """The snapshots that were put into `apply_ch`, with their indices."""
         self._index, self._stride, self._has_machines = 0, 1, False
@@ -94,7 +100,11 @@ class MachineTap:
             self._states.written[change.field] = change.origin
 
     def on_apply(self, message: object) -> None:
-        """Records the log index of each object in an applied command that may be a request, or that of a snapshot."""
+        """Records the log index that an apply message carries.
+
+        For a command, the index is stored for each object inside it, since any of them may be the request that `do_op`
+        gets. For a snapshot, the index is stored with the snapshot.
+        """
         if not self._has_machines or self._copier.values.kind(message) != OBJECT:
             return
         fields = self._copier.values.contents(message)

@@ -14,7 +14,8 @@ class Origin(Struct, array_like=True, gc=False):
 
     Attributes:
         stack: the sites of its calls, the innermost first.
-        trail, step: the index of its incarnation in `Recorder.trails`, and the length of that trail at the time.
+        trail: the index of the incarnation's trail in `Recorder.trails`.
+        step: the length of that trail at the time.
     """
 
     at: int
@@ -41,7 +42,6 @@ class Change(Struct, array_like=True, gc=False):
 
     @property
     def text(self) -> str:
-        """The change as text, such as `voted_for = 2`."""
         name = self.field.rpartition(".")[2]
         return self.items or (f"{name} is gone" if self.value is None else f"{name} = {self.value}")
 
@@ -51,9 +51,9 @@ class Recording(Struct):
 
     Attributes:
         changes: the changes of all fields, in order for each host.
-        origins: for each event number in the journal, where its message or value was created, or its save was called.
+        origins: by event number in the journal, the code that created the event's message or value, or called its save.
         sources: the text of each file under test, by its short path.
-        begin: the time at which recording starts. Older fields start with the value that they had at that time.
+        begin: when the recording starts. A field that exists by then is first recorded with its value at that time.
     """
 
     changes: list[Change] = []

@@ -59,7 +59,10 @@ class SavedStates:
         """For each host, the latest start of a throwaway server from that host's disk."""
 
     def record_start(self, host: str, data: bytes, fields: State, changed: dict[str, Origin], event: int) -> None:
-        """Records a restart from `data`, paired with the latest save of that data. Does nothing if none is known."""
+        """Records that `host` has restarted from `data`, and pairs the restart with the latest save of that data.
+
+        Does nothing if no such save was recorded.
+        """
         saved = next((save for save in reversed(self.saves[host]) if save.data == data), None)
         if saved is None or host not in self.reads:
             return

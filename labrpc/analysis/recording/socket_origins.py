@@ -1,4 +1,4 @@
-"""Finds the line that wrote the bytes that a host reads from a TCP connection."""
+"""Traces bytes that a host reads from a TCP connection back to the line that wrote them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ __all__ = ["SocketOrigins"]
 
 
 class SocketOrigins:
-    """Matches the socket reads of one run to their writes. It must see all of both, even before recording begins."""
+    """Matches the socket reads of one run to their writes.
+
+    It must see every read and every write, even those before the recording begins.
+    """
 
     def __init__(self) -> None:
         self._clients: dict[str, str] = {}

@@ -33,9 +33,9 @@ class Instance:
 
 
 class _NotCompared:
-    """A placeholder that equals everything, for values that cannot be compared.
+    """A placeholder that equals everything. It stands for a value that cannot be compared.
 
-    For example, a throwaway server holds a service's commands without having their classes.
+    An example is a service's command in Raft's log: the judge's throwaway server does not have the command's class.
     """
 
     def __eq__(self, other: object) -> bool:
@@ -52,7 +52,10 @@ _NOT_COMPARED = _NotCompared()
 
 
 def is_a(value: object, *names: str) -> bool:
-    """Whether `value` is an instance of a class in `names`. Names are compared since each host has its own classes."""
+    """Whether `value` is an instance of a class whose name is in `names`.
+
+    `isinstance` would not work, because each host has its own copy of each class.
+    """
     return any(cls.__name__ in names for cls in type(value).__mro__)
 
 

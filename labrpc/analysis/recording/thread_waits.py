@@ -20,7 +20,7 @@ class Wait(NamedTuple):
     """The state of a thread or a task at the end of the recording.
 
     Attributes:
-        origin: its stack, and when it last ran. For a task, that is when its event loop last ran.
+        origin: the stack, and the time when the thread last ran. For a task, it is the time when its loop last ran.
         state: a description, such as "waits for an Event".
         holder: the thread that holds the lock for which this one waits.
         has_ended: whether the thread has ended. If so, `origin` has the stack of its first wait.
@@ -43,9 +43,9 @@ class ThreadWaits:
         self._ended: list[Wait] = []
         self.peers: dict[int, str] = {}
         self.founders: set[int] = set()
-        """The threads that the constructor started and that have not waited yet.
+        """The threads that the server's constructor has started, each until its first wait.
 
-        Only such threads' exits are recorded.
+        The end of a thread is recorded only if the constructor started it.
         """
 
     def on_pause(self, thread: GreenThread) -> None:

@@ -17,8 +17,8 @@ Differences from Linux, besides those in the manual:
 - `getservbyport`, `sethostname`, `CMSG_LEN`, `EPOLLRDHUP` and the like are missing.
 - The only known service names are `domain`, `http` and `https`.
 - An `epoll` stays open until `close`, and its own descriptor cannot be polled. `selectors` uses `poll` by default.
-- Other hosts can reach a socket that is bound to a loopback address, even through its host's name.
-- `accept` reports a different peer port if an open connection, such as one from before a restart, uses the real one.
+- Other hosts can reach a socket that is bound to a loopback address, even by using the name of the socket's host.
+- If an open connection (one from before a restart, say) has the same peer address, `accept` reports another peer port.
 - A backlog has no limit, and a pipe holds 64 KiB. Integers are not checked against the ranges of C.
 - `MSG_PEEK` with `MSG_WAITALL` returns what has arrived.
 - Without a connection, `shutdown` fails with no effect. After a reset or a refusal, `bind` and `listen` may differ.

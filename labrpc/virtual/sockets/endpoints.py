@@ -1,4 +1,4 @@
-"""The state of a socket: one end of a byte stream, a port that listens, or a port for datagrams."""
+"""The states that a socket can be in: unconnected, one end of a byte stream, listening, or a port for datagrams."""
 
 from __future__ import annotations
 
@@ -134,7 +134,6 @@ class Channel(Endpoint):
         return count
 
     def receive(self, kind: str, number: int, data: bytes) -> None:
-        """Handles a packet from the other end."""
         if self.is_closed and kind in ("accept", "data"):
             self.send("reset", 0, b"")
         elif kind == "data" and self.has_all and self.has_sent_all and not self.is_reset:
@@ -181,7 +180,8 @@ class ListeningPort(Endpoint):
     def add(self, channel: Channel, address: Address) -> None:
         """Adds a new connection to the backlog.
 
-        All hosts share `localhost`, so an open connection may have the same peer address. Then the port is changed.
+        All hosts share `localhost`, so an open connection may already have the same peer address. In that case the new
+        connection gets another peer port.
         """
         spare = 32_768
         while (other := self._by_peer.get(channel.peer)) is not None and not other.is_closed:

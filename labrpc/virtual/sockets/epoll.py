@@ -121,5 +121,4 @@ class epoll:
 
 
 def epoll_namespace() -> dict[str, Any]:
-    """Returns the `epoll` class and its constants, by name."""
     return {"epoll": epoll, **{name: value for name, value in globals().items() if name.startswith("EPOLL")}}

@@ -120,7 +120,7 @@ class StreamSocket(OpenSocket):
 
     type = real.SOCK_STREAM
     _is_connecting = False
-    """Whether a connection attempt has begun whose outcome no call of `connect` has reported yet."""
+    """Whether a connection attempt has begun, and `connect` has not yet reported its outcome."""
     _port = 0
     """The port that `connect` has reserved."""
 

@@ -1,4 +1,7 @@
-"""`sys.set_asyncgen_hooks` for simulated threads. Python keeps hooks for each real thread, which all hosts share."""
+"""`sys.set_asyncgen_hooks` for green threads.
+
+Python keeps one set of hooks for each real thread. All hosts run on the same real thread, so they would share it.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +19,12 @@ _Hooks = namedtuple("_Hooks", "firstiter finalizer", defaults=(None, None))
 
 
 class GeneratorHooks:
-    """Forwards Python's asyncgen hook calls to the hooks of the green thread that first iterated the generator."""
+    """Keeps asyncgen hooks for each green thread. A generator gets the hooks of the thread that first iterates it."""
 
     def __init__(self, host: Any) -> None:
         self._host = host
         self._finalizers: dict[int, Any] = {}
-        """Each generator's finalizer, by the generator's `id`. A weak reference would be dead when it is needed."""
+        """Each generator's finalizer, by the generator's `id`. Weak references are cleared before finalizers run."""
 
     def get(self) -> _Hooks:
         thread = self._host.current

@@ -26,7 +26,7 @@ def namespace() -> dict[str, Any]:
 
 
 class _StandsFor(type):
-    """A metaclass that makes `isinstance` and `issubclass` also accept the real class that a class replaces."""
+    """A metaclass for our `date` and `datetime`. It makes `isinstance` and `issubclass` accept the real classes too."""
 
     def __instancecheck__(cls, instance: object) -> bool:
         return isinstance(instance, cls.__dict__.get("_stands_for", ())) or super().__instancecheck__(instance)

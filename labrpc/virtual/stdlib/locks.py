@@ -26,7 +26,7 @@ __all__ = ["Condition", "Lock", "RLock"]
 T = TypeVar("T")
 
 _OUTSIDE = GreenThread(0, "outside the host's threads")
-"""The placeholder owner of locks taken outside the host's threads, as by a `__del__` during garbage collection."""
+"""Owns the locks that are taken outside the host's threads, for example by a `__del__` during garbage collection."""
 
 
 class _OwnedLock(NumberedObject):
@@ -43,7 +43,8 @@ class _OwnedLock(NumberedObject):
         self.taken_at: tuple[CodeType, int] | None = None
         """The code object and the instruction offset of the last call of `acquire`.
 
-        Reports use it to name a function that forgot to release the lock. `with` cannot forget, so it clears this.
+        Reports use it to name a function that forgot to release the lock. It is None after `with lock:`, which always
+        releases.
         """
         self._waiters: deque[GreenThread] | None = None
         self._observer = self._lab_host.observer
@@ -132,14 +133,14 @@ class _OwnedLock(NumberedObject):
         return self.owner is None
 
     def _refuse_release(self, text: str) -> BaseException:
-        """Returns the exception for releasing a lock that is not held: `HostEnded` if the host has ended."""
+        """Returns the error for an invalid release: `RuntimeError`, or `HostEnded` if the host has ended."""
         return HostEnded() if self._lab_host.ended else RuntimeError(text)
 
 
 class Lock(_OwnedLock):
-    """A lock that is held or free. Any thread may release it.
+    """A non-reentrant lock. Any thread may release it.
 
-    Code in which one thread acquires a lock and another releases it uses the lock as a signal between threads.
+    If one thread acquires the lock and another releases it, the lock counts as a signal; see `is_signal`.
     """
 
     __slots__ = ("is_signal",)
@@ -151,7 +152,7 @@ class Lock(_OwnedLock):
         """Whether a thread has ever released the lock without holding it. If so, deadlock checks ignore its owner."""
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-        """Takes the lock. Returns False if it is not free at once (`blocking` false) or within `timeout` seconds."""
+        """Takes the lock, waiting for up to `timeout` seconds if `blocking`. Returns whether it got the lock."""
         self._may_stall()
         if not self._acquire(blocking, timeout):
             return False
@@ -217,7 +218,7 @@ class RLock(_OwnedLock):
         self._count = 0
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-        """Takes the lock once more. Returns False if that is not possible at once or within `timeout` seconds."""
+        """Like `Lock.acquire`, but succeeds at once if the running thread holds the lock already."""
         self._may_stall()
         if not self._acquire_again(blocking, timeout):
             return False

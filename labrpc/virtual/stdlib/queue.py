@@ -96,7 +96,10 @@ class Queue(HostObject):
         return deadline_after(self._lab_host, timeout)
 
     def _lab_wait(self, condition: Condition, block: bool, deadline: int | None) -> bool:
-        """Waits for a notification or the deadline, and returns True. Returns False at once if it may not wait."""
+        """Waits for a notification or for `deadline`, and returns True.
+
+        Returns False without waiting if `block` is false or the deadline has passed.
+        """
         if not block or (deadline is not None and self._lab_host.clock() >= deadline):
             return False
         condition._wait_until(deadline)
@@ -138,7 +141,6 @@ class Queue(HostObject):
                 self.all_tasks_done.notify_all()
 
     def join(self) -> None:
-        """Waits until `task_done` has been called for every item."""
         with self.all_tasks_done:
             while self.unfinished_tasks:
                 self.all_tasks_done.wait()
@@ -195,8 +197,6 @@ class PriorityQueue(Queue):
 
 
 class SimpleQueue(HostObject):
-    """A FIFO queue without a bound."""
-
     __module__ = "queue"
 
     __class_getitem__: Any = classmethod(GenericAlias)

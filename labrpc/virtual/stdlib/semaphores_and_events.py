@@ -25,7 +25,7 @@ class Semaphore(NumberedObject):
         self._lab_waiters: deque[Waiter] = deque()
 
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
-        """Takes a permit. Returns False if there is none at once (`blocking` false) or within `timeout` seconds."""
+        """Takes a permit, waiting for up to `timeout` seconds if `blocking`. Returns whether it got one."""
         if not blocking and timeout is not None:
             raise ValueError("can't specify timeout for non-blocking acquire")
         if not self._value and (not blocking or not self._lab_wait(timeout)):
@@ -90,8 +90,6 @@ class BoundedSemaphore(Semaphore):
 
 
 class Event(NumberedObject):
-    """A flag that threads can wait for."""
-
     __module__ = "threading"
 
     def __init__(self) -> None:

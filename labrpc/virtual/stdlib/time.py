@@ -21,7 +21,7 @@ EPOCH_NS = 1_700_000_000 * 1_000_000_000
 """The value of `time.time_ns()` when a run begins: 2023-11-14T22:13:20Z."""
 
 _YIELD_STEPS = 100
-"""The CPU time of `sleep(0)`, in preemption points. It is high, so that a loop of them is soon reported as a spin."""
+"""The CPU time of `sleep(0)`, in preemption points. It is high, so that a loop around it soon counts as a spin."""
 
 _CLOCKS = {name: getattr(real_time, name) for name in dir(real_time) if name.startswith("CLOCK_")}
 _WALL_CLOCKS = {_CLOCKS[name] for name in ("CLOCK_REALTIME", "CLOCK_TAI") if name in _CLOCKS}

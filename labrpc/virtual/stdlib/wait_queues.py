@@ -33,7 +33,7 @@ TIMER_SLACK_NS = 50_000
 """The shortest timed wait, which is Linux's default timer slack. It lets time advance in a loop of tiny sleeps."""
 
 _WELL_ABOVE_SLACK_S = 4 * TIMER_SLACK_NS / 1e9
-"""A wait longer than this exceeds the slack even on the fastest host clock, which runs at twice the speed."""
+"""A wait of this length needs no check against `TIMER_SLACK_NS`, even if the host's clock runs twice as fast."""
 
 POLL_STEPS = 5
 """The CPU time, in preemption points, of a wait with timeout 0.
@@ -45,8 +45,8 @@ Time must pass in a library loop that polls, although library code has no preemp
 class HostObject:
     """An object that belongs to the host on which it was made.
 
-    Server code subclasses threads, queues and events. Attributes that Python's own classes lack begin with `_lab_`, so
-    that a subclass may use names like `_host` or `_stopped` for itself.
+    Server code may subclass threads, queues and events. So our own attributes begin with `_lab_`, which leaves names
+    like `_host` or `_stopped` free for the subclass.
     """
 
     __slots__ = ("__weakref__", "_lab_host")
