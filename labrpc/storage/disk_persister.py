@@ -202,7 +202,7 @@ class DiskPersister(LatestContents):
                 raise self._error("the save did not become durable")
 
     def _error(self, what: str) -> OSError:
-        """Returns an OSError for the recorded failure. It is new each time, because many threads may raise one."""
+        """Returns a new OSError that describes the failed save. Many threads may raise one, so it is not shared."""
         cause = self._failure
         number = cause.errno if isinstance(cause, OSError) and cause.errno else errno.EIO
         text = f"{what} ({type(cause).__name__}: {cause}); close this DiskPersister and reopen the directory"

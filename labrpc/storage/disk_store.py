@@ -3,8 +3,9 @@
 The directory holds a `labrpc.storage.durable_log`. Each record of the log is a whole raft state, so only the last one
 counts.
 
-A commit with a snapshot writes snapshot-12 durably; then it appends the record that refers to it. The fsync of that
-record makes both durable together. Only then is the older snapshot removed.
+A commit with a snapshot first writes a snapshot file, such as snapshot-12, and makes it durable. Then it appends a
+record that refers to that file. The fsync of that record commits the state and the snapshot together. Only then
+is the older snapshot removed.
 """
 
 from __future__ import annotations
@@ -119,7 +120,10 @@ class DiskStore:
             self._log.close()
 
     def _begin(self) -> None:
-        """Marks the store as failed until the caller's operation succeeds. Raises OSError if it has failed already."""
+        """Begins an operation: marks the store as failed, so that it stays failed if the operation raises.
+
+        The caller clears the mark when it succeeds. Raises OSError if the store has failed or was closed before.
+        """
         if not self._is_healthy:
             raise OSError(errno.EIO, "the store failed or was closed; reopen the directory", self._files.path(""))
         self._is_healthy = False

@@ -176,7 +176,7 @@ class DurableLog:
 
     @property
     def newest_snapshot(self) -> int:
-        """The highest snapshot number among the current snapshot and the files that were found on opening."""
+        """The highest snapshot number. It covers the current snapshot and all snapshot files found on opening."""
         numbers = [int(match[1]) for name in self._names if (match := _SNAPSHOT.fullmatch(name))]
         return max([self.snapshot.number, *numbers])
 

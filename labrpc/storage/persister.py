@@ -124,7 +124,10 @@ class MemoryPersister(LatestContents):
         return len(self._pending)
 
     def survivors(self) -> list[Contents]:
-        """Returns all contents that a crash now could leave: the durable contents, then those of each pending save."""
+        """Returns every `Contents` that a crash at this moment could leave on the disk.
+
+        The durable contents come first, followed by the contents of each pending save.
+        """
         return [self.durable, *(contents for _, contents, _ in self._pending)]
 
     def begin(self, raft_state: bytes, snapshot: bytes | None) -> int:

@@ -25,7 +25,6 @@ class ThreadedSave:
             raise TimeoutError(f"the save did not complete within {timeout} s")
 
     def _wait(self, timeout: float | None) -> bool:
-        """Waits at most `timeout` seconds. Returns whether the save is durable."""
         return self._done.wait(timeout)
 
     def add_done_callback(self, callback: Callable[[Any], object]) -> None:

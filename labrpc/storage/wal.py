@@ -5,8 +5,8 @@
     record  magic 4 | kind 1 | zeros 3 | sequence 8 | payload length 8 | payload CRC 4 | head CRC 4 | payload
     payload snapshot number 8, length 8, CRC 4 | raft state              (integers little-endian; CRC is CRC-32)
 
-In the log of a `DiskPersister` each record holds the whole state, so `recover` reads the last good one. In a log whose
-records add to each other, `recover_all` reads all of them. The writer follows two rules:
+In the log of a `DiskPersister` each record holds the whole state, so `recover` reads the last good one. In other logs
+each record holds only a change, so `recover_all` reads all records. The writer follows two rules:
 
 1. No byte of a record is written before the previous record is durable.
 2. When a record is durable, a confirmation is written behind it. The next record overwrites the confirmation.
@@ -116,7 +116,7 @@ def state_record(
 
 
 def confirmation(stamp: bytes, offset: int, sequence: int) -> bytes:
-    """Returns the confirmation that state record `sequence`, which ends at `offset`, is durable.
+    """Returns the confirmation to write at `offset`, right behind state record `sequence`, once that record is durable.
 
     A confirmation is shorter than any state record, so the next record overwrites all of it.
     """

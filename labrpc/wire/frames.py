@@ -50,7 +50,7 @@ class _Frame(msgspec.Struct, array_like=True, tag=True, gc=False):
 
 
 class StalledLine(msgspec.Struct, array_like=True, frozen=True):
-    """A source line at which threads stall; see `labrpc.virtual.line_stalls`. `variant` varies the random stalls."""
+    """A source line at which threads stall; see `labrpc.virtual.line_stalls`. Each `variant` draws other stalls."""
 
     file: str
     line: int
@@ -84,7 +84,7 @@ class HostSettings(msgspec.Struct, array_like=True):
     program: str = ""
     """Unused. It holds this position because recorded inboxes have a value here."""
     stalls_at_variables: bool = False
-    """Whether threads also stall at shared closure and global variables. False only in inboxes recorded without it."""
+    """Whether threads also stall at shared closure and global variables. False only in recordings that predate it."""
     stalled_line: StalledLine | None = None
 
 
@@ -92,7 +92,7 @@ class HostSettings(msgspec.Struct, array_like=True):
 
 
 class Boot(_Frame):
-    """Starts `program`, a module with a function `boot(host)`. `ends` names the hosts that it may call, in order.
+    """Starts `program`, a module with a function `boot(host)`. `ends` lists the hosts that it may call, in order.
 
     `files` is the host's encoded `labrpc.storage.file_system.tree.Tree`, if its files survive crashes.
     """
@@ -114,7 +114,10 @@ class Request(_Frame):
 
 
 class Reply(_Frame):
-    """The outcome of an RPC that this host made. `payload` is None if it was lost. `error` says why it was refused."""
+    """The outcome of an RPC that this host made.
+
+    `payload` is None if the request or the reply was lost. If the RPC was refused, `error` says why.
+    """
 
     call: int
     payload: bytes | None
@@ -124,8 +127,8 @@ class Reply(_Frame):
 class Control(_Frame):
     """A call from the test to the program's method `name`. `payload` is the encoded tuple of arguments.
 
-    `answered` counts the earlier calls to this incarnation that have returned. They happen before this call, as far as
-    the race detector is concerned.
+    `answered` counts the test's earlier calls to this incarnation that have returned. The race detector treats those
+    calls as having happened before this one.
     """
 
     control: int
@@ -150,9 +153,9 @@ class Disturb(_Frame):
 
 
 class Dump(_Frame, omit_defaults=True):
-    """Asks the host to list its threads, with their stacks and what they wait for, in a `Diagnosis` of kind `threads`.
+    """Asks the host for a `Diagnosis` of kind `threads`, which shows each thread's stack and what it waits for.
 
-    `overdue` names the call from the test that has not returned, if that is the reason for asking.
+    If the test asks because one of its calls has not returned, `overdue` names that call.
     """
 
     overdue: str = ""
@@ -298,8 +301,6 @@ class Annotation(_Frame):
 
 
 class AnnotationEnd(_Frame):
-    """Annotation `number` ends now."""
-
     at: int
     number: int
 

@@ -1,4 +1,4 @@
-"""Takes apart the objects for which the codec has no format of its own, and puts them together again.
+"""Takes objects apart for encoding, and puts them together again. The codec uses this for types without a format.
 
     deque([1, 2], maxlen=5) --taken_apart--> ["collections:deque", [(), 5], None, [1, 2]] --put_together--> a copy
 
@@ -27,7 +27,7 @@ EVERYWHERE = frozenset(
 
 _HOST_BOUND_MODULES = frozenset({"threading", "_thread", "queue", "_queue", "concurrent", "labrpc"})
 _NEW = "+"
-"""A prefix of a class's name. It means that the object is created with `__new__`, without calling `__init__`."""
+"""A prefix for a class name. It tells the decoder to create the object with `__new__`, without calling `__init__`."""
 
 
 class CannotTravel(Exception):

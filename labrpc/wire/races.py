@@ -19,11 +19,13 @@ class Access(Struct, frozen=True, array_like=True):
     """One read or write of a variable.
 
     Attributes:
-        file: the short path of the source file, or "" if the lab read the variable on a thread without code under test.
+        file: the short path of the source file. It is "" if the lab read the variable, and the thread's stack had no
+            code under test.
         locks: the names of the locks that the thread held.
         callers: the call stack, innermost first. It may be unknown for the earlier access of a race.
         by_lab: whether the lab itself read the variable, in order to send the value that `function` had returned.
-        epoch: a number shared by all accesses that a thread makes between two releases, such as of a lock.
+        epoch: a number that changes whenever the thread releases something, such as a lock. Accesses of one thread
+            have the same epoch if there was no release between them.
     """
 
     file: str

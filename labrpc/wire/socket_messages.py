@@ -17,7 +17,6 @@ LONGEST = 1 << 28
 
 
 def frame(message: bytes) -> bytes:
-    """Returns `message` with its 4-byte length in front."""
     return len(message).to_bytes(_HEADER, "big") + message
 
 
@@ -84,7 +83,10 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
 
 
 def _check_deadline(deadline: float, within_s: float) -> float:
-    """Raises `BlockingIOError` if `deadline` has passed. Else returns it, or `within_s` from now if it is still inf."""
+    """Raises `BlockingIOError` if `deadline` has passed, and otherwise returns the deadline for the next check.
+
+    The first call passes infinity. That sets the deadline to `within_s` seconds from now.
+    """
     now = time.monotonic()
     if now > deadline:
         raise BlockingIOError(f"a message did not arrive completely within {within_s:g} s")
@@ -92,11 +94,7 @@ def _check_deadline(deadline: float, within_s: float) -> float:
 
 
 class Splitter:
-    """Cuts a stream of bytes, which arrives in pieces of any length, into messages.
-
-    Args:
-        most: the most bytes that a message may have.
-    """
+    """Cuts a stream of bytes, which arrives in pieces of any length, into messages of at most `most` bytes."""
 
     def __init__(self, most: int = LONGEST) -> None:
         self._most = most

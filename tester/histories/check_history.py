@@ -70,7 +70,7 @@ class _Evidence:
 
 
 def list_models(console: Console) -> None:
-    """Prints each model with an example: a legal sequence of operations, written as Jepsen's completions."""
+    """Prints each model's name and title, with a legal sequence of operations in Jepsen's notation as an example."""
     for name, known in KNOWN_MODELS.items():
         console.print(Text.assemble((f"{name:16}", "bold"), known.title), soft_wrap=True)
         example = NOTATIONS[name].example if name in NOTATIONS else "only in the lab's own format"

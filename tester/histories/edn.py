@@ -52,8 +52,6 @@ class Symbol:
 
 
 class Keyword(Symbol):
-    """An EDN keyword, written as `:name`."""
-
     def __repr__(self) -> str:
         return f":{self.name}"
 
@@ -100,14 +98,17 @@ def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True
     """Yields (number of the line on which the form ends, form).
 
     Args:
-        unwrap: whether to yield the items of an outermost vector or list, in its place.
+        unwrap: if True, a vector or list at the top level is not yielded as one form. Its items are yielded instead.
 
     Raises:
         EdnError: the text is not EDN. If something is never closed, the message names the line where it opens.
     """
     atoms: dict[str, Any] = {}
     outer: list[tuple[str, int, list[Any] | None]] = []
-    """The stack of open brackets and of tags that await their form, as (token, line, the enclosing `items`)."""
+    """A stack of the open brackets, and of the tags whose form has not been read yet.
+
+    Each entry is (token, line number, the `items` of the enclosing collection).
+    """
     items: list[Any] | None = None
     """The items of the innermost open collection. None at the top level, and right after a tag."""
     for number, tokens in _tokens(lines, first_line):

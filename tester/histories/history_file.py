@@ -106,7 +106,8 @@ def load_history(path: str | os.PathLike[str], *, model_name: str | None = None)
     """Reads a history file, and returns the model's name and the operations.
 
     Args:
-        model_name: the model of files that name none. Without it, their inputs and outputs are plain JSON values.
+        model_name: the model to use if the file names none. If neither names a model, the inputs and outputs are
+            returned as plain JSON values.
 
     Raises:
         UsageError: the file does not contain such a history. The message names the file and the line.
@@ -153,8 +154,8 @@ def lines_of(file: IO[bytes], *, strict: bool = True) -> Iterator[str]:
     """Yields the lines of a binary file as text, one at a time.
 
     Args:
-        strict: if False, bytes that are not UTF-8 are kept as surrogates, unless the file begins with one. Logs contain
-            such bytes in the error messages of other programs.
+        strict: if False, bytes that are not UTF-8 are kept as surrogates. Logs contain such bytes in the error
+            messages of other programs. The very first byte of the file must still be valid.
 
     Raises:
         UsageError: a line is not UTF-8, or too long for a history. The message begins with the line's number.

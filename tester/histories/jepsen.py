@@ -38,7 +38,8 @@ class JepsenOptions:
     Attributes:
         keys: whether values are [key value].
         by_time: whether the events are ordered by `:time`, instead of by `:index` or by line.
-        failed_cas_compared: whether a cas that fails without an `:error` found another value than it expected.
+        failed_cas_compared: whether a `:fail` of a cas without an `:error` means that the comparison failed. If not,
+            the cas is left out.
         skip_nil_reads: whether to ignore reads of nil, as Knossos does.
     """
 
@@ -55,8 +56,9 @@ class Understood:
     Attributes:
         time_unit: "ns", or "" if the times are floats or just the numbers of the events.
         notes: sentences about the assumptions that any verdict depends on.
-        unused: a sentence about omitted events that could make a legal history illegal; "" if there are none.
-        others: other options that fit the file. Each key completes the sentence "It is linearizable if …".
+        unused: a sentence that warns of events which were left out, but might make the history illegal if they were
+            used; "" if there are none.
+        others: alternative options that also fit the file. Each key completes the sentence "It is linearizable if …".
     """
 
     operations: list[Operation] = field(default_factory=list)
@@ -67,7 +69,7 @@ class Understood:
 
 
 class _Call(NamedTuple):
-    """A call and its completion, if it has one, with the numbers of these events."""
+    """A call, and its completion if it has one. `called` and `returned` are the positions of these two events."""
 
     asked: JepsenEvent
     called: int
@@ -135,9 +137,10 @@ def understand(events: Sequence[JepsenEvent], model_name: str, options: JepsenOp
 
 
 def _written(value: Any, result: Any) -> Any:
-    """Returns the value that was written, when the completion's `result` differs from the call's `value`.
+    """Returns the value that an operation wrote, given that its call has `value` but its completion has `result`.
 
-    An acknowledgement such as "OK" is ignored. Raises `ValueError` if the result contradicts the call.
+    That is `value`, unless the call has none. A `result` such as "OK" is only an acknowledgement. Raises `ValueError`
+    if `result` contradicts the call.
     """
     if value is None:
         return result
@@ -147,7 +150,10 @@ def _written(value: Any, result: Any) -> Any:
 
 
 def _drained(client: Any, values: Any) -> Iterator[tuple[str, Any]]:
-    """Returns (client, value) for each value of a drain. They count as concurrent dequeues, so each needs a client."""
+    """Returns (a new client name, value) for each value that a `:drain` took from a queue.
+
+    A drain counts as several concurrent dequeues. A client has one operation at a time, so each needs its own client.
+    """
     if not isinstance(values, (tuple, frozenset)):
         raise ValueError(f"found {text_of(values)}; it needs a collection")
     return ((f"{client}.{number}", value) for number, value in enumerate(values, 1))
@@ -261,7 +267,6 @@ def _keyed(asked: JepsenEvent, answer: JepsenEvent) -> tuple[Any, Any, Any]:
 
 
 def fitting_models(events: Iterable[JepsenEvent]) -> list[str]:
-    """Returns the names of the models that support every operation in `events`."""
     functions = {event.function for event in events if event.type == "invoke"}
     return [name for name, notation in NOTATIONS.items() if functions <= notation.ops.keys()]
 
@@ -275,7 +280,7 @@ def _unknown_operation(event: JepsenEvent, model_name: str, events: Iterable[Jep
 
 
 def refuse_list_append(events: Iterable[JepsenEvent]) -> None:
-    """Raises a `UsageError` that names the right tool if `events` are transactions that append to lists."""
+    """Raises a `UsageError` if `events` contain transactions that append to lists. The message points to Elle."""
     for event in events:
         steps = event.value if event.function == "txn" and type(event.value) is tuple else ()
         if steps and any(type(step) is tuple and step and str(step[0]) in (":append", "append") for step in steps):

@@ -114,7 +114,10 @@ def _as_edn(value: Any) -> Any:
 
 
 def log_events(lines: Iterable[str]) -> Iterator[JepsenEvent]:
-    """Yields the events of a history.txt or a log. Text after an event's value is its error, and need not be EDN."""
+    """Yields the events of a history.txt or a log.
+
+    Any text after an event's value becomes the event's `error`. That text need not be EDN.
+    """
     known: dict[str, tuple[Any, Any]] = {}
     has_events = False
     for number, line in enumerate(lines, 1):

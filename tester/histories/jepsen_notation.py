@@ -27,9 +27,9 @@ class Notation(NamedTuple):
         ops: maps each `:f` to the model's op.
         input_of: builds the model's input from (op, the call's value, key).
         output_of: builds the model's output from (op, the value of the `:ok` event).
-        refused: the output of a cas that found another value than it expected.
+        refused: the output of a cas whose comparison failed.
         example: sample operations, each as its `:f` and the value of its completion.
-        has_pairs: whether the values of calls are pairs even without a key, and so look like [key value].
+        has_pairs: whether a call's value is a pair even if it has no key. Such a value looks like [key value].
     """
 
     ops: Mapping[str, str]
@@ -45,7 +45,10 @@ def is_pair(value: Any) -> bool:
 
 
 def pair(value: Any, shape: str) -> tuple[Any, Any]:
-    """Returns `value` if it is a pair. Otherwise raises a `ValueError`, in which `shape` names the expected parts."""
+    """Returns `value` if it is a pair, and otherwise raises `ValueError`.
+
+    `shape` names the two parts for the error message, as in "key value".
+    """
     if not is_pair(value):
         raise ValueError(f"of {text_of(value)}; it needs [{shape}]")
     return value[0], value[1]

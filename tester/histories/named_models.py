@@ -105,7 +105,7 @@ class KnownModel:
         return self.input_type(op=op, **_checked(f"input of {op}", values, self.ops[op][0]))
 
     def output_of(self, input: Any, written: Any) -> Any:
-        """Converts a JSON object to the output for `input`. Raises the same errors as `input_of`."""
+        """Converts a JSON object to the output of the operation `input`. Raises `ValueError` like `input_of`."""
         if not isinstance(written, dict):
             shown = short_repr(written, _MOST_SHOWN)
             raise ValueError(f"output {shown} of {input.op} is not an object; without a result it is {{}}")
@@ -122,7 +122,10 @@ class KnownModel:
         return {"op": input.op, **_written(f"input of {input.op}", input, self.ops[input.op][0])}
 
     def write_output(self, input: Any, output: Any) -> dict[str, Any]:
-        """Converts the output for `input` to a JSON object. None means no result. Raises like `write_input`."""
+        """Converts the `output` of the operation `input` to a JSON object. Raises `ValueError` like `write_input`.
+
+        `output` may be None if the operation has no result.
+        """
         if output is None and all(name.endswith("?") for name in self.ops[input.op][1]):
             return {}
         if type(output) is not self.output_type:

@@ -1,8 +1,9 @@
-"""Checks a recorded history, and notes the assumptions that the verdict needs where the file is ambiguous.
+"""Checks a recorded history. Where the file is ambiguous, notes tell the user what the verdict assumes.
 
-No file states a register's initial value. Tests start at nil or at 0, so a history that is legal from either value is
-legal, with a note if only 0 works. Any other initial value could excuse a read of a value that nobody wrote, so it is
-only suggested in a note. So is any other interpretation of the file that would make an illegal history legal.
+No file states a register's initial value. Jepsen's tests start at nil or at 0, so a history is legal if it is legal
+from either value. If only 0 works, a note says so. Other initial values are never assumed, because they could excuse
+a read of a value that nobody wrote. If such a value would make an illegal history legal, a note suggests it. A note
+also suggests any other interpretation of the file that would make the history legal.
 """
 
 from __future__ import annotations
@@ -27,7 +28,10 @@ from tester.porcupine.time_limit import TimeLimit
 __all__ = ["CheckedHistory", "judge"]
 
 _HINTS_S = 2.0
-"""The time budget for all checks that only produce a note. They get twice the main check's time if that is more."""
+"""The least time for all extra checks together, which only produce notes.
+
+If the main check took more than half of this, they get twice its time instead.
+"""
 
 
 @dataclass(slots=True)
@@ -136,7 +140,10 @@ def _checked(history: History, model: Model, limit: TimeLimit) -> CheckedHistory
 
 
 def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) -> CheckedHistory:
-    """Retries a history that is illegal from nil with registers that start at 0. Returns the better of the verdicts."""
+    """Checks the history again with registers that start at 0, after it was found illegal with a start at nil.
+
+    Returns `from_nil` if no operation saw a 0, or if the history is still illegal and no more operations can be placed.
+    """
     if not any(0 in _compared(operation) for operation in from_nil.history.operations):
         return from_nil
     from_zero = _checked(from_nil.history, known.make(0), limit)
@@ -147,7 +154,7 @@ def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) ->
 
 
 def _placed(verdict: CheckedHistory) -> int:
-    """Counts the operations in each partition's longest order. A wrong initial value ends these orders early."""
+    """Adds up the lengths of each partition's longest order. A wrong initial value makes these orders short."""
     return sum(max(map(len, orders), default=0) for orders in verdict.check.info().partial_linearizations)
 
 

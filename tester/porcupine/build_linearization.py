@@ -41,7 +41,7 @@ class Placement:
         self._state = search.stepper.unboxed(search.stepper.initial)
 
     def walk(self, stages: int) -> list[int]:
-        """Returns the operations in order, up to stage `stages`. The one that returns at that stage may be missing."""
+        """Returns the linearization up to stage `stages`. The operation that returns at that stage may be missing."""
         search = self._search
         timeline = search.timeline
         visible = {index for _, index in self._steps}
@@ -78,13 +78,16 @@ class Placement:
         return True
 
     def _place_total(self) -> None:
-        """Places all open total operations. Called before a blind operation, which overwrites their effects."""
+        """Places all open operations that are `Traits.total`. A blind operation comes next, and hides their effects."""
         traits = self._search.traits
         for index in [index for index in self._open if traits[index].total or traits[index].blind]:
             self._place(index)
 
     def _settle(self, stage: int, candidates: list[int]) -> None:
-        """Places each of `candidates` that leaves the state unchanged, or changes it in a way that does not matter."""
+        """Places each of `candidates` that has no visible effect in the current state.
+
+        Either it leaves the state unchanged, or no later operation can tell the new state from the old one.
+        """
         search = self._search
         stepper, traits = search.stepper, search.traits
         for index in candidates:

@@ -1,4 +1,4 @@
-"""Checks a history by splitting it into partitions, each of which `partition_check` decides.
+"""Checks a history: splits it into partitions, and lets `partition_check` decide each one.
 
 The searches of all partitions take turns, so that an illegal partition is found soon, and the check can end.
 """
@@ -25,7 +25,7 @@ from tester.porcupine.validate_history import operations_of_events, validate_his
 __all__ = ["HistoryCheck", "check_events", "check_events_verbose", "check_operations", "check_operations_verbose"]
 
 _REST_BUDGET = 20_000
-"""The search budget, in configurations, for explaining an illegal partition and for each undecided partition."""
+"""How many configurations `HistoryCheck.info` may explore in each illegal or undecided partition, to find evidence."""
 
 _AnyModel: TypeAlias = Model | NondeterministicModel
 
@@ -157,7 +157,10 @@ class HistoryCheck:
         return CheckResult.UNKNOWN if undecided else CheckResult.OK
 
     def _turns(self) -> Iterator[PartitionCheck]:
-        """Advances the partitions in turn, shortest first, until all are decided. Yields each after its turn."""
+        """Lets the partitions' searches take turns, shortest partition first, until all are decided.
+
+        Yields each partition after its turn.
+        """
         parts = sorted(self._parts, key=lambda part: len(part.operations))
         for part in parts:
             part.begin()

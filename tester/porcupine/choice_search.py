@@ -1,10 +1,11 @@
-"""Searches for options that satisfy all choices, and whose edges still allow an order of a `TimedGraph`.
+"""Picks edges to add to a `TimedGraph`, so that all choices are satisfied and the graph still has an order.
 
 An *option* is a set of edges, and a *choice* needs at least one of its options. The method is conflict-driven clause
 learning. Each dead end yields a clause that rules out its cause, and the search jumps back to that cause. So the costs
 of independent choices add up instead of multiplying. The search is exact, and at worst exponential.
 
 Options are positive numbers. The *literal* `n` means that option `n` is taken, and `-n` that it is not. `KNOWN` is the
+option that is always taken. An option that is still unassigned at the end is not taken.
 """
 
 from __future__ import annotations
@@ -20,7 +21,10 @@ __all__ = ["ChoiceSearch"]
 
 
 class _Clause(NamedTuple):
-    """Requires one of `literals` to hold. The first two are watched. `blamed` has the nodes that imply the clause."""
+    """A clause: at least one of `literals` must hold. The first two are the watched literals.
+
+    `blamed` lists the graph's nodes that this requirement comes from. A refutation that uses the clause names them.
+    """
 
     literals: list[int]
     blamed: Collection[int] = ()
@@ -58,7 +62,10 @@ class ChoiceSearch:
         return option
 
     def add_choice(self, options: Sequence[int], blamed: Collection[int] = (), *, condition: int = KNOWN) -> None:
-        """Requires one of `options` if `condition` is taken. They are tried in order. A conflict blames `blamed`."""
+        """Requires that one of `options` is taken if the option `condition` is taken. The options are tried in order.
+
+        If this choice is part of a refutation, `refute` includes the nodes in `blamed` in its result.
+        """
         self._opened_by[condition].append(len(self._choices))
         for option in options:
             self._settled_by[option].append(len(self._choices))
@@ -74,7 +81,9 @@ class ChoiceSearch:
         return option in self._levels
 
     def refute(self) -> set[int] | None:
-        """Returns the nodes that rule out every solution, or None if there is a solution, which is then in the graph.
+        """Runs the search. Returns None if there is a solution, and leaves the solution's edges in the graph.
+
+        Otherwise returns the nodes that are to blame: together they rule out every solution.
 
         Raises:
             OutOfTime: see `check_time`.
@@ -139,9 +148,10 @@ class ChoiceSearch:
         return None
 
     def _visit_watchers(self, false: int) -> _Clause | None:
-        """Updates each clause that watches the literal `false`. Returns a violated clause, or None.
+        """Updates each clause that watches the literal `false`, which has just become false.
 
-        Each clause watches another literal instead. If it has only one possible literal left, that one is assigned.
+        Such a clause watches another literal instead. If the clause has only one possible literal left, that literal is
+        assigned. Returns a violated clause, or None.
         """
         holds, watchers = self._levels, self._watchers[false]
         for place in reversed(range(len(watchers))):
@@ -183,7 +193,8 @@ class ChoiceSearch:
     def _jump_back(self, level: int, involved: set[int]) -> None:
         """Undoes all but the first `level` guesses, and queues the choices that are open again.
 
-        Choices that were not involved in the conflict get the lowest priority, or each dead end would repeat them all.
+        Choices that were not involved in the conflict get the lowest priority. Otherwise the search would make all of
+        them again after each dead end.
         """
         self._propagated, mark = self._guesses[level]
         del self._guesses[level:]

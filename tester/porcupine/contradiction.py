@@ -8,7 +8,7 @@ Forgetting only allows more orders. So if the history stays illegal, the remaini
     with that answer kept, the shortest ends with                     w(2)
     with both kept, the shortest ends with                w(1)        and these three are illegal by themselves
 
-An answer is dropped only if the rest is proved illegal. If a check exceeds its budget, the result is larger than
+An answer is forgotten only if the rest is proved illegal. If a check exceeds its budget, the result is larger than
 necessary, but still right.
 """
 
@@ -27,7 +27,10 @@ from tester.porcupine.time_limit import OutOfTime, TimeLimit
 __all__ = ["Contradiction", "find_contradiction"]
 
 _FEW, _MOST = 3, 4
-"""A contradiction has at most `_FEW` answers, or `_MOST` if it then depends on no earlier answers."""
+"""A contradiction may list `_MOST` answers if they are illegal by themselves.
+
+If more would be needed, it lists only `_FEW`, and assumes that the earlier answers are right.
+"""
 
 _BUDGET, _BUDGET_FACTOR = 20_000, 10
 """Each check may explore `_BUDGET` configurations, plus `_BUDGET_FACTOR` per operation."""
@@ -90,9 +93,10 @@ class _Answers:
         return self.fewest((), count, legal)
 
     def fewest(self, places: Sequence[int], illegal: int, legal: int = -1) -> int:
-        """Returns the length of the shortest prefix of the answers that is illegal together with those at `places`.
+        """Returns the smallest n for which the first n answers, plus the answers at `places`, are illegal.
 
-        The length lies between `legal` and `illegal`. It is usually close to `illegal`, where checks are also cheapest.
+        The caller knows that n = `illegal` is enough and that n = `legal` is not. The search starts near `illegal`,
+        because the result is usually there, and checks are cheapest there.
         """
         stride = 1
         while illegal - legal > 1:

@@ -1,4 +1,8 @@
-"""The model of counters. A read outside the bounds that the adds allow is refuted at once, without a search."""
+"""The model of counters.
+
+The adds before and during a read give its result a lower and an upper bound. A read outside these bounds is refuted
+without a search.
+"""
 
 from __future__ import annotations
 
@@ -73,7 +77,10 @@ def _refute(operations: Sequence[Operation], initial: int) -> Decision | None:
 
 
 def _sums(amounts: Iterable[tuple[Time, int]], find: Callable[[list[Time], Time], int]) -> Callable[[Time], int]:
-    """Returns a function that sums the amounts before a time, or up to and including it if `find` is bisect_right."""
+    """Takes (time, amount) pairs, and returns a function that sums the amounts up to a given time.
+
+    An amount at exactly that time is included if `find` is `bisect_right`, and left out if it is `bisect_left`.
+    """
     ordered = sorted(amounts)
     times, sums = [time for time, _ in ordered], [0, *accumulate(amount for _, amount in ordered)]
     return lambda time: sums[find(times, time)]

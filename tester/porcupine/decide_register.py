@@ -99,8 +99,8 @@ class _Register:
     def _find_done_cas(self) -> set[int]:
         """Finds every cas that certainly took effect.
 
-        A cas with an unknown outcome took effect if only it can have written a value that was seen. Then it also saw
-        the value that it expected, so this may prove the same of another cas.
+        Suppose that somebody saw a value, and its only possible writer is a cas with an unknown outcome. Then that cas
+        took effect, so it saw its expected value. That value may in turn prove that another cas took effect.
         """
         operations = self.operations
         done = set()
@@ -134,7 +134,7 @@ class _Register:
         return operation.input.expected if index in self._done else self
 
     def _unwritten_value(self) -> _Conflict | None:
-        """Finds an operation that saw a value before any operation that may have written it was called."""
+        """Finds an operation that saw a value too early: it returned before any possible writer was called."""
         operations = self.operations
         earliest = {
             value: min(operations[index].call_time for index in sources) for value, sources in self._sources.items()
@@ -238,7 +238,7 @@ class _Register:
         self._outside.append((operation.call_time, end_of(operation), index))
 
     def _disorder(self) -> _Conflict | None:
-        """Finds an operation that returned before one at an earlier position in its chain was called."""
+        """Finds an operation that returned before an earlier member of its chain was called."""
         for chain in self.chains:
             members = chain.members
             members.sort()
@@ -255,7 +255,7 @@ class _Register:
         return None
 
     def _overlap(self) -> _Conflict | None:
-        """Finds two chains that must each come before the other, or an operation within a chain that it is not part of.
+        """Finds two chains that must each come before the other, or an operation trapped in another chain's span.
 
         A chain with first < last occupies the register at least for the span from `first` to `last`. These spans must
         not overlap, and every other operation needs an instant that is not strictly within one.

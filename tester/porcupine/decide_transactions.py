@@ -58,7 +58,7 @@ def _decide(operations: Sequence[Operation], late: float) -> list[int] | Anomaly
 def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float) -> Anomaly:
     """Returns a smaller anomaly from a prefix of the history, if there is one, and otherwise `anomaly`.
 
-    The search may blame late operations that the anomaly does not need. The shortest illegal prefix excludes them.
+    The search may blame more operations than necessary. Checking a shorter prefix gets rid of those near the end.
     """
     returns = {operations[index].return_time for index in anomaly.operations}
     found = _bisect(operations, late, (math.nextafter(end, math.inf) for end in returns if end is not None))
@@ -68,13 +68,19 @@ def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float) -
 
 
 def legal_beginning(operations: Sequence[Operation], late: float = 0) -> list[int]:
-    """Returns a serial order of the longest legal prefix of an illegal history, or a shorter one if time runs out."""
+    """Returns a serial order for the longest legal prefix of an illegal history.
+
+    If time runs out, the order may be for a shorter prefix.
+    """
     found = _bisect(operations, late, (txn.return_time for txn in operations if txn.return_time is not None))
     return next((result for result in reversed(found) if not isinstance(result, Anomaly)), [])
 
 
 def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Time]) -> list[list[int] | Anomaly]:
-    """Bisects for the first of `instants` before which the history is illegal. Returns the result of each check."""
+    """Searches for the first of `instants` at which the history so far is illegal, by bisection.
+
+    Returns what each check on the way found: a serial order, or an anomaly.
+    """
     results: list[list[int] | Anomaly] = []
 
     def is_illegal_before(instant: Time) -> bool:
@@ -93,9 +99,10 @@ def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Tim
 
 
 def _before(instant: Time, operation: Operation) -> Operation:
-    """Returns the operation as it was known just before `instant`, so without an answer that came later.
+    """Returns the operation as it was known just before `instant`. An answer that came later is removed.
 
-    If that answer shows that it wrote nothing, it becomes a commit without writes, which can only cause a CONFLICT.
+    If the removed answer shows that the operation wrote nothing, the operation becomes a commit without writes. Its
+    only role is then to explain another commit's CONFLICT.
     """
     if operation.return_time is None or operation.return_time < instant:
         return operation
@@ -106,11 +113,14 @@ def _before(instant: Time, operation: Operation) -> Operation:
 
 
 class _Place(NamedTuple):
-    """One possible position of a refused operation: before an expected version is written, or after it is replaced."""
+    """One possible position of a refused operation in the order.
+
+    The operation comes before one of its expected versions is written, or after that version is replaced.
+    """
 
     is_impossible: bool
     narrowing: Time
-    """How much this position narrows the interval of that write. At most 0 if it constrains nothing."""
+    """How much this position shortens the time in which the neighbouring write can happen. At most 0 if not at all."""
     edges: list[tuple[int, int]]
     needs: list[Version]
 
@@ -123,11 +133,14 @@ class _Choices:
         self._graph = TimedGraph([operation.call_time for operation in operations], list(known.returns))
         self._search = ChoiceSearch(self._graph)
         self._entries, self._exits = dict(known.writers), dict(known.writers)
-        """For each version that may be written, the nodes before and after its write. A known writer is both."""
+        """For each version that may be written, the nodes before and after the write.
+
+        If the version has a known writer, that writer's node is both the entry and the exit.
+        """
         self._written: dict[Version, int] = {}
-        """For each open version, the search's option which means that the version is written."""
+        """Maps each open version to the option that stands for "this version is written"."""
         self._effects: dict[int, int] = {}
-        """For each operation with an unknown outcome, the search's option which means that it takes effect."""
+        """Maps each operation with an unknown outcome to the option that stands for "this operation takes effect"."""
 
     def add_writers(self) -> Anomaly | None:
         """Adds the known edges, and the choice of a writer for each open version."""
@@ -159,7 +172,7 @@ class _Choices:
         yield from ((self._exits[version], reader) for reader in self._known.readers.get(version, ()))
 
     def _effect_of(self, index: int) -> int:
-        """Returns the option that an operation with an unknown outcome takes effect. The first call creates it."""
+        """Returns the option that stands for "operation `index` takes effect". The first call creates the option."""
         if index not in self._effects:
             if obstacles := self._known.obstacles(index):
                 self._effects[index] = self._search.add_option()
@@ -181,7 +194,7 @@ class _Choices:
                 yield index, self._entries[key, number + 1]
 
     def _option(self, edges: list[tuple[int, int]], needs: Iterable[Version]) -> int:
-        """Adds and returns an option with `edges` that can be taken only if all versions in `needs` are written."""
+        """Adds an option with `edges`, and returns it. Taking it requires that all versions in `needs` are written."""
         option = self._search.add_option(edges)
         for version in needs:
             if version in self._written:
@@ -222,7 +235,10 @@ class _Choices:
                 yield _Place(earliest[node] > end, latest[node] - end, [(node, index)], [(key, number + 1)])
 
     def settle(self) -> list[int] | Anomaly:
-        """Solves the choices, and returns an order or an anomaly. The order omits unneeded unanswered operations."""
+        """Solves the choices, and returns an order or an anomaly.
+
+        An operation that never returned is in the order only if the solution needs it to take effect.
+        """
         if (blamed := self._search.refute()) is not None:
             return self._anomaly(blamed)
         placed = {index for index, option in self._effects.items() if self._search.is_taken(option)}

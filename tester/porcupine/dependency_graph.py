@@ -24,7 +24,7 @@ from tester.porcupine.transaction_effects import claim_of
 __all__ = ["Anomaly", "DependencyGraph", "Version"]
 
 _MOST_STARTS = 64
-"""The search for the shortest cycle starts from at most this many operations, the earliest to return."""
+"""The search for the shortest cycle tries at most this many starting operations: those that return first."""
 
 Version = tuple[str, int]
 """A key, and one of its versions."""
@@ -58,7 +58,7 @@ class DependencyGraph:
         self.claims = [claim_of(operation.input, operation.output) for operation in operations]
         self.returns = [math.inf if txn.return_time is None else txn.return_time for txn in operations]
         self.witnesses: dict[int, int] = {}
-        """Maps an operation with an unknown outcome to an operation that saw its write, which proves its effect."""
+        """Maps an operation with an unknown outcome to a reader of its write. That read proves that it took effect."""
         self.writers: dict[Version, int] = {}
         self.candidates: dict[Version, list[int]] = defaultdict(list)
         """For each version, the operations with an unknown outcome that would write it."""
@@ -76,7 +76,10 @@ class DependencyGraph:
         return ((earlier, index) for index in self._earliest for earlier, _ in self.before[index])
 
     def obstacles(self, index: int) -> list[int]:
-        """Returns the operations that rule out `index`'s write: they wrote the same version, or read another value."""
+        """Returns the operations that prove that operation `index` did not take effect.
+
+        They either wrote the version that it would write, or read that version and found a different value.
+        """
         made = list(self.made_by(index))
         rivals = [self.writers[version] for version in made if version in self.writers]
         return rivals or [reader for version in made for reader in self._misreaders(index, version)]
@@ -117,7 +120,8 @@ class DependencyGraph:
     def _find_candidates(self) -> None:
         """Fills `candidates` with the operations whose outcome is unknown.
 
-        Among unanswered operations that no answer can distinguish, only the first is kept: it can replace the others.
+        Several operations that never returned may be interchangeable, because no answer can tell their effects apart.
+        Only the first to be called is kept, since it can take the place of the others.
         """
         unknown = [index for index, claim in enumerate(self.claims) if claim.may_be_refused]
         unknown = [index for index in unknown if min(self.claims[index].versions.values(), default=0) >= 0]
@@ -145,7 +149,6 @@ class DependencyGraph:
         return None
 
     def _misreaders(self, writer: int, version: Version) -> list[int]:
-        """Returns the readers of `version` that found a different value than `writer` wrote."""
         key, value = version[0], self.claims[writer].writes[version[0]]
         readers = self.readers.get(version, ())
         return [index for index in readers if self.claims[index].values.get(key, value) != value]

@@ -19,7 +19,7 @@ def moment(time: Time) -> str:
 
 
 class _Sentence(str):
-    """A string that records the operations it mentions. Concatenation with `+` preserves that record."""
+    """A string that remembers which operations it mentions. The result of `+` remembers those of both sides."""
 
     named: tuple[Operation, ...] = ()
 
@@ -53,7 +53,6 @@ def where(operation: Operation, describe: Callable[[Any, Any], str]) -> str:
 def refutation(
     operations: Sequence[Operation], culprit: int, why: str, describe: Callable[[Any, Any], str]
 ) -> Decision:
-    """Returns the decision that `operations` are illegal, because `culprit` cannot be placed for the reason `why`."""
     return Decision(
         False, lambda: Finding([], culprit, where(operations[culprit], describe) + f" cannot be placed: {why}")
     )

@@ -112,7 +112,6 @@ def short(value: Any) -> str:
 
 
 def partition_by_key(history: Sequence[Operation]) -> list[list[Operation]]:
-    """Splits a history into one history for each `key` of the operations' inputs."""
     parts: dict[Any, list[Operation]] = {}
     for operation in history:
         key = operation.input.key
@@ -135,7 +134,6 @@ def partition_events_by_key(events: Sequence[Event]) -> list[list[Event]]:
 
 
 def misfit(index: int, operation: Operation, wrong: str) -> HistoryError:
-    """Returns the error for an operation that does not fit the model. `wrong` is the reason."""
     return HistoryError(
         f"operation {index} of client {operation.client_id}, called at {operation.call_time}, "
         f"does not fit the model: {wrong}"

@@ -18,10 +18,11 @@ __all__ = ["with_late_puts"]
 
 
 def with_late_puts(history: Sequence[Operation], retried: Iterable[Operation] | None = None) -> list[Operation]:
-    """Returns `history` plus an operation that never returns for each put that may take effect after its return.
+    """Returns `history` with one more operation for each put that may take effect after its return.
 
-    A put is skipped if its key was known to have reached the expected version before the call, because the refusal then
-    shows that the key is past that version for good. It is also skipped if the history is too short to reach it.
+    The added operation is a copy of the put that never returns. A put needs no copy if, before its call, the key was
+    known to have reached the expected version: the refusal then shows that the key is past that version for good. A put
+    also needs no copy if the history has too few operations for the key to reach the expected version.
 
     Args:
         history: operations of `kv_model` or `transaction_model`.

@@ -18,9 +18,10 @@ class LinearizationInfo:
 
     Attributes:
         partitions: the histories that were checked one by one.
-        partial_linearizations: for each partition, orders of its operations as indices into it, the longest first. A
-            legal partition has one order, with all its operations except perhaps some that never returned. Any other
-            partition has the longest orders that were found: each operation that was ever placed is in one of them.
+        partial_linearizations: for each partition, a list of orders, the longest first. An order is a list of indices
+            into the partition. A legal partition has one order. It holds all operations, except perhaps some that never
+            returned. Any other partition has the longest orders that were found. If the search ever placed an
+            operation, one of these orders contains it.
         explanation: why the history is illegal, in one sentence; None if it is legal or undecided.
         culprit: (partition, operation) of the operation that cannot be placed; None if `explanation` is None.
     """

@@ -31,8 +31,8 @@ class RegisterForesight:
     If no later operation compares the state with a value, that value does not matter: all such values count as one
     state.
 
-    A step that replaces a value is hopeless if an operation that has not been called yet needs the value, and every
-    operation that could write it again has returned or taken effect.
+    A step that overwrites a value is hopeless if a future operation needs that value and nobody can write it again.
+    A future operation is one that has not been called yet. A writer is used up once it has returned or taken effect.
     """
 
     nowhere: Any = _NOWHERE
@@ -40,11 +40,11 @@ class RegisterForesight:
     def __init__(self, timeline: Timeline) -> None:
         self._rank, self._bit, self._call_stage = timeline.rank, timeline.bit, timeline.call_stage
         self._compared: dict[Any, int] = {}
-        """For each value, the last stage at which an operation returns that compares the state with the value."""
+        """For each value, the stage at which the last read of it, or the last cas that expects it, returns."""
         self._needed: dict[Any, int] = {}
-        """For each value, the last stage at which an operation is called that is possible only with that value."""
+        """For each value, the stage at which the last operation that certainly saw the value is called."""
         self._makers: dict[Any, list[int]] = {}
-        """For each value, the operations that can write it, from the last to return to the first."""
+        """For each value, the operations that can write it, sorted by return, the latest first."""
         for index, operation in enumerate(timeline.operations):
             input, output = operation.input, operation.output
             rank = timeline.rank[index]
@@ -114,8 +114,9 @@ class StringForesight:
 
     A string matters only if it is a prefix of the result of a later get. All other strings count as one state.
 
-    Only a put can shorten a string. So a step is hopeless if its result is not a prefix of what the next get to be
-    called returns. The exception is a put that can still take effect before that get returns, and writes such a prefix.
+    Only a put can shorten a string. Consider the next get that will be called. A step is hopeless if the string after
+    the step is not a prefix of that get's result, unless a put can still repair this. Such a put must write a prefix of
+    the result, and be able to take effect before the get returns.
     """
 
     def __init__(self, timeline: Timeline) -> None:
@@ -133,7 +134,7 @@ class StringForesight:
         self._texts = sorted(found)
         self._last = [found[text] for text in self._texts]
         self._last_of: dict[str, int] = {}
-        """Caches for each string the last stage at which a get returns a result with that prefix."""
+        """Caches, for each string, the last stage at which a get returns a result that starts with the string."""
         longest = max(map(len, self._texts), default=0)
         self.nowhere: Any = "\0" * (longest + 1)
 
@@ -180,4 +181,3 @@ class StringForesight:
 
 
 _CACHE_SIZE = 10_000
-"""The size limit of `StringForesight`'s cache of strings."""

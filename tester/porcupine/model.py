@@ -89,8 +89,9 @@ class Traits:
         blind: the operation is total, and its next state does not depend on the previous one. An example is a write.
         only_in: the only state in which the operation is possible. If there is no such state, leave the default.
         restless: the operation changes every state in which it is possible. An example is an append.
-        changes_in: the only state (or `Model.aspect`, if the model has one) in which the operation changes the state.
-            In all others it is impossible or, if it is total, has no effect.
+        changes_in: the only state that the operation can change, such as the value that a cas expects. In any other
+            state the operation is impossible or, if it is total, has no effect. If the model has a `Model.aspect`,
+            give the aspect of the state instead.
     """
 
     observer: bool = False
@@ -109,7 +110,10 @@ class Foresight(Protocol):
         """The placeholder that replaces every state for which `matters` is false."""
 
     def matters(self, stage: int, state: Any) -> bool:
-        """Whether some operation that has not returned before `stage` can distinguish `state` from `nowhere`."""
+        """Whether a remaining operation can tell `state` apart from `nowhere`.
+
+        The remaining operations are those that have not returned before `stage`.
+        """
 
     def hopeless(self, stage: int, state: Any, next_state: Any, used: int) -> bool:
         """Whether a step from `state` to `next_state` is a dead end.
@@ -136,7 +140,7 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """An exact verdict on one partition, which `Model.decide` reaches without the general search.
+    """An exact verdict on one partition. `Model.decide` returns it, so that the general search is not needed.
 
     Attributes:
         legal: whether the partition is linearizable.
@@ -153,7 +157,7 @@ class Contradiction:
 
     Attributes:
         partition: the index of their partition.
-        operations: their indices in that partition, in the order of their returns, or of their cycle if they form one.
+        operations: their indices in that partition, sorted by return. A cycle is listed in cycle order instead.
         proofs: for each operation, what its answer proves about some instant between its call and its return.
         earlier: how many of the earlier answers are assumed to be right; 0 if the contradiction needs none of them.
         title: the model's own name for the contradiction, which replaces the usual `headline`.

@@ -26,7 +26,7 @@ IMPOSSIBLE: Final = _Impossible()
 """The result of a step that the model does not allow."""
 
 _SAMPLE = 16
-"""The first steps, up to this number, run twice to detect models that are nondeterministic or mutate their state."""
+"""This many steps at the start are run twice, to detect a model that is nondeterministic or mutates its state."""
 _BOXES = 256
 """`Stepper.forget` drops boxes only if there are more than this."""
 
@@ -42,7 +42,7 @@ class Stepper:
     """Applies the operations of one partition to states of `model`. Operations are given by their index.
 
     Args:
-        boxed: whether states turned out not to be hashable.
+        boxed: forces boxing. Pass True when an earlier attempt met a state that is not hashable.
 
     Raises:
         ModelError: from each method, if the model raised an exception or did not return (bool, state). The message
@@ -114,7 +114,6 @@ class Stepper:
             )
 
     def same(self, left: Any, right: Any) -> bool:
-        """Whether two unboxed states are equal."""
         equal = self.model.equal
         return left is right or bool(left == right if equal is None else equal(left, right))
 

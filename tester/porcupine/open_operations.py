@@ -16,8 +16,14 @@ from tester.porcupine.operation_timeline import Timeline
 __all__ = ["BLIND", "CHANGING", "LOOKING", "PROBING", "WAITING", "OpenOperations"]
 
 WAITING, LOOKING, BLIND, CHANGING, PROBING = range(5)
-"""The kinds of operations. WAITING: an observer that is possible in only one state. LOOKING: any other observer. BLIND:
-a blind operation. CHANGING: it changes the state in only one aspect. PROBING: it has no useful traits."""
+"""The kinds of operations, by their `Traits`.
+
+WAITING    an observer that is possible in only one state
+LOOKING    any other observer
+BLIND      a blind operation
+CHANGING   an operation with `changes_in`: it can change only one state, or only states with one aspect
+PROBING    an operation without useful traits
+"""
 
 
 class OpenOperations:
@@ -58,13 +64,13 @@ class OpenOperations:
         self.restless = 0
         """Operations that always change the state."""
         self.idle: dict[Hashable, int] = {}
-        """Maps an aspect to the total operations that change the state only in that aspect."""
+        """Maps an aspect to the total operations whose `changes_in` is that aspect. Elsewhere they have no effect."""
         self.all_idle = 0
         """All operations in `idle`."""
         self.total = 0
         """Operations that are possible in every state."""
         self.effective: dict[Any, dict[int, int]] = {}
-        """The operations that may change the state, by aspect (or ANY_STATE) and then by number in `identical`."""
+        """The operations that may change the state. `effective[changes_in][number in identical]` is a mask of them."""
 
     def arrive(self, stage: int) -> None:
         """Opens the operations that were called since the previous stage."""

@@ -55,7 +55,8 @@ class Timeline:
     Args:
         operations: the operations of the partition.
         unneeded: indices of operations to leave out: they never returned, and no linearization needs them.
-        most_pending: if given, an operation that never returned is closed once this many more like it have been called.
+        most_pending: limits how many operations that never returned are open at once. When one more is called, the
+            oldest is treated as returning at that moment. None means no limit.
     """
 
     def __init__(

@@ -31,8 +31,11 @@ _FEW = 20
 _BUDGET_FACTOR, _BUDGET = 6, 50
 """The textbook search may take `_BUDGET_FACTOR` steps of the model per operation, plus `_BUDGET` steps."""
 _PREFIX_OPERATIONS, _PREFIX_BUDGET = 2_000, 5_000
-"""If an illegal partition has at most `_PREFIX_OPERATIONS` operations, `_PREFIX_BUDGET` steps are spent on finding, for
-each operation, the longest partial linearization that contains it."""
+"""Limits on the evidence for an illegal partition, which gives each operation the longest order that contains it.
+
+These orders are searched for only in a partition of at most `_PREFIX_OPERATIONS` operations, and for at most
+`_PREFIX_BUDGET` steps.
+"""
 _MOST_PENDING, _PATIENCE = 40, 50_000
 """The first search considers only the latest `_MOST_PENDING` operations that never returned. It gives up after
 `_PATIENCE` configurations without progress."""
@@ -192,7 +195,7 @@ class PartitionCheck:
         return found.distinct(), stuck, explain_stuck(stepper, stuck, order)
 
     def known_evidence(self) -> tuple[list[list[int]], int | None, str | None]:
-        """Like `prefixes`, for any partition, but uses only what is known, since there is no time left to search."""
+        """Like `prefixes`, but does not search. Call it when time has run out. It also accepts a legal partition."""
         finding = None if self.decision is None else self.decision.finding()
         if finding is not None:
             return [finding.order] if finding.order else [], finding.culprit, finding.explanation
@@ -207,7 +210,7 @@ class PartitionCheck:
         plain_search(self._stepper(), budget=_PREFIX_BUDGET, prefixes=found)
 
     def _retrace(self, budget: int) -> StageSearch:
-        """Searches again without looking ahead: such a search gets stuck exactly where the history goes wrong."""
+        """Searches again without lookahead, because such a search gets stuck exactly where the history goes wrong."""
         search = self.search
         if self.verdict is CheckResult.ILLEGAL or search is None:
             self._retry_boxed(self._start_retrace)

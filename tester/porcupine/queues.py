@@ -1,7 +1,8 @@
 """The model of first-in, first-out queues. If no value is enqueued twice, a history is decided without a search.
 
-Each value has a *stay*: its enqueue and its dequeue. Values that no dequeue returned are assigned to the dequeues that
-never returned, the oldest value to the earliest call. The history is linearizable if
+Each value has a *stay*: its enqueue and its dequeue. Some values are in no dequeue's answer. A dequeue that never
+returned may have taken such a value, so the oldest of them is paired with the earliest such dequeue, and so on. The
+history is linearizable if
 
 - the stays can be ordered so that both their enqueues and their dequeues respect real time, and
 - each dequeue that found nothing has an instant at which the queue may have been empty.
@@ -104,7 +105,7 @@ def _stays(operations: Sequence[Operation], enqueues: dict[Any, int]) -> list[_S
 
 
 def _in_order(stays: list[_Stay]) -> list[_Stay]:
-    """Returns the stays in queue order. Among the values that may enter next, it picks the first that can leave."""
+    """Returns the stays in queue order. Of the values that may enter next, the one that can leave first is chosen."""
     waiting = sorted(stays, key=lambda stay: stay.in_from, reverse=True)
     ready: list[_Stay] = []
     order: dict[_Stay, None] = {}

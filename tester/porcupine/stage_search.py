@@ -20,18 +20,20 @@ of steps. Credit is complete because it is given whenever a state is reached and
 
 The search skips:
 
-1. Configurations that were explored before, or are *dominated* by an earlier one: that one has the same stage and
-   state, and each open operation has the same mark there or is credited there. With credit, an operation can do
-   everything that it can do when it is used or has no mark.
-2. All but the first to return among identical operations (same input, same output) without credit. In any completion
-   that uses a later one, the two can change places. A credited operation is skipped too if an identical one without
-   credit returns earlier. The reverse does not hold: after using the credited one, the other would still lack credit.
-3. A blind operation whose return is not due, if no open operation gains from its resulting state or could change that
-   state. Either the next step would be blind too, which hides the operation and so gives it credit. Or the stage would
-   end, and the operation can be taken at the next stage with the same result.
-4. Using a credited blind operation at its return, if no later operation looks for its state and no later operation is
-   *choosy* (neither total nor possible in only one state). Staying in the current state then allows everything that
-   the step would allow.
+1. Configurations that were explored before, or are *dominated* by an earlier one. A dominates B if both have the same
+   stage and state, and each open operation is credited in A or has the same mark in both. Credit is the best mark: it
+   allows everything that being used or having no mark allows.
+2. Interchangeable operations. Among identical operations (same input, same output) without credit, only the first to
+   return is tried: in any linearization that uses a later one, the two can change places. A credited operation is
+   skipped too if an identical one without credit returns earlier. The reverse does not hold: after using the credited
+   one, the other would still lack credit.
+3. A blind operation that need not return yet, if its resulting state is useless: no open operation gets credit in that
+   state or can change it. Only two things could follow such a step. One is another blind step, which hides the
+   operation and so gives it credit anyway. The other is the end of the stage, and then the operation can be taken at
+   the next stage with the same result.
+4. Using a credited blind operation at its return, if no later operation looks for the state that it writes, and no
+   later operation is *choosy* (neither total nor possible in only one state). Staying in the current state then allows
+   everything that the step would allow.
 5. Steps that `Foresight` calls hopeless. States that do not matter any more count as one state.
 
 The memo of explored configurations helps only while there are alternatives on the stack, so it is emptied when there
@@ -226,7 +228,7 @@ class StageSearch:
         return self._credit_new(stage, state, credited) if self.timeline.arrivals[stage] else credited, state
 
     def _candidates(self, stage: int, used: int, credited: int, state: Any) -> list[int]:
-        """Returns the operations that may take the next step. The earliest to return is last, to be popped first."""
+        """Returns the operations that may take the next step, sorted by return, latest first. The caller pops them."""
         opened, rank = self._opened, self.timeline.rank
         operation_in = opened.operation_in
         aspect = state if self._aspect is None else self._aspect(state)
@@ -295,7 +297,7 @@ class StageSearch:
         return state if foresight is None or foresight.matters(stage, state) else foresight.nowhere
 
     def _credit_open(self, stage: int, state: Any, used: int, credited: int) -> int:
-        """Returns `credited` plus the open operations that would leave the newly reached `state` unchanged."""
+        """Returns `credited` with more bits set: those of the open operations that would not change the new `state`."""
         opened = self._opened
         if opened.waiting:
             credited |= opened.waiting.get(state, 0)
@@ -313,7 +315,10 @@ class StageSearch:
         return credited
 
     def _credit_new(self, stage: int, state: Any, credited: int) -> int:
-        """Returns `credited` plus the newly called operations that would leave `state` unchanged, or never return."""
+        """Returns `credited` with more bits set, for operations that are first open at `stage`.
+
+        Such an operation gets credit if it would not change `state`, or if it never returns.
+        """
         timeline, opened = self.timeline, self._opened
         for index in timeline.arrivals[stage]:
             bit = timeline.bit[index]
@@ -344,7 +349,7 @@ class StageSearch:
         )
 
     def _gains(self, state: Any, used: int, credited: int) -> bool:
-        """Whether reaching `state` could give credit to an open operation, or one of them could change that state."""
+        """Whether `state` is worth reaching: some open operation could get credit in it, or could change it."""
         opened = self._opened
         if opened.waiting.get(state, 0) & ~credited:
             return True
@@ -387,7 +392,10 @@ def _without_states(traits: Traits) -> Traits:
 
 
 def identical(stepper: Stepper, traits: list[Traits], constant: dict[int, Any]) -> list[int]:
-    """Returns a group number for each operation. Operations with the same number differ only in their times."""
+    """Returns a group number for each operation. Operations with the same number differ only in their times.
+
+    Observers are the exception. They never take a step, so all of them get 0.
+    """
     numbers: dict[Any, int] = {}
     found = []
     for index, operation in enumerate(stepper.operations):

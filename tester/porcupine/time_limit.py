@@ -25,7 +25,10 @@ class OutOfTime(BaseException):
 
 
 def check_time() -> None:
-    """Raises `OutOfTime` if the deadline has passed. A model's own search must call it, since it bypasses `step`."""
+    """Raises `OutOfTime` if the deadline has passed.
+
+    A model's own search, such as its `decide`, must call this regularly. Otherwise only `step` checks the deadline.
+    """
     if monotonic() >= _DEADLINE.get():
         raise OutOfTime
 
@@ -47,7 +50,6 @@ class TimeLimit:
         return None if self._deadline == inf else max(0.0, self._deadline - monotonic())
 
     def at_most(self, seconds: float) -> float:
-        """Returns `seconds`, capped at the time that remains until the deadline."""
         return max(0.0, min(seconds, self._deadline - monotonic()))
 
     def add_grace(self) -> None:

@@ -41,7 +41,10 @@ class TimedGraph:
         return len(self._after) - 1
 
     def add_edge(self, first: int, second: int, label: int = KNOWN) -> list[Step]:
-        """Adds an edge and returns []. If the edge would allow no order, rejects it and returns the path to blame."""
+        """Adds an edge from `first` to `second`, and returns [].
+
+        If the graph would then have no order, the edge is not added. The result is then the path that is to blame.
+        """
         earliest, instant = self.earliest, self.earliest[first]
         if earliest[second] <= instant:
             parents, reached = {second: (first, label)}, [second]
@@ -61,7 +64,11 @@ class TimedGraph:
         return []
 
     def _path(self, last: int, first: int, parents: dict[int, Step]) -> Iterator[Step]:
-        """Yields the path back from `last` to `first`. Unless that is a cycle, continues to the cause of the delay."""
+        """Yields the path that rules out a new edge from `first`, backwards from `last` to `first`.
+
+        If the path is not a cycle, `first` happens too late for `last`. The path then goes on through the predecessors
+        that delay `first`.
+        """
         yield last, KNOWN
         yield (step := parents[last])
         while step[0] != first:

@@ -1,4 +1,4 @@
-"""The requests to a store with transactions, and the claims that their answers make about the keys' versions."""
+"""The requests to a store with transactions, and what each answer claims about the versions of the keys."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The model of several registers that transactions read and write. Linearizable means strictly serializable here."""
+"""The model of transactions over several registers. For this model, linearizable means strictly serializable."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ __all__ = ["multi_register_model"]
 
 
 def multi_register_model(initial: Any = None) -> Model:
-    """Returns the model of registers that transactions read and write. Each starts with the value `initial`.
+    """Returns the model of transactions over several registers. Each register starts with the value `initial`.
 
     A transaction is `Request("txn", (("write", "x", 1), ("read", "y", None)))`. Its `Reply` has the same steps, with
     the values that were read.

@@ -3,8 +3,8 @@
 Such an *unknown* operation may take effect at any time after its call, or never. A depth-first search therefore tries
 all subsets of them, in all orders. The two searches here try short sequences before long ones, and skip the rest:
 
-1. A configuration is *dominated* by one that differs only in having used a subset of its unknown operations. So an
-   unknown operation that changes nothing, or whose effect is overwritten before anybody sees it, leaves no trace.
+1. Configuration A *dominates* B if they are equal except that A has used only a subset of B's unknown operations. B is
+   then skipped. So the search never keeps an unknown operation that changes nothing, or whose effect nobody sees.
 2. Of identical unknown operations, only the earliest that is still unused is tried. None of them has to return, so
    they can change places in any linearization.
 
@@ -86,13 +86,19 @@ class StateGraph:
         return number
 
     def row(self, state: int, stage: int) -> list[int]:
-        """Returns the state that follows `state` for each group of unknown operations that was called by `stage`."""
+        """Applies one operation of each group to `state`, and returns the resulting states.
+
+        Only the groups of unknown operations that have a member called by `stage` are included.
+        """
         row, called = self._rows[state], self.called[stage]
         row += [self.after(state, group[0][0]) for group in self.groups[len(row) : called]]
         return row[:called]
 
     def unused(self, group: int, stage: int, used: int) -> tuple[int, int] | None:
-        """Returns (operation, bit) for the first unused member of `group`, or None if none was called by `stage`."""
+        """Returns (operation, bit) for the first member of `group` that is not in the mask `used`.
+
+        Returns None if all members are used, or if that member has not been called by `stage`.
+        """
         for index, bit in self.groups[group]:
             if not used & bit:
                 return (index, bit) if self._calls[index] <= self._ends[stage] else None
@@ -103,7 +109,7 @@ class _Configuration(NamedTuple):
     """The end of a partial linearization.
 
     Attributes:
-        stage: all operations that return before it are linearized, and the one that returns at it is not.
+        stage: the stage of the first return whose operation is not linearized yet.
         done: a bit mask of the slots of the open operations that are linearized.
         used: a bit mask of the unknown operations that are linearized.
         operation, before: the last operation, and the configuration before it.
@@ -215,9 +221,10 @@ class _Search:
 class Dive(_Search):
     """Explores the configuration with the lowest cost first.
 
-    The cost is roughly the logarithm of the number of equally simple explanations. It grows with the distance from the
-    deepest stage, and with each unknown operation and its age. A configuration that gets further than all others has
-    explained what blocked them, so its cost is reset to 0.
+    The cost measures how far-fetched a configuration is. It grows with the distance back from the deepest stage reached
+    so far, and with the number and the age of the unknown operations that were used. It is roughly the logarithm of the
+    number of configurations that are no more far-fetched. A configuration that reaches a new deepest stage has passed
+    the obstacle that stopped the search, so its cost is reset to 0.
     """
 
     most_states, turn = 100_000, 1_000
@@ -258,7 +265,7 @@ class Dive(_Search):
 
 
 class Sweep(_Search):
-    """Explores the earliest stage first, and in it the configuration that has used the fewest unknown operations."""
+    """Explores the stages in order. Within a stage, configurations with fewer used unknown operations come first."""
 
     most_states, turn = 20_000, 10_000
     _stage = 0

@@ -40,7 +40,7 @@ def validate_history(
 
 
 def _looks_right(history: Sequence[Operation], anonymous: bool) -> bool:
-    """Returns True if the times and clients are certainly valid, and False if `_find_fault` must look closely.
+    """A quick check of the times and clients. True means valid; False means that `_find_fault` must decide.
 
     It makes a single pass, since a long history does not fit into the CPU's caches. A NaN fails every comparison.
     """
@@ -127,7 +127,7 @@ def operations_of_events(events: Iterable[Event]) -> list[Operation]:
     """Pairs calls with returns, and returns the operations in call order. Their times are the events' positions.
 
     Raises:
-        HistoryError: an operation was called twice, or returned twice, without a call, or to another client.
+        HistoryError: an operation has two calls, two returns, a return without a call, or two different clients.
     """
     calls: dict[int, tuple[int, Event]] = {}
     found: dict[int, Operation] = {}

@@ -68,7 +68,7 @@ def _model(found: Callable[[Operation], int | None], *, expects_versions: bool =
 
 
 def _made_or_found(operation: Operation) -> int | None:
-    """Returns the highest version that the key can have had before `operation`, or None if the answer has no hint."""
+    """Returns the highest version that the key can have had before `operation`. None if the answer has no version."""
     version: int | None = operation.output.version if operation.output.ok else None
     return version if version is None or operation.input.op == "read" else version - 1
 
@@ -85,7 +85,10 @@ def _step_etcd(state: tuple[int, Any], input: Request, output: Reply | None) -> 
 
 
 class _Key(NamedTuple):
-    """The state of a key. Unless `is_known`, its real version is `version` or higher, and not in `excluded`."""
+    """The state of a key. If `is_known`, the key's version is exactly `version`.
+
+    Otherwise no answer has revealed the version yet. It is then at least `version`, and is not in `excluded`.
+    """
 
     version: int
     value: Any

@@ -17,7 +17,10 @@ from tester.porcupine.transaction_effects import ENDINGS, TxnInput, claim_of
 __all__ = ["TxnInput", "transaction_model"]
 
 _SHORT = 500
-"""An illegal history of at most this many operations is left to the general search, which finds more orders to draw."""
+"""If an illegal history has at most this many operations, the general search finds its partial orders.
+
+That search finds more orders for the HTML page than `legal_beginning` does.
+"""
 
 _State = frozenset[tuple[str, tuple[str, int]]]
 """The store as a set of (key, (value, version)) pairs."""

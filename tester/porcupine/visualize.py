@@ -23,7 +23,7 @@ from tester.porcupine.model import Model, NondeterministicModel, Operation, Time
 __all__ = ["visualize", "visualize_html"]
 
 _MOST_PARTIALS = 200
-"""The page keeps only this many of a partition's longest partial linearizations, since each may be very long."""
+"""The page shows at most this many partial linearizations of a partition, the longest ones. Each may be very long."""
 
 _MOST_CHARACTERS = 600
 """A description of an operation or a state that is longer than this is shortened in the middle."""
@@ -187,7 +187,10 @@ def _worth_showing(partials: list[list[int]]) -> list[list[int]]:
 def _encoded(
     model: Model, operations: Sequence[Operation], partials: Sequence[Sequence[int]], texts: _Texts
 ) -> list[dict[str, Any]]:
-    """Encodes each order and its states as the length of the prefix shared with the previous order, plus the rest."""
+    """Encodes the orders for the page, each as its difference from the previous order.
+
+    An entry has the length of the shared prefix, the remaining operations, and the state after each of these.
+    """
     encoded: list[dict[str, Any]] = []
     before: Sequence[int] = ()
     states = [model.init()]  # after each operation of `before`

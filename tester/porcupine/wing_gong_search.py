@@ -26,7 +26,7 @@ class Prefixes:
         self._longest: list[list[int] | None] = [None] * count
 
     def offer(self, order: Sequence[int]) -> None:
-        """Records `order` for each of its operations that has no equally long or longer order yet."""
+        """For each operation in `order`, records `order` if it is longer than the one recorded so far."""
         copy: list[int] | None = None
         length = len(order)
         for operation in order:

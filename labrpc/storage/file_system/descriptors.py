@@ -31,7 +31,6 @@ def failure(number: int, path: Any = None, hint: str = "") -> OSError:
 
 
 def fileno(file: Any) -> int:
-    """Returns the descriptor of `file`, which is an int or an object with a `fileno` method."""
     fd = operator.index(file.fileno() if hasattr(file, "fileno") else file)
     if fd < 0:
         raise ValueError(f"file descriptor cannot be a negative integer ({fd})")
@@ -74,11 +73,14 @@ class Description:
         return POLLIN | POLLOUT
 
     def release(self) -> None:
-        """Called when its last descriptor is closed."""
+        """Called when the last descriptor that refers to this description is closed."""
 
 
 class Descriptors:
-    """The descriptor table of one incarnation. Call the methods named after `os` functions with `mu` held once."""
+    """The descriptor table of one incarnation.
+
+    Hold `mu` exactly once when you call a method that is named after an `os` function, such as `close`.
+    """
 
     def __init__(self) -> None:
         self.mu = threading.RLock()
@@ -87,7 +89,6 @@ class Descriptors:
         self._inheritable = {0, 1, 2}
 
     def add(self, description: Description, lowest: int = 0) -> int:
-        """Adds `description` under the first free descriptor from `lowest` on, and returns that descriptor."""
         while lowest in self.descriptions:
             lowest += 1
         self.descriptions[lowest] = description
@@ -95,7 +96,7 @@ class Descriptors:
         return lowest
 
     def description(self, fd: Any) -> Description:
-        """Returns the description that is open under `fd`, which is an int or an object with a `fileno` method."""
+        """Returns the description that `fd` refers to. `fd` is an int, or an object with a `fileno` method."""
         found = self.descriptions.get(fd if isinstance(fd, int) else fileno(fd))
         if found is None:
             raise failure(errno.EBADF)

@@ -1,4 +1,4 @@
-"""The disks of all hosts of a run in which files survive crashes."""
+"""The disks of all hosts, for runs in which files survive crashes."""
 
 from __future__ import annotations
 
@@ -42,9 +42,10 @@ class Disks:
         return self._disks[host]
 
     def apply(self, now: int, host: str, change: DiskChange) -> Annotated:
-        """Applies `change` to the disk of `host`, and returns the journal event that describes it.
+        """Applies `change` to the disk of `host`, and returns a journal event that describes the change.
 
-        The event is an annotation, which is not hashed, because a path or a log may differ between machines.
+        The event is an annotation, so the journal's hash leaves it out: a file's path or the text of a log file may
+        differ between machines.
         """
         self._disks[host].apply(change)
         return Annotated(

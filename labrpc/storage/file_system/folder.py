@@ -118,7 +118,6 @@ class Folder(OpenFiles):
     fstatvfs = statvfs
 
     def listdir(self, path: Any = None) -> list[Any]:
-        """Returns the names in a directory, sorted."""
         path = "." if path is None else path
         directory = self._directory(path)
         beneath = self._installed(directory.path)
@@ -309,7 +308,11 @@ class Folder(OpenFiles):
             raise
 
     def _is_implied(self, directory: str) -> bool:
-        """Whether `directory` is created on demand because code may assume that it exists, like its source folder."""
+        """Whether the missing `directory` is created automatically when code creates a file in it.
+
+        Code may assume that its own source folder and the folders of installed packages exist. If files do not survive
+        crashes, every directory is created automatically.
+        """
         if not self.survives or self.host.has_source_in(directory):
             return True
         return (found := self._installed(directory)) is not None and found.is_directory

@@ -1,4 +1,7 @@
-"""Real files that a project's host may read: code and package data. A host's own file of the same path hides them."""
+"""The real files that a project's host may read: source code and package data.
+
+If the host has a simulated file at the same path, that file hides the real one.
+"""
 
 from __future__ import annotations
 

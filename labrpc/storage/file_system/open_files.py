@@ -18,7 +18,6 @@ from labrpc.wire.frames import DiskChange, Effect
 __all__ = ["MOST_FILES", "FileDescription", "FileHost", "MemoryMap", "OpenFiles", "failure"]
 
 MOST_FILES = 509
-"""How many files may be open at once."""
 
 _LOCK_POLL_S = 0.001
 
@@ -108,8 +107,8 @@ class OpenFiles(Descriptors):
     """The descriptor table of one incarnation, extended by the system calls that work only on files.
 
     Args:
-        stored: the encoded tree that the host starts with. If it is empty, files last only for this incarnation. System
-            calls then take no time and are not effects, and the coordinator gets a copy of the files as output.
+        stored: the encoded tree that the host starts with. If it is b"", files do not survive a crash. System calls
+            then take no time and do not count as effects. The coordinator still gets a copy of each file, as output.
     """
 
     def __init__(self, host: FileHost, stored: bytes) -> None:
@@ -134,7 +133,7 @@ class OpenFiles(Descriptors):
         return found
 
     def is_redirected(self, fd: int) -> bool:
-        """Whether `fd` is anything other than a standard output stream, which writes to the journal."""
+        """Whether `fd` no longer refers to the original stdout or stderr, whose lines go to the journal."""
         return not isinstance(self.descriptions.get(fd), _Output)
 
     def lseek(self, fd: int, position: int, whence: int, /) -> int:
@@ -239,7 +238,6 @@ class OpenFiles(Descriptors):
             self._emit(DiskChange(0, "synced", inode.number, inode.path, number))
 
     def store_mappings(self) -> None:
-        """Writes the changes in all memory maps back to their files."""
         with self.mu:
             for mapping in self._mapped():
                 mapping._store()
@@ -283,7 +281,10 @@ class OpenFiles(Descriptors):
             raise failure(errno.EROFS, inode.path, "it is a real file of a package")
 
     def _propagate(self, inode: Inode, begin: int, end: int) -> None:
-        """Passes changed bytes on to memory maps, and to the coordinator's copy if the files are not durable."""
+        """Updates the memory maps after the bytes from `begin` to `end` have changed.
+
+        If files do not survive crashes, also sends these bytes to the coordinator, which keeps a copy of the file.
+        """
         for mapping in self._mapped() if self.mappings else ():
             mapping._load(inode, begin, end - begin)
         if not self.survives and inode.links:
@@ -305,7 +306,6 @@ class OpenFiles(Descriptors):
         return [file for file in self.descriptions.values() if isinstance(file, FileDescription)]
 
     def _release(self, inode: Inode) -> None:
-        """Frees the disk space of a file if it has no name and is not open."""
         if not inode.links and not any(file.inode is inode for file in self._open_files()):
             self._used -= len(inode.data)
 

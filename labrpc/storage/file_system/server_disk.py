@@ -9,7 +9,7 @@ A power loss keeps only what POSIX guarantees:
   it every change that depends on it: later changes of the same names, the removal of a directory that is no longer
   empty, and a rename into a directory that no longer exists.
 
-Each loss is one decision of a stream of random faults, and 0 loses nothing.
+Each loss is one decision in a random stream of faults. A decision with the value 0 loses nothing.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ _MOST_SHOWN = 4
 
 
 class _Write(NamedTuple):
-    """An unsynced write or resize, with the file's previous size and the overwritten bytes, for undoing it."""
+    """An unsynced write or resize. It keeps the file's previous size and the overwritten bytes, so it can be undone."""
 
     sequence: int
     change: DiskChange
@@ -58,7 +58,7 @@ class _Naming(NamedTuple):
     route: list[tuple[Inode, str]]
     """For a rename into another directory: the (parent, name) entries from that directory up to the root."""
     is_synced: bool = False
-    """Whether this rename was synced, so that it is lost only if the target directory's own entry is lost."""
+    """Whether this rename was synced. It is then lost only if the target directory itself loses its name."""
 
     @property
     def removed(self) -> Inode | None:
@@ -86,7 +86,10 @@ class ServerDisk:
         self._writes: dict[Inode, list[_Write]] = {}
         self._namings: list[_Naming] = []
         self._syncs: dict[int, tuple[Inode, int]] = {}
-        """The syncs in progress, by number: the inode, and the sequence number up to which the sync covers changes."""
+        """The syncs in progress, by number.
+
+        Each has its inode, and the sequence number of the last change it covers.
+        """
 
     def files(self) -> dict[str, bytes]:
         return {path: bytes(inode.data) for path, inode in self._tree.walk() if not inode.is_directory}
@@ -152,10 +155,7 @@ class ServerDisk:
     def crash(self, streams: Streams, incarnation: int) -> list[str] | None:
         """Simulates a crash, which may lose unsynced changes.
 
-        Returns a sentence that describes each loss, or None if the power stayed on.
-
-        Args:
-            streams: the random streams for this host's crashes.
+        Returns one sentence for each loss, or None if the power stayed on. `streams` must be this host's own streams.
         """
         if not self._may_lose_power:
             return None
@@ -212,7 +212,8 @@ def _creates_file(change: DiskChange) -> bool:
 class _Losses:
     """Draws and records the random decisions of one power loss.
 
-    A decision's number is a hash of its subject, so the decision still applies in a shrunk run with fewer changes.
+    A decision is numbered by a hash of its subject, such as a file's path, and not by its position. So it still applies
+    to the same subject after shrinking has removed other changes.
     """
 
     def __init__(self, streams: Streams, incarnation: int, *, is_total: bool) -> None:
@@ -223,14 +224,16 @@ class _Losses:
         self._seen: Counter[str] = Counter()
 
     def draw(self, subject: str, *, odds: int) -> _Decision | None:
-        """Returns the decision to lose `subject`, or None if it survives. In a partial loss, 1 in `odds` is lost."""
+        """Decides whether `subject` is lost. Returns the decision if so, and otherwise None.
+
+        If the crash loses only some data, the chance of losing `subject` is 1 in `odds`.
+        """
         self._seen[subject] += 1
         number = zlib.crc32(f"{subject} {self._seen[subject]}".encode())
         value = self._stream.at(number, _BOUND, harmless=_BOUND)  # `record` records it, with its sentence
         return _Decision(number, value) if value >= (1 if self.is_total else _BOUND - _BOUND // odds) else None
 
     def record(self, decision: _Decision, sentence: str) -> None:
-        """Records `decision`, with a `sentence` that describes the loss."""
         self.sentences.append(sentence)
         if self._ledger is not None:
             self._ledger.record(self._stream.name, *decision, detail=sentence)
@@ -270,9 +273,10 @@ def _lose_data(path: str, inode: Inode, writes: list[_Write], draws: Stream | No
 
 
 def _lose_sectors(path: str, inode: Inode, changes: list[DiskChange], draws: Stream, whole: bytes) -> str:
-    """Replays `changes`, except that about half of the sectors miss a random write and all later ones.
+    """Replays `changes` on `inode`, as if about half of the affected sectors had stopped taking writes.
 
-    The file gets its latest size. Returns a description of how it differs from `whole`, its contents before the crash.
+    Each such sector misses one randomly chosen write, and all writes after it. The file still gets its latest size.
+    Returns a sentence on how the result differs from `whole`, the file's contents before the crash.
     """
     touched: dict[int, list[int]] = {}
     for place, change in enumerate(changes):

@@ -1,4 +1,4 @@
-"""An in-memory tree of files and directories, to which changes are applied. Host and coordinator each keep a copy."""
+"""An in-memory tree of files and directories. The host and the coordinator each apply changes to their own copy."""
 
 from __future__ import annotations
 
@@ -67,7 +67,10 @@ class Tree:
         self._enter(self.root, "tmp", self._new(DIRECTORY))
 
     def apply(self, change: DiskChange, inode: Inode | None = None) -> None:
-        """Applies `change`. A host passes `inode`, because an open file that was unlinked is not in `inodes`."""
+        """Applies `change` to the tree.
+
+        A host also passes the `inode` to change, because a file that is open but unlinked is no longer in `inodes`.
+        """
         if change.action == "create":
             inode = self._new(change.number, change.time_ns)
         inode = inode or self.inodes[change.inode]
