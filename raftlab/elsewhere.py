@@ -36,10 +36,9 @@ OPTIONS = frozenset(
         "--solution", "--watch",
     }
 )  # fmt: skip
-"""The lab's options."""
 
 _VARIABLES = frozenset(option.lstrip("-").replace("-", "_") for option in OPTIONS)
-"""The attribute names of these options in `config.option`."""
+"""The name under which `config.option` holds each of `OPTIONS`."""
 
 PART = re.compile(r"\b[0-9][A-Z]\b", re.IGNORECASE)
 """Matches the name of a part, such as 2A, in an expression for `-m`."""

@@ -11,23 +11,21 @@ from pathlib import Path
 __all__ = ["HARNESS", "INSTALL", "INSTALLED", "MARKER", "WHEELS", "has_harness", "is_lab", "is_small_lab", "lab_above"]
 
 HARNESS = ("labrpc", "raftlab", "tester")
-"""The packages of the harness."""
 
 INSTALLED = Path(__file__).resolve().parents[1]
 """The folder that holds this package."""
 
 MARKER = "release.json"
-"""The file that lists the files which a release has put into a lab."""
+"""The name of the file in which a release lists the files that it has put into a lab."""
 
 WHEELS = ".harness"
-"""The folder in which a small lab keeps the wheel of the harness that it was made for."""
+"""The folder in a small lab that holds a wheel of the matching version of the harness."""
 
 INSTALL = "pip install -c constraints.txt -e ."
 """The command that installs a lab's harness, in a lab of either kind."""
 
 
 def has_harness(folder: Path) -> bool:
-    """Whether `folder` contains the source code of the harness."""
     return (folder / "tester" / "run.py").is_file() and (folder / "labrpc" / "__init__.py").is_file()
 
 

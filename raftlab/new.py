@@ -20,7 +20,6 @@ from raftlab.labs import INSTALLED, WHEELS, is_lab
 __all__ = ["ENVIRONMENT", "is_free", "main"]
 
 ENVIRONMENT = ".venv"
-"""A lab's own virtual environment."""
 
 
 def is_free(folder: Path) -> bool:

@@ -16,7 +16,10 @@ from types import ModuleType
 __all__ = ["import_lab_plainly", "pytest_addhooks"]
 
 _PREFIXES = ("labrpc.", "tester.")
-"""Only submodules bypass pytest. If the packages did too, a second pytest session in the process would warn."""
+"""Only submodules bypass pytest's import hook.
+
+If the packages themselves bypassed it, a second pytest session in the same process would print a warning.
+"""
 
 
 class _PlainFinder:

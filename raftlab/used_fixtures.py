@@ -35,7 +35,7 @@ FIXTURES = frozenset(
         "txn_cluster",
     }
 )
-"""The lab's fixtures, without `run_number`, which is of no use alone."""
+"""The lab's fixtures. `run_number` is left out, since a test has no use for it without one of these."""
 
 _COMMON_TO_ALL = (b"_cluster", b"lab_run")
 """Every name in `FIXTURES` contains one of these."""
@@ -53,7 +53,7 @@ class UsedFixtures:
 
     @property
     def names(self) -> frozenset[str]:
-        """The lab's fixtures that the files read so far request, but do not define themselves."""
+        """The lab's fixtures that are requested, and not defined, in the files read so far."""
         return FIXTURES & (self._requested - self._defined)
 
     def read(self, files: Iterable[Path]) -> None:

@@ -1,7 +1,7 @@
 """Separates the environment variables that tests have set from those of the user's shell.
 
-A project's hosts get only the variables that tests have set. Comparing values is not enough to find these: a test may
-set a variable to the value that it already has in some user's shell.
+A project's hosts get only the variables that tests have set. Comparing the environment with the shell's would miss
+some, because a test may set a variable to the value that it already has in the shell.
 """
 
 from __future__ import annotations
@@ -13,9 +13,10 @@ from typing import Any
 __all__ = ["for_child", "set_by_tests", "watch_variables"]
 
 _INHERITED = "RAFTLAB_SET_VARIABLES"
-"""The environment variable that lists, for a child process, the variables that this process set outside of tests.
+"""An environment variable that tells a child process which variables its parent has set outside of tests.
 
-The child inherits their values, so it could not detect them: `os.environ.setdefault` would not assign them again.
+The child cannot find that out by watching assignments. It inherits the values, so code such as `os.environ.setdefault`
+does not assign them again.
 """
 _TEST = "PYTEST_CURRENT_TEST"
 _OF_TOOLS = ("COV_CORE_", "COVERAGE_", "PYTEST_", "PYTHON", "RAFTLAB_")

@@ -20,7 +20,7 @@ __all__ = ["die_with_parent", "start_python"]
 _PR_SET_PDEATHSIG, _SIGKILL = 1, 9
 _POLL_INTERVAL_S = 0.5
 _GRACE_S = 2.0
-"""How long an orphaned child gets to notice that its parent is gone and to remove its files, before it is ended."""
+"""How long an orphaned child may keep running. In that time it can notice the parent's death and clean up."""
 
 
 def start_python(module: str, *arguments: str, sees_folder: bool = False, **options: Any) -> subprocess.Popen[Any]:
@@ -34,7 +34,7 @@ def start_python(module: str, *arguments: str, sees_folder: bool = False, **opti
 
 
 def die_with_parent() -> None:
-    """On Linux, makes the kernel kill this process when the thread that started it ends.
+    """On Linux, makes the kernel kill this process as soon as the parent's thread that started it has ended.
 
     Use it in children that cannot poll their parent, because SIGSTOP may pause them or they run in a sandbox.
     """

@@ -2,8 +2,9 @@
 
 On virtual time exactly one host runs at a time in a process, and `current` is that host. On the real clock each host
 has its own threads, which call `enter` to record their host. A thread's own host takes precedence over `current`,
-because the supervisor steps virtual hosts while real hosts run. There is no host in pytest, in the coordinator and in
-ordinary programs that import `raft` or `kvraft`.
+because the supervisor may run a virtual host while the threads of real hosts are running.
+
+Some code runs on no host: pytest, the coordinator, and ordinary programs that import `raft` or `kvraft`.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ class _Thread(threading.local):
 _thread = _Thread()
 
 current: Environment | None = None
-"""The virtual host that is being stepped."""
+"""The virtual host whose code is running now."""
 
 
 def enter(host: Environment) -> None:

@@ -2,8 +2,8 @@
 
     Stream, Events, Host --record--> Ledger --> (stream, number) -> value, time and description
 
-The ledger leaves out decisions that changed nothing: a drawn 0, a message that was not chosen to be lost, a stall that
-the host could not afford. So replaying only these decisions, with no other faults, reproduces the run.
+The ledger leaves out decisions that changed nothing, such as a drawn 0, the decision not to lose a message, or a stall
+that the host could not afford. Replaying the recorded decisions, with no other faults, reproduces the run.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ __all__ = ["Decision", "Ledger"]
 
 
 class Decision(NamedTuple):
-    """One random decision: number `number` of `stream` had `value`, at time `at` (ns). `detail` may describe it."""
+    """One random decision: the `number`th of `stream`. `at` is its time in ns, and `detail` may describe it."""
 
     stream: str
     number: int

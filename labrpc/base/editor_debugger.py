@@ -11,7 +11,6 @@ _MODULES = ("pydevd", "_pydevd_")
 
 
 def is_attached() -> bool:
-    """Whether pydevd is debugging this process."""
     current = getattr(sys.modules.get("pydevd"), "get_global_debugger", None)
     return current is not None and current() is not None
 

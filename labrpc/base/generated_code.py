@@ -1,6 +1,7 @@
 """Caches the compiled form of the source text that `dataclass` and the codec generate for a class.
 
-    supervisor: with collected() as found: … compiled(text) … --the bundle--> child: provide(found), compiled(text)
+The supervisor compiles such text inside `with collected()`, and sends the code to its children with the bundle. A child
+passes the code to `provide`, so that its own calls of `compiled` find it in the cache.
 
 The cache key is the whole source text, so code provided by another process saves time but cannot change behaviour.
 """
@@ -45,5 +46,5 @@ def collected() -> Iterator[dict[Source, bytes]]:
 
 
 def provide(code: Mapping[Source, bytes]) -> None:
-    """Adds code that another process has collected to the cache of `compiled`."""
+    """Adds `code` to the cache of `compiled`. It comes from `collected` in another process."""
     _provided.update(code)

@@ -1,4 +1,4 @@
-"""The lab's version, which `--version` and the status of a key/value node show."""
+"""The lab's version. It appears in the output of `--version`, and in the status of a key/value node."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ _GROUPS = {
     "hosts": "code coroutines fork_server host_base host_program sandbox server_api thread_states",
     "analysis": "recording",
 }
-"""For each subpackage, the names of its modules that were directly in `labrpc` in version 0.2.0."""
+"""Maps each subpackage to the modules that have moved into it. In version 0.2.0 they were directly in `labrpc`."""
 
 _MODULE = """
 import importlib, runpy, sys
@@ -54,7 +54,7 @@ class Aliases(SourceLoader):
         return (new := self.new_name(package)) and f"{new}.{module}"
 
     def attribute(self, name: str) -> ModuleType:
-        """Imports the moved module `name`, so that `labrpc.network` and the like work without their own `import`."""
+        """Imports the moved module `name`. This lets code use `labrpc.network`, say, after a plain `import labrpc`."""
         if name not in self._moved:
             raise AttributeError("module {!r} has no attribute {!r}".format(*name.split(".", 1)))
         return importlib.import_module(name)

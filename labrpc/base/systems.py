@@ -13,7 +13,7 @@ CAN_FORK = hasattr(os, "fork")
 
 
 def demand_fork(what: str, instead: str = "") -> None:
-    """Raises `UsageError` if this system cannot fork. `what` names the feature, and `instead` an alternative to it."""
+    """Raises `UsageError` if this system cannot fork. `what` names the feature; `instead` suggests an alternative."""
     if not CAN_FORK:
         remedy = f"{instead}, or " if instead else ""
         raise UsageError(f"{what} needs fork(), which Windows lacks; {remedy}run the lab under WSL")

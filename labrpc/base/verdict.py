@@ -27,7 +27,6 @@ Fact = bool | int | float | str | None
 RuleKind = Literal["safety", "progress", "advice"]
 
 RULES: dict[str, Rule] = {}
-"""All rules that have been declared, by name."""
 
 
 class Verdict(Struct, frozen=True, omit_defaults=True):
@@ -39,7 +38,7 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
         hosts: the names of the hosts involved. The one at fault comes first.
         term, index: the Raft term and the log index involved.
         events: the journal numbers (from 1) of the events that show the failure.
-        place: file:line of the code that failed, if the rule does not say where the mistake is.
+        place: the file:line of the code that failed. It is given if the rule alone does not locate the mistake.
         facts: further details by name. The rule's declaration lists them.
     """
 
@@ -61,7 +60,6 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
         return self.rule, self.place
 
     def breaks(self, *rules: Rule) -> bool:
-        """Whether the broken rule is one of `rules`."""
         return any(self.rule == rule.name for rule in rules)
 
     @overload
@@ -103,7 +101,8 @@ class Rule:
         kind: "safety" if something must never happen, "progress" if something must happen in time, or "advice" if a
             solution may break the rule and still give right results.
         part: the first part in which breaking it costs points, or "" for all parts. See `tester.judge.scope`.
-        is_local: whether a correct server keeps it whatever the others send. Reports then show only that server's code.
+        is_local: whether a correct server keeps the rule no matter what other servers send. If so, a report shows only
+            the code of the server at fault.
     """
 
     name: str

@@ -28,7 +28,10 @@ BLOCKED_LOOP = "blocked-loop"
 """The kind of the warning about a blocking call in an event loop."""
 
 _PATIENCE_S, _POLL_S = 1.0, 0.001
-"""How long a handler waits for the server to start its own loop before using `host_loop()`, and how often it checks."""
+"""A handler waits up to `_PATIENCE_S` for the server to start its own loop, and checks every `_POLL_S`.
+
+If no loop starts, the handler runs on `host_loop()`.
+"""
 
 _UNRETRIEVED_S = 1.0
 """How long a task's exception may stay unretrieved before the run fails."""
@@ -172,7 +175,10 @@ def end_tasks(modules: dict[str, Any]) -> None:
 
 
 def waiting_tasks(host: Any) -> list[tuple[str, list[FrameType]]]:
-    """Returns the name of each waiting task of a running loop, with its frames under test, outermost first."""
+    """Returns (name, frames) for each task that waits on a running loop.
+
+    The frames are those in the code under test, outermost first.
+    """
     running = (task for task in _tasks(host.loader.modules) if task.get_loop().is_running())
     return [(_name_of(task), frames) for task in running if (frames := _suspended_frames(host, task))]
 
@@ -187,7 +193,10 @@ def _suspended_frames(host: Any, task: Any) -> list[FrameType]:
 
 
 def next_site(host: Any, handle: Any) -> str:
-    """Returns the file:line in the code under test where `handle` will resume its task or start its callback, or ""."""
+    """Returns the file:line at which the `asyncio.Handle` will resume its task or start its callback.
+
+    Returns "" if there is no such line in the code under test.
+    """
     callback = python_internals.callback_of(handle)
     if type(callback) is MethodType and hasattr(type(callback.__self__), "get_coro"):
         frames = _suspended_frames(host, callback.__self__)
@@ -222,7 +231,10 @@ class BlockedLoop(NamedTuple):
 
 
 def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
-    """Finds the coroutine or callback under test that blocks an event loop in `frame`. Returns None if none does."""
+    """Finds the coroutine or callback that blocks an event loop, given the `frame` of a blocking call.
+
+    Returns None unless an event loop has called code under test that led to `frame`.
+    """
     stack = []
     while frame is not None and not python_internals.runs_callback(frame):
         if host.is_server_file(frame.f_code.co_filename):

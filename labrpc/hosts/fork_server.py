@@ -55,7 +55,7 @@ _START_SANDBOXED = (
 )
 
 READY = b"ready"
-"""A sandboxed child sends this first, when it is confined and has not yet run any code under test."""
+"""A sandboxed child's first message. The child sends it once it is confined, before it runs any code under test."""
 
 _SIGNAL_NAMES = {member.value: member.name for member in signal.Signals}
 
@@ -236,7 +236,7 @@ class ForkServer:
         return msgspec.msgpack.decode(received) if answer else None
 
     def pin(self, cpu: int) -> None:
-        """Restricts this process and future children to `cpu`, until each call has had its matching `unpin`."""
+        """Restricts this process and its future children to `cpu`. Calls nest: the last `unpin` lifts the limit."""
         self._pinned += 1
         if self._pinned == 1:
             self._affinity = os.sched_getaffinity(0)
@@ -253,7 +253,6 @@ class ForkServer:
             self._request("set_affinity", sorted(cpus), answer=False)
 
     def close(self) -> None:
-        """Ends the fork server and all its children."""
         atexit.unregister(self.close)
         self._connection.close()
         try:
@@ -286,16 +285,15 @@ def memory_file() -> IO[bytes]:
 
 
 def describe_status(status: int) -> str:
-    """Describes an exit status, as from `os.waitstatus_to_exitcode`, in words."""
     if status < 0:
         return f"killed by {_SIGNAL_NAMES.get(-status, f'signal {-status}')}"
     return f"exit status {status}"
 
 
 def innermost_site(written: str, files: dict[str, str]) -> str:
-    """Finds the innermost line that belongs to one of `files` in `written`, a traceback or faulthandler's output.
+    """Finds the innermost line of the code under test in `written`, which is a traceback or faulthandler's output.
 
-    `files` maps full paths to short ones. Returns the short path and the line as file:line, or "" if there is none.
+    `files` maps the full paths of that code to short ones. Returns "short path:line", or "" if there is no such line.
     """
     sites = []
     for line in written.splitlines():

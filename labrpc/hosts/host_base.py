@@ -115,14 +115,12 @@ class HostBase:
         return encode(value)
 
     def synchronize(self, channel: object) -> None:
-        """Tells the race detector that the calling threads are ordered, as if each took and released the lock
-        `channel`.
+        """Tells the race detector that the running thread synchronizes on `channel`, as if it locked and unlocked it.
 
-        Threads for requests and calls count as starting after every earlier call with the host itself as `channel`.
+        If `channel` is the host itself, the call also happens before each later request handler or call from the test.
         """
 
     def copy_of(self, message: Any) -> Any:
-        """Returns a deep copy of `message`, made by encoding and decoding it."""
         return decode(encode(message))
 
     # -------------------------------------------------------------- the program and its handlers
@@ -143,7 +141,8 @@ class HostBase:
     def respond(self, item: frames.Request) -> tuple[bytes | None, str]:
         """Runs the handler for the request `item` on the running thread.
 
-        Returns (encoded reply, error). The reply is None on any failure. The error is "" unless the caller is at fault.
+        Returns (encoded reply, error). The reply is None if anything failed. The error describes a mistake of the host
+        that sent the request, such as an unknown method; otherwise it is "".
         """
         try:
             function, argument = self._resolve(item)
@@ -196,7 +195,10 @@ class HostBase:
         self.emit(frames.ControlResult(self.instant(), item.control, payload))
 
     def run_control(self, item: frames.Control) -> bytes:
-        """Calls the program's method that the test asks for in `item`, on this thread. Returns its encoded result."""
+        """Runs a call from the test on this thread: `item` names a method of the program.
+
+        Returns the encoded result.
+        """
         function = getattr(self._controls, item.name, None)
         if function is None:
             raise HarnessError(f"the program of {self.name} has no method {item.name}")
@@ -245,7 +247,7 @@ class HostBase:
     # -------------------------------------------------------------- output
 
     def annotate(self, tag: str, text: str) -> int:
-        """See `labrpc.annotate`. Returns the annotation's number, or 0 if there was too much output to make one."""
+        """See `labrpc.annotate`. Returns the annotation's number, or 0 if the output limit is reached."""
         tag, text = _sendable(tag), _sendable(text)
         if not self.has_room_for(len(tag) + len(text) + 2):
             return 0
@@ -263,7 +265,10 @@ class HostBase:
             self.emit(frames.Output(self.instant(), _sendable(self.running_name()), _sendable(text)))
 
     def copy_change(self, path: str, offset: int, data: bytes) -> None:
-        """Emits a `frames.FileChange` for a file that does not survive crashes. It counts towards the output limit."""
+        """Reports a change to a file that does not survive crashes; see `frames.FileChange`.
+
+        The data counts towards the output limit.
+        """
         if (data or offset < 0) and self.has_room_for(len(data)):
             self.emit(frames.FileChange(self.instant(), _sendable(path)[-frames.LONGEST_PATH :], offset, data))
 
@@ -317,7 +322,10 @@ class HostBase:
             self._report_error("error" if self.threads_may_die else "died", text, error, thread=thread)
 
     def exit(self, status: object, error: BaseException | None) -> NoReturn:
-        """Crashes this host because its code tries to exit the process. `error` is the exception that led to it."""
+        """Crashes this host because its code tries to exit the process.
+
+        `error` is the exception behind that, if any.
+        """
         text = f"it exits with status {status or 0}{f' after {_describe(error)}' if error else ''}"
         site = (error and self._site_of(error)) or self.running_site()
         self.report("exit", text, site, self._traceback(error) if error else "")
@@ -328,9 +336,10 @@ class HostBase:
         self.report(kind, text, self._site_of(error), self._traceback(error), error_type=type(error).__name__, **facts)
 
     def report_threads(self, item: frames.Dump, threads: Sequence[ThreadState], objects: str = "") -> None:
-        """Answers the dump request `item` with the state of `threads`. The text `objects` is shown above them.
+        """Answers the dump request `item` with a diagnosis that shows the text `objects`, and then all `threads`.
 
-        The diagnosis says where the test's overdue call is stuck. If there is none, it names all threads but the lab's.
+        If `item` names an overdue call from the test, the diagnosis's text says where that call is stuck. Otherwise the
+        text lists the names of the threads, except for the lab's own.
         """
         detail = "\n".join(filter(None, (objects, described(threads))))
         called = next((thread for thread in threads if thread.name.removeprefix("test calls ") == item.overdue), None)
@@ -367,7 +376,7 @@ class HostBase:
         return filename in self._files
 
     def add_server_file(self, filename: str) -> None:
-        """Treats `filename` as code under test. This is for project files that no import statement names."""
+        """Treats `filename` as code under test. It is for files that a project loads without an import statement."""
         self._files = {filename: "/".join(Path(filename).parts[-2:]), **self._files}
 
     def short_path(self, filename: str) -> str:

@@ -40,7 +40,7 @@ _OBJECT_ATTRIBUTES = frozenset(dir(object))
 
 
 class Handler(NamedTuple):
-    """A bound `@rpc` method, with the types in its annotations. None stands for any type."""
+    """A bound `@rpc` method, with the annotated types of its argument and reply. A type of None accepts anything."""
 
     function: Callable[[Any], Any]
     argument_type: type | None

@@ -13,7 +13,6 @@ from labrpc.hosts.code.host_interface import CodeHost
 __all__ = ["StackLine", "ThreadState", "described", "site_of"]
 
 _NUMBERED = re.compile(r"\bThread-\d+")
-"""Matches the default name that Python gives to an unnamed thread."""
 
 
 class StackLine(NamedTuple):
@@ -46,7 +45,6 @@ class ThreadState(NamedTuple):
 
 
 def site_of(host: CodeHost, frame: FrameType) -> str:
-    """Returns the current line of `frame`, as file:line."""
     return f"{host.short_path(frame.f_code.co_filename)}:{frame.f_lineno}"
 
 

@@ -1,1 +1,4 @@
-"""The real-clock modes: real time, real threads, and with `--servers processes` real disks and crashes by SIGKILL."""
+"""The real-clock modes, with real time and real threads.
+
+With `--servers processes`, the disks are real too, and a crash is a SIGKILL.
+"""

@@ -45,7 +45,7 @@ class RealClock:
         self._sequence = 0
         self._interruption: BaseException | None = None
         self._nodes: dict[tuple[str, int], Node[RealMachine]] = {}
-        """The nodes by (name, incarnation)."""
+        """The nodes, keyed by (name, incarnation)."""
         gc.freeze()  # a collection pauses every thread, so keep it short: skip pytest's objects
 
     @property

@@ -1,4 +1,4 @@
-"""Describes what a host's threads are doing, to explain deadlocks, blocked calls and threads that do not end."""
+"""Describes what a host's threads are doing, for reports on deadlocks, blocked calls and threads that do not end."""
 
 from __future__ import annotations
 

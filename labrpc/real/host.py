@@ -31,10 +31,13 @@ __all__ = ["RealHost"]
 
 _MOST_HANDLERS = 64
 _MOST_CONTROLS = 256
-"""More than any test calls at once, so that a blocked call cannot keep other calls from being answered."""
+"""The most threads for calls from the test.
+
+No test makes this many calls at once, so a blocked call cannot keep other calls from being answered.
+"""
 
 _DEAD_CALL_S = 0.01
-"""Seconds that an RPC takes on a host that has ended, so that a retry loop there leaves the CPU to live hosts."""
+"""How long an RPC takes on a host that has ended. The delay keeps a retry loop there from using up the CPU."""
 
 
 class RealHost(HostBase):
@@ -63,7 +66,7 @@ class RealHost(HostBase):
         """State that modules of the standard library keep for this host, by name."""
         self.ended = False
         self.found = Contents(b"", b"")
-        """The contents of the disk at the start, as far as the coordinator knows."""
+        """What the coordinator believes to be on the disk when this host starts."""
         self.persister: Persister
         self.roster = Roster(self, host_title(settings.name))
         self.main_thread: threading.Thread = threading.main_thread()
@@ -105,7 +108,6 @@ class RealHost(HostBase):
         self.loader.release_pools()
 
     def at_end(self, callback: Callable[[], None]) -> None:
-        """Registers `callback` to be called by `end`."""
         with self._mu:
             self._at_end.append(callback)
 
@@ -193,9 +195,10 @@ class RealHost(HostBase):
             return super().annotate(tag, text)
 
     def prolong_annotation(self, number: int) -> None:
-        """Makes annotation `number`, if it is the latest, last until it is ended or its server stops.
+        """Turns annotation `number` into an interval that lasts until it is ended or its server stops.
 
-        If the annotation was already sent to the supervisor, it gets a duration only if it is ended explicitly.
+        This works only for the latest annotation, and only if it has not yet been sent to the supervisor. Any other
+        annotation gets a duration only if it is ended explicitly.
         """
         last = self._last_annotation
         if last is not None and last.number == number:
@@ -212,7 +215,6 @@ class RealHost(HostBase):
         return diagnosis.innermost_site(self, _getframe())
 
     def on_death(self, thread: None, error: BaseException) -> None:
-        """Reports that the running thread died of `error`."""
         self.report_death(self.running_name(), error)
 
     # -------------------------------------------------------------- what server code reaches through `labrpc`

@@ -30,7 +30,6 @@ class RealLoader(Loader):
             return super().import_module(name)
 
     def release_pools(self) -> None:
-        """Ends the idle threads of all thread pools."""
         if module := self.modules.get("concurrent.futures.thread"):
             python_internals.end_pool_threads(module)
 

@@ -3,8 +3,9 @@
     a process that only sleeps, 5 ms at a time --how late it woke up----------------> MachineWatch --> `RealClock.lost`
     the test's thread, which handles every message --how long it waited for a CPU -->
 
-A correct server sleeps most of the time, like the sleeping process, so both are delayed alike. That delay reveals a
-pause of the whole machine. The wait for a CPU, which only Linux reports, reveals a machine with too many processes.
+A correct server sleeps most of the time, so it is delayed as much as the sleeping process. A late wake-up shows that
+the whole machine has paused. A long wait for a CPU shows that the machine runs too many processes; only Linux reports
+that wait.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ _WINDOW_S = 0.25
 """Delays are summed over a window of this length: many short delays slow a server as much as a long one."""
 
 _LEAST_S = 0.02
-"""The sleeping process reports a window only if its delay is longer than this."""
+"""The sleeping process reports a window only if the delays in that window add up to more than this."""
 
 _CAN_POLL = hasattr(os, "set_blocking")
 """Whether a pipe can be read without blocking. False on Windows before Python 3.12."""
@@ -69,7 +70,10 @@ class MachineWatch:
             os.set_blocking(self._pipe.fileno(), False)
 
     def look(self) -> None:
-        """Records how long the calling thread has waited for a CPU since the last sample. Samples once per window."""
+        """Records how long the calling thread has waited for a CPU since the last sample.
+
+        It takes at most one sample per window. Further calls do nothing.
+        """
         now = time.monotonic_ns()
         if now < self._next_look_ns:
             return

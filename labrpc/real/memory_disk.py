@@ -30,10 +30,9 @@ class MemoryDisk(LatestContents):
         self._latency = host.streams.weather("disk/latency")
         self._longest = host.settings.longest_async_save_ns
         self._mu = threading.Lock()
-        """Held from the numbering of a save until its effect is sent, so that the supervisor gets saves in order."""
+        """Held while a save is numbered and its effect is sent, so that the supervisor gets saves in order."""
         self._count = 0
         self._pending: deque[_Save] = deque()
-        """Saves that are not durable yet."""
         self._writes: queue.SimpleQueue[tuple[int, _Save] | None] = queue.SimpleQueue()
         self._has_thread = False
         host.at_end(self._release_waiters)

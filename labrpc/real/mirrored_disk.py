@@ -3,8 +3,8 @@
     in the server       save --> supervisor: Save(n) --> DiskPersister --> supervisor: Saved(n) --> save returns
     in the supervisor   Save, Saved --> claims, a MemoryPersister;   a crash --> recovered(folder, claims' survivors)
 
-The supervisor learns of a save before the disk does, and it learns that the save is durable before the server does. So
-after a kill the disk must hold the state of a save that the supervisor knows of: the last durable one or a later one.
+The supervisor learns of a save before the disk does. It also learns that the save is durable before the server does. So
+after a kill, the disk must hold a save that the supervisor knows of: the last durable one, or a later one.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _MOST_KEPT = 64 << 20
 
 
 class LostSave(HarnessError):
-    """A save that a server reported as durable is missing from its disk: a fault of `DiskPersister` or the file system.
+    """A server reported a save as durable, but its disk lacks it. `DiskPersister` or the file system is at fault.
 
     Attributes:
         files: the contents of each file on the disk, by name; empty if they total more than 64 MiB.
@@ -43,7 +43,6 @@ class LostSave(HarnessError):
 
 
 def advice(error: Exception) -> str:
-    """Returns the message of a file system error, followed by advice on how to fix it."""
     return f"{error}; set TMPDIR to a folder on a file system that has room and may be written to"
 
 
@@ -54,7 +53,8 @@ class MirroredDisk(LatestContents):
 
     Args:
         folder: the server's own folder.
-        host: sends the reports. Once its `emit` has returned, the effect arrives even if the process is killed.
+        host: the server's host, whose `emit` sends the reports. After `emit` has returned, a report arrives even if the
+            process is killed.
     """
 
     def __init__(self, folder: str, host: RealHost) -> None:
@@ -111,11 +111,11 @@ def recovered(folder: Path, survivors: Sequence[Contents], title: str) -> Conten
     """Returns the contents that a restart would find in `folder`, using the server's own recovery code.
 
     Args:
-        survivors: the allowed contents: those of the last save reported durable, and of each later save.
+        survivors: what the disk may hold: the contents of the last save reported as durable, or of any later save.
         title: the server's name in error messages, such as `server 2`.
 
     Raises:
-        LostSave: the disk has none of the allowed contents.
+        LostSave: the disk holds none of `survivors`.
         HarnessError: the file system failed.
     """
     try:

@@ -48,10 +48,10 @@ MOST_UNREAD = 64 << 20
 """The most bytes that may be queued for a child to read."""
 
 LONGEST_UNREAD_S = 20.0
-"""Seconds that a child may go without reading while data is queued for it. Time while it is paused does not count."""
+"""How long a child may leave its queued data unread. Time during which the child is paused does not count."""
 
 MOST_UNHANDLED = 20_000
-"""With more effects than this in the mailbox, reading from children pauses until the coordinator catches up."""
+"""If the mailbox holds more effects than this, the reader thread waits until the coordinator catches up."""
 
 _PATIENCE_S = 2.0
 """Seconds that a child may take to end after it has closed its connection."""
@@ -162,13 +162,13 @@ class RealProcess:
         """The contents of the child's disk, according to the saves that the child has reported."""
         self._errors = machines.new_path(f"stderr-{settings.name}")
         self._reading = threading.Lock()
-        """Held while reading from the socket, until everything read has been handled."""
+        """Held from a read on the socket until all of the data has been handled."""
         self._writing = threading.Lock()
         self._unread: deque[memoryview] = deque()
         """The bytes that are still to be written to the child's socket."""
         self._unread_bytes = 0
         self._progress_at = 0.0
-        """When the child last accepted data, or when data was last added to an empty queue."""
+        """The time of the last progress: the child accepted data, or data was added to an empty queue."""
         self._last_at = 0
         self._paused = False
         self._ended = False
@@ -225,7 +225,7 @@ class RealProcess:
         self._machines.forget(self)
 
     def surviving_disk(self) -> MemoryPersister:
-        """Returns the disk contents that a crash at this instant leaves, and sets them up for the next incarnation.
+        """Returns what would be on the disk after a crash at this instant. The next incarnation starts from that.
 
         After a shutdown the process keeps running, so the next incarnation starts from a copy of the disk.
 
@@ -247,7 +247,10 @@ class RealProcess:
         return MemoryPersister(*contents)
 
     def _copy_disk(self, folder: Path) -> tuple[Path, list[Contents]]:
-        """Copies `folder` while the process is stopped. Returns the copy's path, and the contents that it may have."""
+        """Stops the process, and copies its disk `folder`.
+
+        Returns the copy's path, and the contents that the copy may hold according to the reported saves.
+        """
         copy = self._machines.new_path(f"server-{self._name}")
         self._machines.fork_server.stop(self.pid)
         try:

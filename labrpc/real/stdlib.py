@@ -54,7 +54,7 @@ def _socket(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[st
 
 
 def _select(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """Returns a `select` namespace with a capped timeout: a thread cannot be ended while it is blocked in C."""
+    """Returns a `select` namespace that limits each wait, since a thread cannot be ended while it is blocked in C."""
 
     def briefly(read: Any, write: Any, urgent: Any, timeout: float | None = None) -> Any:
         return select.select(

@@ -32,7 +32,7 @@ class ArrivingEffect(NamedTuple):
 
 
 Mailbox = queue.SimpleQueue[ArrivingEffect | None]
-"""All threads put their effects here, and the clock takes them out. None only wakes the clock."""
+"""All threads put their effects here, and the clock takes them out. A `None` item only wakes the clock."""
 
 
 class RealMachine(Protocol):
@@ -48,7 +48,7 @@ class RealMachine(Protocol):
         """Pauses or resumes the host, if that is possible. No items are sent to a paused host."""
 
     def surviving_disk(self) -> MemoryPersister | None:
-        """Returns the contents of the host's own disk after a crash now, or None if it has no disk of its own."""
+        """Returns what would be on the host's disk after a crash now, or None if the coordinator keeps the disk."""
 
 
 class RealMachines(Protocol):
@@ -56,7 +56,7 @@ class RealMachines(Protocol):
 
     mailbox: Mailbox
     warnings: list[str]
-    """Warnings about hosts whose threads kept running after the run ended. Complete after `close`."""
+    """Warnings about hosts whose threads kept running after the run ended. The list is complete after `close`."""
 
     def create(self, settings: frames.HostSettings) -> RealMachine: ...
 

@@ -27,7 +27,7 @@ class Reaper:
     def __init__(self) -> None:
         self._changed = threading.Condition()
         self._dying: dict[RealHost, float] = {}
-        """The dead hosts, each with the `time.monotonic` deadline after which `HostEnded` is raised in its threads."""
+        """Maps each dead host to a `time.monotonic` deadline. After it, `HostEnded` is raised in the host's threads."""
         self._thread: threading.Thread | None = None
 
     def take(self, host: RealHost) -> None:

@@ -30,7 +30,7 @@ IDLE = "lab idle"
 
 
 class ThreadedHost(CodeHost, context.Environment, Protocol):
-    """The interface of a real host that its threads, its standard library and `labrpc.real.diagnosis` use."""
+    """What a real host offers to its threads, to its standard library and to `labrpc.real.diagnosis`."""
 
     streams: Streams
     roster: Roster
@@ -92,7 +92,6 @@ class Roster:
         threading.current_thread().name = self._prefix + name
 
     def name_of(self, thread: threading.Thread) -> str:
-        """Returns the thread's name without the host's title."""
         return thread.name.removeprefix(self._prefix)
 
     def alive(self) -> list[threading.Thread]:

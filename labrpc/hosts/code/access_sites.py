@@ -1,4 +1,7 @@
-"""Static facts about each variable access: its location, whether it sets a flag, and whether its race is deliberate."""
+"""Describes each variable access in the source for the race detector.
+
+The description says where the access is, whether it sets a flag, and whether a comment marks its race as deliberate.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,7 @@ class Site(NamedTuple):
         traits: a bit mask of these constants:
             `MARKED`: a `# race: ok` comment covers the access.
             `SETS`, `CLEARS`: it stores a true or a false constant in a flag.
-            `CLAIMS`: its function also tests that flag.
+            `CLAIMS`: it stores into a flag that the same function also tests in an `if`.
             `INITIALIZES`: a constructor stores into its own object.
             `IN_PLACE`: it is the target of an operator such as `+=`.
             `OF_THE_LAB`: see `Access.by_lab`.
@@ -43,9 +46,10 @@ class Site(NamedTuple):
 
 
 def marked_lines(source: bytes) -> set[int]:
-    """Returns the lines covered by `# race: ok` comments. A comment covers its statement, or after `def` the function.
+    """Returns the numbers of the lines that `# race: ok` comments cover.
 
-    A comment on a line of its own belongs to the next statement. On other compound statements, it covers the header.
+    A comment covers the statement that it is in. On a line of its own, it covers the next statement. On a `def` it
+    covers the whole function, but on an `if`, a loop or the like it covers only the header.
     """
     if not _MARK.search(source.decode("latin-1")):
         return set()
@@ -64,9 +68,9 @@ def marked_lines(source: bytes) -> set[int]:
 
 
 def flag_stores(nodes: list[ast.AST]) -> dict[ast.AST, int]:
-    """Returns the `Site.traits` of each store into a flag.
+    """Finds the assignments to flags among `nodes`. Maps each assigned target to its `Site.traits`.
 
-    A flag is a variable to which functions other than constructors assign only True, False, 0 or 1.
+    A flag is a variable that is only ever set to True, False, 0 or 1. Assignments in constructors may have any value.
     """
     found: dict[ast.AST, int] = {}
     no_flags: set[str] = set()
@@ -92,7 +96,7 @@ def _constants(target: ast.expr, value: ast.expr | None) -> Iterator[tuple[ast.e
 
 
 def _tested(statements: list[ast.stmt]) -> Iterator[str]:
-    """Yields the names that `if` conditions test. Loops are skipped, because a test in a loop only polls the flag."""
+    """Yields the names used in `if` conditions. Skips loops, where a condition only polls a flag."""
     for statement in statements:
         if isinstance(statement, ast.If):
             yield from map(_name, ast.walk(statement.test))

@@ -18,7 +18,7 @@ ALLOWED = frozenset(
     """.split()  # noqa: SIM905 - a table of words
     + (["annotationlib"] if sys.version_info >= (3, 14) else [])
 )
-"""Modules that server code gets unchanged, since they depend on neither time nor threads nor randomness."""
+"""Modules that server code gets unchanged. They do not depend on time, threads or randomness."""
 
 NETWORK = frozenset({"http", "select", "selectors", "socket", "socketserver", "urllib", "xmlrpc"})
 """Modules that only the code of a project may import, not a solution of the lab."""
@@ -77,7 +77,10 @@ SIMULATED = frozenset(
 FOR_PROJECTS = frozenset(
     {"codeop", "dbm", "dbm.dumb", "fcntl", "glob", "importlib.metadata", "mmap", "shelve", "subprocess"}
 )
-"""Further modules that only a project may import, for durable files and for its libraries. Most are replaced."""
+"""Further modules that only a project may import. Most are replaced by a host's own version.
+
+A project needs them for durable files, or because its libraries import them.
+"""
 
 _THREADS = "use threading, queue and concurrent.futures.ThreadPoolExecutor"
 _POOL = "a server is one process; use ThreadPoolExecutor"

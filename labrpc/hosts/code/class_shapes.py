@@ -1,9 +1,10 @@
-"""Precompiles the code that `dataclass` and the codec generate for the classes under test, to save children the time.
+"""Precompiles the methods that `dataclass` and the codec generate for classes, so that child processes start faster.
 
-    a file's syntax tree --shapes_in--> field names and options --code_for: an empty class like it--> compiled methods
+    a file's syntax tree --shapes_in--> each class's field names and options --code_for--> compiled methods
 
-No code under test runs: a shape holds only identifiers and flags. If a prediction is wrong, as for a class that
-inherits fields, the child compiles what it needs.
+`code_for` defines a stand-in class of the same shape, and collects the code that is generated for it. No code under
+test runs: a shape holds only identifiers and flags. A shape may be wrong, as for a class that inherits fields. Then the
+child compiles what it needs.
 """
 
 from __future__ import annotations

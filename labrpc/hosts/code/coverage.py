@@ -5,8 +5,9 @@
                                 else:
                                     __hits__[8] = 1
 
-A probe is neither a call nor a preemption point, so a run is the same with and without probes. Only functions get
-them: the rest of a module runs at every import. `__del__` gets none, since the garbage collector decides when it runs.
+Each inserted assignment is a probe. It is neither a call nor a preemption point, so it does not change a run. Only
+functions get probes, because the rest of a module runs at every import. `__del__` gets none, because the garbage
+collector decides when it runs.
 """
 
 from __future__ import annotations
@@ -101,7 +102,10 @@ class _Prober:
                 self.find_functions(child, f"{prefix}{node.name}." if isinstance(node, ast.ClassDef) else prefix)
 
     def _block(self, statements: list[ast.stmt], function: str, owner: ast.AST, probe: int = -1) -> list[ast.stmt]:
-        """Returns `statements` with probes inserted. If `probe` is given, it already covers the start of the block."""
+        """Returns `statements` with probes inserted.
+
+        Pass `probe` if an existing probe already covers the first statement.
+        """
         if not statements:
             return [self._probe(owner)]
         result: list[ast.stmt] = []
@@ -154,7 +158,7 @@ def _is_constant(statement: ast.stmt) -> bool:
 
 
 def _may_jump(nodes: Iterable[ast.AST]) -> bool:
-    """Whether `nodes` may keep the next statement from running, by a jump or a `while` loop. Calls are ignored."""
+    """Whether `nodes` contain a jump or a `while` loop, so that the next statement may not run. Calls are ignored."""
     return any(
         isinstance(node, _MAY_JUMP)
         or (not isinstance(node, (*_FUNCTIONS, ast.expr)) and _may_jump(ast.iter_child_nodes(node)))

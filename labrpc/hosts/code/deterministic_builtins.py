@@ -197,7 +197,7 @@ OrderedSet.__name__, OrderedFrozenSet.__name__ = "set", "frozenset"
 
 
 def is_instance(value: Any, classes: Any, /) -> bool:
-    """Like `isinstance`, but a builtin set, as native or shared code makes them, also counts as an ordered set."""
+    """Like `isinstance`, but a builtin set also counts as an ordered set. Native and shared code make builtin sets."""
     if isinstance(value, classes):
         return True
     kind = type(value)
@@ -217,7 +217,7 @@ def _is_set(value: object) -> bool:
 
 
 def _hashable(item: Any) -> Any:
-    """Returns `item`, as a frozenset if it is a set. `remove` and `discard` must accept unhashable sets."""
+    """Returns a frozenset if `item` is a set, and otherwise `item`. `remove` and `discard` must accept a set."""
     return frozenset(item) if isinstance(item, set) and type(item).__hash__ is None else item
 
 
@@ -273,11 +273,14 @@ _NAMES = ("and_", "or_", "xor", "sub", "iand", "ior", "ixor", "isub")
 ordering_operators = {
     alias: _operator(getattr(operator, name)) for name in _NAMES for alias in (name, f"__{name.rstrip('_')}__")
 }
-"""Replacements for the functions of `operator` that return a plain set when they are applied to dict views."""
+"""Replacements for `operator.and_` and the like. Applied to dict views, the originals return unordered sets."""
 
 
 def _ordering(method: Any) -> Any:
-    """Wraps an operator method of a dict view, such as `keys.__and__`, to return ordered sets. Leaves other methods."""
+    """Wraps a dict view's operator method, such as `keys.__and__`, so that it returns ordered sets.
+
+    Any other method is returned unchanged.
+    """
     if isinstance(getattr(method, "__self__", None), _VIEWS):
         return functools.partial(_operator(lambda _, other: method(other)), method.__self__)
     is_unbound = issubclass(getattr(method, "__objclass__", object), _VIEWS)

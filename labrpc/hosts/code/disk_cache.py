@@ -59,7 +59,10 @@ def _checksum(key: bytes, result: bytes) -> bytes:
 
 
 def cache_folder() -> Path | None:
-    """Returns the cache's folder, or None if it is unusable. It holds code, so no other user may have access to it."""
+    """Returns the cache's folder, or None if it is unusable.
+
+    The folder holds code, so it counts as unusable if another user has access to it.
+    """
     try:
         home = os.environ.get("XDG_CACHE_HOME") or os.environ.get("LOCALAPPDATA") or Path.home() / ".cache"
         folder = Path(home, "raftlab")

@@ -31,7 +31,7 @@ _searched: set[str] = set()
 
 class _Modules(ChainMap[str, Any]):
     def __setitem__(self, name: str, module: Any) -> None:
-        """Replaces a module in the map that holds it. Some packages do this to warn of deprecated names."""
+        """Replaces a module in whichever map holds it. Some packages replace themselves to warn of deprecated names."""
         next((table for table in self.maps if name in table), self.maps[-1])[name] = module
 
     def __delitem__(self, name: str) -> None:
@@ -62,7 +62,7 @@ class _Sys(ModuleType):
 
 
 def adapt(module: ModuleType, **fixed: ModuleType) -> None:
-    """Replaces the real `sys` in `module` by a proxy. Lookups in its `modules` find those in `fixed` first."""
+    """Replaces the global `sys` of `module` by a proxy. The proxy's `modules` looks in `fixed` first."""
     if getattr(module, "__dict__", {}).get("sys") is sys:
         vars(module)["sys"] = _Sys(fixed)
 

@@ -1,14 +1,16 @@
 """Adds preemption points to the code under test, so that the scheduler can preempt it anywhere that matters.
 
 An AST pass inserts a call to `__step__()` before each statement that touches an attribute or a subscript, at the top of
-each loop body, and into each comprehension. Statements that load and store get `__stepped__(value)` in between, so that
-`self.x += 1` can lose an update as it can on real threads. Line numbers stay, so tracebacks show the real source.
+each loop body, and into each comprehension. A statement such as `self.x += 1` also gets `__stepped__(value)` between
+its load and its store, so that it can lose an update as on real threads. Line numbers do not change, so tracebacks show
+the real source.
 
-A statement that touches only a shared closure or global variable (see `shared_variables.py`) gets the preemption point
-`__at_variable__(is_guarded, value)`. It takes no time and is counted apart, so stored runs keep their step numbers.
+Some statements touch only a shared closure or global variable (see `shared_variables.py`). They get another kind of
+preemption point, `__at_variable__(is_guarded, value)`. It takes no time and has its own counter, so that the step
+numbers in stored runs stay valid.
 
-Output-only statements (see `output_only.py`) get no preemption point. They run in a `with __untimed__:`, in which the
-functions that they call take no time either. So adding a `print` to debug a failing run does not change the run.
+Output-only statements (see `output_only.py`) get no preemption point. They run inside `with __untimed__:`, where called
+functions take no time either. So adding a `print` to debug a failing run does not change the run.
 
 `__del__` gets no preemption points, since the garbage collector may call it anywhere.
 
@@ -52,7 +54,7 @@ def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Mo
 
 
 def order_sets(tree: ast.Module) -> ast.Module:
-    """Adds ordered sets, but no preemption points, to the `tree` of library code that runs on a host, in place."""
+    """Adds ordered sets to `tree` in place, but no preemption points. This is for libraries that run on a host."""
     return order_targets(ast.fix_missing_locations(_LibraryExpressions(steps=False).visit(tree)))
 
 
@@ -117,7 +119,6 @@ class _Steps:
         return [_untimed(node) if node in self._output_only else node for node in statements]
 
     def _descend(self, statement: ast.stmt) -> None:
-        """Instruments the blocks inside `statement`."""
         if isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef)):
             if statement.name != "__del__":
                 statement.body = self._block(statement.body)
@@ -227,9 +228,9 @@ class _Expressions(ast.NodeTransformer):
         return call_node(helper, node, node.left, node.right)
 
     def visit_AugAssign(self, node: ast.AugAssign) -> ast.AST:
-        """Replaces operators like `keys &= other.keys()`, which makes a plain set if `keys` is a dict view.
+        """Rewrites statements like `keys &= other.keys()`, which make an unordered set if `keys` is a dict view.
 
-        An attribute or an item as the target is only marked; see `order_targets`.
+        If the target is an attribute or an item, the statement is only marked here. `order_targets` rewrites it later.
         """
         self.generic_visit(node)
         helper = _SET_OPERATORS.get(type(node.op))
@@ -276,14 +277,20 @@ class _LibraryExpressions(_Expressions):
         return self.generic_visit(node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        """Makes `set.add(self, x)` use the builtin `set` if `self` inherits from it, as through `typing.Set`."""
+        """Rewrites calls like `set.add(self, x)`, where `set` normally means the ordered set.
+
+        If `self` inherits from the builtin `set` instead, as through `typing.Set`, the call goes to the builtin.
+        """
         match node:
             case ast.Call(ast.Attribute(ast.Name("set" | "frozenset") as owner) as method, [ast.Name() as first, *_]):
                 method.value = call_node("__set_class__", node, owner, first)
         return self.generic_visit(node)
 
     def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
-        """Gives a class with a metaclass the real `date` or `datetime` as its base. A host's has another metaclass."""
+        """Makes a subclass of `date` or `datetime` inherit from the real class if it names a metaclass.
+
+        The host's versions of these classes have their own metaclass, which would conflict with the named one.
+        """
         for place, base in enumerate(node.bases if node.keywords else ()):
             if getattr(base, "id", getattr(base, "attr", "")) in ("date", "datetime"):
                 node.bases[place] = call_node("getattr", base, base, ast.Constant("_stands_for"), base)

@@ -13,8 +13,10 @@
     log.append(entry)      __callee__(log.append, site, site)(entry)
     return log             return __returns__(log, site)
 
-Everything is evaluated once and in Python's order. None of these calls is a preemption point. A module begins with
-`__loads__(the attributes that it assigns outside constructors, whether its objects may have finalizers)`.
+Everything is evaluated once and in Python's order. None of these calls is a preemption point.
+
+Each module begins with a call `__loads__(assigned, may_finalize)`. `assigned` names the attributes that the module
+assigns outside constructors. `may_finalize` is whether the module's objects may have finalizers.
 """
 
 from __future__ import annotations
@@ -56,7 +58,7 @@ _FINALIZING = frozenset({"__del__", "weakref", "open", "fdopen", "tempfile", "so
 
 
 def observe_accesses(tree: ast.Module, source: bytes, file: str) -> ast.Module:
-    """Instruments the accesses in `tree`, in place. It must already have preemption points. `file` is its path."""
+    """Instruments the accesses in `tree` in place. The tree must have its preemption points. `file` is its path."""
     nodes = list(ast.walk(tree))
     words = {getattr(node, field, None) for node in nodes for field in ("id", "attr", "name", "module")}
     texts = {node.value for node in nodes if isinstance(node, ast.Constant) and type(node.value) is str}

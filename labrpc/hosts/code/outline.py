@@ -45,7 +45,10 @@ class Import(NamedTuple):
 
 
 class Outline(NamedTuple):
-    """A summary of one file. `messages` names its `@message` classes, and `names` its variables and attributes."""
+    """A summary of one file.
+
+    `messages` holds the names of its `@message` classes. `names` holds the names of its variables and attributes.
+    """
 
     imports: tuple[Import, ...] = ()
     messages: tuple[str, ...] = ()
@@ -63,7 +66,10 @@ def outline_of(source: bytes) -> Outline:
 
 
 def may_be_a_helper(name: str) -> bool:
-    """Whether a module called `name` may be a helper: a module beside the code under test that is loaded with it."""
+    """Whether a module called `name` may be a helper.
+
+    A helper is a module that lies beside the packages under test, and is loaded as a part of the code under test.
+    """
     return name not in _NO_HELPERS
 
 

@@ -1,9 +1,9 @@
 """Finds the output-only statements in the code under test. They take no virtual time.
 
-    print(self.log.last_index())                     output, whatever its arguments call
-    dprint(f"{self.me} votes")                       a call of a function that only makes output, from any module
-    if self.debug: …     for entry in log: …         a block of output-only statements
-    last = self.log[-1]                              if `last` is read only for output
+    print(self.log.last_index())                     a call that prints, even if its arguments call other functions
+    dprint(f"{self.me} votes")                       a call of a function, in any module, that only makes output
+    if self.debug: …     for entry in log: …         a block that holds only output-only statements
+    last = self.log[-1]                              an assignment, if only output-only statements read `last`
 
 So adding a line to debug a failing run does not change that run. Functions are identified by their names alone.
 A mistake in this analysis cannot make a correct program fail: it only removes preemption points.
@@ -56,7 +56,7 @@ class Function(NamedTuple):
 
 
 class Vocabulary(NamedTuple):
-    """The names of a program's functions that have side effects (`acting`), or only produce output (`showing`)."""
+    """A program's function names, by effect: `acting` ones have side effects, `showing` ones only make output."""
 
     acting: frozenset[str]
     showing: frozenset[str]
@@ -111,7 +111,8 @@ class OutputOnly:
     def _of_function(self, function: ast.stmt) -> list[ast.stmt]:
         """Returns the output-only statements of `function`.
 
-        It first assumes that all variables are read only for output, then removes those that other statements read.
+        It starts by assuming that every variable serves only for output. Then it repeatedly drops the variables that an
+        ordinary statement reads.
         """
         nodes = list(ast.walk(function))
         spare = {node.id for node in nodes if isinstance(node, ast.Name)}
@@ -125,7 +126,7 @@ class OutputOnly:
             spare -= used
 
     def _among(self, statements: Iterable[ast.stmt], spare: set[str]) -> Iterator[ast.stmt]:
-        """Yields the output-only statements, assuming that the variables `spare` are read only for output."""
+        """Yields the output-only statements, assuming that the variables in `spare` serve only for output."""
         acting, showing = self._vocabulary
         for statement in statements:
             effects = self._reader.effects(statement)
@@ -148,7 +149,7 @@ def is_annotating(statement: ast.AST) -> TypeGuard[ast.With]:
 class _Effects:
     """The effects of some statements. `acts`, `uses` and `calls` are as in `Function`.
 
-    `shows` is whether they certainly produce output, and `stores` holds the local variables that they assign.
+    `shows` is whether the statements certainly produce output. `stores` holds the local variables that they assign.
     """
 
     def __init__(self) -> None:
@@ -159,8 +160,6 @@ class _Effects:
 
 
 class _Reader:
-    """Works out the effects of the statements in one module."""
-
     def __init__(self, tree: ast.Module) -> None:
         self._sinks = {"stdout", "stderr", "logging"}
         """The names of the module's loggers, files and annotations."""

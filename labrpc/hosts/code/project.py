@@ -15,10 +15,10 @@ class Project(NamedTuple):
 
     Attributes:
         sources: (name, file or folder) of the modules and packages under test. Each host has its own copy of them.
-        imports: further modules that they may import. These are the process's own, and are not simulated.
+        imports: further modules that the code under test may import. Hosts get the real, unsimulated ones.
         search_path: where installed modules are found.
         folders: the project's root, and then the folders of its scripts.
-        views: for each of `folders`, the names in `sources` that are visible to a host whose script is in that folder.
+        views: a host whose script is in `folders[i]` sees only the `sources` that `views[i]` names.
             If several files have the same module name, the later ones are called `name@1`, `name@2` and so on.
     """
 
@@ -55,5 +55,4 @@ def is_installed(place: Path) -> bool:
 
 
 def is_within(module: str, packages: Iterable[str]) -> bool:
-    """Whether `module` is one of `packages`, or a part of one."""
     return any(module == package or module.startswith(f"{package}.") for package in packages)

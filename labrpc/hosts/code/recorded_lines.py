@@ -4,8 +4,8 @@
     self.log.append(entry)   -->   __ran__("raft/raft.py:89"); __wrote__(__owner__(self.log).append(entry), 1)
     return Reply(term)       -->   __ran__("raft/raft.py:90"); return __made__(Reply(term))
 
-`__owner__` records an object that is about to change, and `__wrote__(value, n)` examines the last n such objects. All
-return their first argument, so everything is evaluated once and in Python's order. No call is a preemption point.
+`__owner__` records an object that is about to change, and `__wrote__(value, n)` examines the last n such objects. These
+hooks return their first argument, so everything is evaluated once and in Python's order. None is a preemption point.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _COPYING = frozenset({"replace", "_replace"})
 
 
 def record_lines(tree: ast.Module, file: str) -> ast.Module:
-    """Instruments the statements of `tree`, in place. It must already have preemption points. `file` is its path."""
+    """Instruments the statements of `tree` in place. The tree must have its preemption points. `file` is its path."""
     _Lines(file).visit(tree)
     return ast.fix_missing_locations(tree)
 
@@ -100,7 +100,7 @@ def _targets(node: ast.stmt) -> list[ast.expr]:
 
 
 def _wrap_owners(target: ast.expr) -> int:
-    """Wraps in `__owner__` each object that a store into `target` changes. Returns the number of wrapped objects."""
+    """Wraps the objects that an assignment to `target` changes in `__owner__` calls. Returns how many it wrapped."""
     if isinstance(target, ast.Tuple | ast.List):
         return sum(map(_wrap_owners, target.elts))
     if not isinstance(target, ast.Attribute | ast.Subscript):

@@ -6,9 +6,11 @@
     count = len(items)          -->   __saw__(count, site, "count") after the statement
     return reply                -->   return __saw__(reply, site, RESULT)
 
-A fourth argument is True for operands and arguments. If one is an object, only its class is recorded, which is cheap.
-`__saw__` returns its first argument and is no preemption point. This pass comes last, so that the others do not see its
-calls. It finds the original expressions by their positions in the source.
+For an operand or a function's argument, `__saw__` gets True as a fourth argument. If such a value is an object, only
+its class is recorded, which is cheap. `__saw__` returns its first argument and is not a preemption point.
+
+This pass runs after the passes that report statements and accesses, so that they do not see its calls. It finds the
+original expressions by their positions in the source.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from labrpc.hosts.code.recorded_lines import ENTER
 __all__ = ["DECISION", "OUTPUT", "RESULT", "label_of", "record_values"]
 
 DECISION, OUTPUT, RESULT = "<decision>", "<output>", "<result>"
-"""The labels for a branch or loop iteration that begins, for an output-only statement, and for a returned value."""
+"""Labels for `__saw__`: a branch or loop iteration begins; an output-only statement runs; a value is returned."""
 
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Place = tuple[int, int, int | None, int | None]
@@ -84,7 +86,10 @@ class _Values(ast.NodeTransformer):
         return hasattr(node, "lineno") and (_place(node), type(node)) in self._statements
 
     def _mark_arguments(self, function: _Function) -> None:
-        """Records the arguments at the start of `function`. Skips generators, which have no `ENTER` mark to follow."""
+        """Inserts a `__saw__` call for each argument of `function`, right after its `ENTER` mark.
+
+        A generator has no such mark, and is skipped.
+        """
         match function.body[-1]:
             case ast.Try([ast.Expr(ast.Call(ast.Name("__ran__"), [ast.Constant(mark)])), *_] as body) if mark == ENTER:
                 names = [node.arg for node in ast.iter_child_nodes(function.args) if isinstance(node, ast.arg)]
@@ -122,7 +127,7 @@ def _statements_in_functions(node: ast.AST, *, is_inside: bool) -> Iterator[ast.
 
 
 def _recorded(statement: ast.stmt) -> Iterator[tuple[ast.expr, str, bool]]:
-    """Yields the expressions of `statement` whose values are recorded as they are evaluated, with their labels."""
+    """Yields (expression, label, is an operand) for each expression in `statement` whose value is to be recorded."""
     value = getattr(statement, "value", None)
     condition = getattr(statement, "test", value if isinstance(value, _CONDITIONS) else None)
     if condition is not None:

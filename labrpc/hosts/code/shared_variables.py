@@ -6,8 +6,12 @@
             nonlocal votes
             votes += granted(peer, term)     `votes` is shared; `term` never changes again
 
-A variable is shared if a function assigns it as `nonlocal` or `global`, or if its own function assigns it after it has
-defined a function that reads it. It is guarded if all its uses are inside `with` statements on the same object.
+A variable is shared in two cases:
+
+- A function assigns it as `nonlocal` or `global`.
+- An inner function reads it, and the outer function assigns it after the inner one is defined.
+
+A shared variable is guarded if all its uses are inside `with` statements on the same object.
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 
 
 def shared_uses(tree: ast.Module) -> dict[ast.AST, bool]:
-    """Returns each name in `tree` that reads or writes a shared variable, and whether that variable is guarded."""
+    """Finds the nodes in `tree` that read or write a shared variable. Maps each to whether the variable is guarded."""
     found: dict[ast.AST, bool] = {}
     for (owner, _), uses in _variables(tree).items():
         exposed = _exposed(owner, uses, _FUNCTIONS)
@@ -35,7 +39,10 @@ def shared_uses(tree: ast.Module) -> dict[ast.AST, bool]:
 
 
 def possibly_shared_uses(tree: ast.Module) -> set[ast.AST]:
-    """Like `shared_uses`, but assumes that lambdas run on other threads and other modules assign lower-case globals."""
+    """Like `shared_uses`, but more cautious.
+
+    It also assumes that lambdas run on other threads, and that other modules assign this module's lower-case globals.
+    """
     found: set[ast.AST] = set()
     for (owner, name), uses in _variables(tree).items():
         exposed = _exposed(owner, uses, (*_FUNCTIONS, ast.Lambda))
@@ -56,8 +63,8 @@ def _variables(tree: ast.Module) -> dict[tuple[_Scope, str], list[_Use]]:
 class _Scope:
     """A module, class, function, lambda or comprehension.
 
-    `since` is the first line of the parent that may run after this scope is defined: the line of the definition, or of
-    the outermost loop around it.
+    Once this scope is defined, its parent may still run any line from `since` on. That is the line of the definition,
+    or the first line of the outermost loop around it.
     """
 
     node: ast.AST
@@ -132,7 +139,7 @@ def _children(node: ast.AST, place: _Place) -> Iterable[tuple[ast.AST, _Place]]:
 
 
 def _exposed(owner: _Scope, uses: list[_Use], functions: tuple[type, ...]) -> list[_Use]:
-    """Returns the `uses` of a variable of `owner` that may run while another function can access the variable."""
+    """Returns those `uses` that may run while another function can access the variable. `owner` is its scope."""
     foreign: dict[ast.Name, int] = {}
     for use in uses:
         scopes = use.place.scope.outwards()
@@ -146,7 +153,10 @@ def _exposed(owner: _Scope, uses: list[_Use], functions: tuple[type, ...]) -> li
 
 
 def _guards(place: _Place, owner: _Scope) -> set[str]:
-    """Returns the objects of the `with` statements around `place`, except those local to a scope inside `owner`."""
+    """Returns the source text of each object, such as `self.mu`, that a `with` statement holds at `place`.
+
+    An object that is local to a scope inside `owner` is left out, since each call may have its own.
+    """
     found = set()
     for guard in place.withs:
         root = guard

@@ -70,7 +70,10 @@ def end(operation: str) -> None:
 
 
 def operation_in(written: str) -> str:
-    """Returns the description of the forbidden operation that a child's standard error, `written`, names, or ""."""
+    """Returns the description of the forbidden operation that ended a child, or "" if there was none.
+
+    `written` is the child's standard error.
+    """
     for line in reversed(written.splitlines()):
         if line.startswith(_MARK.decode()):
             return FORBIDDEN.get(line[len(_MARK) :], "")

@@ -2,9 +2,9 @@
 
     bwrap ... --ro-bind STDLIB STDLIB --tmpfs STDLIB/site-packages --ro-bind .../greenlet /lab/greenlet ... python -I
 
-All of these are read-only. Other installed packages (raft, kvraft, tester), homes, submissions and results do not exist
-in this view. It works for the system's Python, for one in a home directory with a virtual environment, and in a
-container.
+All of these are read-only. The fork server cannot see other installed packages (raft, kvraft, tester), home folders,
+submissions or results. The command works with the system's Python, with a Python in a home folder that has a virtual
+environment, and in a container.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _INSTALLED = ("site-packages", "dist-packages")
 
 
 def unavailable() -> str:
-    """Returns why bubblewrap is unavailable, or "" if it is installed. An installed one may still fail to run."""
+    """Returns why bubblewrap is unavailable, or "" if it is installed. Even if installed, it may fail to run."""
     if sys.platform != "linux":
         return f"bubblewrap needs Linux, and this is {sys.platform}"
     if shutil.which("bwrap") is None:

@@ -53,7 +53,7 @@ class Confinement:
     """Confines the children of this process. The fork server creates one, which probes what this machine supports.
 
     Args:
-        view: why this process sees more files than it should, or "" if it does not.
+        view: why bubblewrap could not restrict the files that this process sees, or "" if it did.
     """
 
     def __init__(self, view: str) -> None:
@@ -63,7 +63,10 @@ class Confinement:
         self.has_files = not self.no_namespaces or bool(seccomp.unavailable())
         """Whether children may open files."""
         self.can_import_files = self.has_files and not Path(os.__file__).is_relative_to("/tmp")
-        """Whether children can import modules as usual. A child's own /tmp hides a Python that is installed there."""
+        """Whether children can import modules from files as usual.
+
+        They cannot if Python is installed below /tmp, because each child gets its own /tmp.
+        """
         self._changes_user = not self.has_files and own_user.is_available()
         seccomp.prepare(has_files=self.has_files)
         self.missing = self._try_steps()
@@ -128,7 +131,7 @@ class Confinement:
         return failed
 
     def _drop_privileges(self) -> None:
-        """Drops all capabilities, also those in the child's own namespaces. Executing a file cannot restore them."""
+        """Drops all capabilities, including those in the child's own namespaces. `exec` cannot restore them."""
         capability = 0
         with contextlib.suppress(OSError):  # raised after the last capability, or if there are none to drop
             while True:

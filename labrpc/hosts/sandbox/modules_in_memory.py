@@ -1,4 +1,4 @@
-"""Keeps the standard library and labrpc in memory, so that a child that may not open files can still import them.
+"""Keeps the standard library and labrpc in memory, so that a child can import them even if it may not open files.
 
     files of the standard library, labrpc and its packages --install()--> bytes in the fork server --fork--> import
 

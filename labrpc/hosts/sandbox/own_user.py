@@ -16,7 +16,7 @@ from labrpc.hosts.sandbox.libc import call
 __all__ = ["is_available", "take"]
 
 _FIRST, _COUNT = 61184, 4336
-"""A range of user IDs that no account has, since systemd reserves it for dynamic users. Containers map it too."""
+"""A range of user IDs that no account has: systemd reserves it for dynamic users. It exists in containers too."""
 
 _PR_SET_PDEATHSIG = 1
 

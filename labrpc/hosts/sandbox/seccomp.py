@@ -44,7 +44,7 @@ _CHECKED = (
 )
 """System calls that are allowed only for some values of one argument, as (call, argument's index, allowed values).
 
-Other values would let `prlimit64` change another process's limits, and `fcntl` and `ioctl` send it signals.
+With other values, `prlimit64` could change another process's limits, and `fcntl` and `ioctl` could signal a process.
 """
 
 _MACHINES = {"x86_64": (0, 0xC000003E), "aarch64": (1, 0xC00000B7)}
@@ -81,7 +81,7 @@ def refuse_the_rest(*, has_files: bool) -> None:
     """Permanently restricts this process to the system calls listed above.
 
     Args:
-        has_files: whether it may open and change files. Safe only if it cannot see other processes' files.
+        has_files: whether it may open and change files. That is safe only if it cannot see other processes' files.
 
     Raises:
         OSError: the kernel refuses.

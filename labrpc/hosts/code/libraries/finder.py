@@ -22,7 +22,7 @@ __all__ = ["Libraries"]
 _OF_THE_LAB = ("labrpc", "raftlab", "tester")
 _SHARED = {*ALLOWED, "_collections_abc", "_strptime", "gettext", "importlib", "linecache", "locale", "pkgutil",
            "sysconfig", "zipimport", "zoneinfo"} - {"posixpath", "xml"}  # fmt: skip
-"""Modules that only compute or read the installation. All hosts use the process's copy."""
+"""Modules that all hosts share with the process. They only compute, or read files of the Python installation."""
 _ONLY_COMPUTE = (
     "_brotli",
     "backports",
@@ -49,7 +49,7 @@ class Libraries:
         self._native: set[str] = set()
         """Packages that have tried to import native code."""
         self._shared: set[str] = set()
-        """Packages that cannot be imported without native code, so that the host uses the process's copy."""
+        """Packages that cannot be imported without native code. For these the host uses the process's copy."""
         self._places = {place for _, place in project.sources}
         """The paths of the project's code and of imported packages. An editable install may be anywhere."""
         self._places |= {os.path.join(root, name) for root in project.folders for name in ("static", "templates")}
@@ -61,11 +61,11 @@ class Libraries:
         return top in _SHARED or full in _SHARED or top in (*_OF_THE_LAB, *self._shared) or self.is_real(full)
 
     def is_real(self, full: str) -> bool:
-        """Whether the project has asked for the real, unsimulated module, in `raftlab_imports`."""
+        """Whether the project's setting `raftlab_imports` asks for the real, unsimulated module `full`."""
         return is_within(full, self._project.imports)
 
     def is_in_package(self, file: str) -> bool:
-        """Whether the real `file` is code, a package's data, or a page of a web application."""
+        """Whether `file` on the real machine is code, a package's data, or a page of a web application."""
         places = tuple(place + os.sep for place in self._places)
         path = os.path.abspath(file) + os.sep
         if path.startswith(places) or self._host.is_server_file(file) or real_machine.is_library(file):
@@ -79,7 +79,10 @@ class Libraries:
         return spec is not None and (spec.origin or ".py").endswith(".py")
 
     def attempt(self, full: str, importer: str, load: Callable[[], ModuleType]) -> ModuleType:
-        """Calls `load` to import `full` without native code. If that fails, retries with the process's own copy."""
+        """Imports `full` by calling `load`, at first without native code.
+
+        If the package turns out to need native code, the host gets the process's own copy of it instead.
+        """
         top, modules = full.partition(".")[0], self._host.loader.modules
         is_outermost = top not in (*self.importing, importer.partition(".")[0])
         self.importing.append(top)

@@ -48,7 +48,10 @@ def _atexit(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, A
 
 
 def _idle(name: str, *functions: str) -> Fill:
-    """Stubs module `name`. It keeps its constants, but `functions` do nothing: they would affect the whole process."""
+    """Stubs module `name`. The stub has the real constants, but the named `functions` do nothing.
+
+    The real functions would affect the whole process.
+    """
 
     def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
         real = vars(importlib.import_module(name))
@@ -119,7 +122,7 @@ class WeakSet(weakref.WeakSet[Any]):
 
 
 def _typing_extensions(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """Returns the contents of `typing`, plus stubs for the names of newer versions that have no effect at run time."""
+    """Returns the contents of `typing`, plus stubs for newer names such as `override`, which do nothing at run time."""
     newer = {"override": lambda method: method, "deprecated": lambda *args, **kwargs: lambda thing: thing}
     return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **vars(typing), **newer}
 
@@ -139,7 +142,7 @@ def _no_pool(name: str) -> Fill:
 
 
 def _missing(reason: str) -> Fill:
-    """Makes a module's import fail with `reason`. This is for modules that the standard library can do without."""
+    """Makes a module's import fail with `reason`. Use it only for modules that the standard library can do without."""
 
     def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
         raise ImportError(reason)
@@ -190,7 +193,7 @@ _FILLS: dict[str, Fill] = {
 def overlay(name: str, host: CodeHost, modules: Modules, fills: Mapping[str, Fill]) -> ModuleType | None:
     """Builds the replacement of module `name` for `host`. Returns None if the module is not replaced.
 
-    `fills` builds the modules that depend on the host's clock, and takes precedence.
+    `fills` has the builders of the modules that depend on the host's clock. They take precedence over those here.
     """
     fill = fills.get(name) or _FILLS.get(name)
     if fill is None:

@@ -1,4 +1,4 @@
-"""`breakpoint()` and `pdb.set_trace()` on a host: the host handles them, or leaves them to Python's debugger."""
+"""`breakpoint()` and `pdb.set_trace()` on a host. They open Python's debugger unless the host handles the stop."""
 
 from __future__ import annotations
 

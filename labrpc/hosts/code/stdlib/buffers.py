@@ -1,7 +1,7 @@
 """CPython's buffered streams, with an extra lock that works for simulated threads.
 
-To CPython's own lock, all threads of a virtual host are one thread. So it raises an error if a second thread enters a
-stream while the first is blocked in it.
+CPython's own lock sees all threads of a virtual host as one thread. Without the extra lock, it would raise an error if
+a second thread entered a stream while the first is blocked in it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _WRITES = ("flush", "seek", "truncate", "write", "close")
 
 
 def _locked(method: Callable[..., Any], lock: str) -> Callable[..., Any]:
-    """Wraps `method` in a lock that takes no virtual time. The lock is a queue of threads, and the first holds it."""
+    """Wraps `method` in a lock that takes no virtual time. The lock is a queue of threads, whose head is the holder."""
 
     def call(self: Any, /, *args: Any) -> Any:
         host: Any = context.here()

@@ -2,7 +2,8 @@
 
     pathlib, shutil, tempfile, glob, … --> os, posixpath --> `posix`: the system calls of the running host
 
-They keep no state, so a process executes each once, when a host first needs it, and hosts get copies of its namespace.
+These modules keep no state. So a process executes each of them once, when a host first needs it, and every host gets a
+copy of the resulting namespace.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ __all__ = [
 
 _EXECUTED = ("bz2", "configparser", "dbm.dumb", "genericpath", "glob", "lzma", "os", "pathlib", "posixpath", "shutil")
 _MISSING = ("_winapi", "fcntl", "nt", "tarfile", "zipfile")
-"""Modules that those in `_EXECUTED` cannot import, because they would reach the real system."""
+"""Modules that would reach the real system. Importing one from a module in `_EXECUTED` fails."""
 
 _PURE = ("error", "fspath", "stat_result", "statvfs_result", "strerror", "terminal_size", "uname_result")
 _SYSTEM = {
@@ -75,7 +76,10 @@ def io_namespace() -> dict[str, Any]:
 
 
 def tempfile_namespace(module: ModuleType) -> dict[str, Any]:
-    """Executes `tempfile` anew in a host's `module`, since it has state. File names come from a counter, not a seed."""
+    """Executes `tempfile` anew in a host's `module`, because it has state.
+
+    Temporary files get their names from a counter, so the names do not depend on the seed.
+    """
     python_internals.isolate_tempfile(_execute("tempfile", module), map("{:08x}".format, itertools.count()), _finalize)
     return vars(module)
 

@@ -2,8 +2,9 @@
 
     open("log", "a") --> TextIOWrapper --> BufferedWriter --> FileIO --system calls--> Folder
 
-The buffers are Python's own, so a crash loses what is in them. If the folder does not survive crashes, as in the graded
-parts, nothing is buffered, so that the copies of its files that are kept after a failure are complete.
+The buffers are Python's own, so a crash loses what is in them. In the graded parts, a host's folder does not survive
+crashes, and the tester keeps copies of its files after a failure. Such a folder has no buffers, so that the copies are
+complete.
 """
 
 from __future__ import annotations
@@ -42,7 +43,10 @@ _FLAGS = {"r": 0, "w": O_CREAT | O_TRUNC, "a": O_CREAT | O_APPEND, "x": O_CREAT 
 
 
 class _Collector(threading.local):
-    """Tracks whether this thread is collecting garbage. Finalizers then run outside any host, or on the wrong one."""
+    """Tracks whether this thread is collecting garbage.
+
+    During a collection, a finalizer may run outside any host, or on a host that does not own its object.
+    """
 
     is_active = False
     nowhere: Folder | None = None
@@ -60,7 +64,7 @@ def _watch_collector() -> None:
 
 
 class _Nowhere(Folder):
-    """A throwaway folder for finalizers that the garbage collector calls, so that they cannot affect a run."""
+    """The folder that finalizers see during garbage collection. It is a throwaway, so that they cannot affect a run."""
 
     def __init__(self) -> None:
         super().__init__(self, b"")  # type: ignore[arg-type]
@@ -72,7 +76,7 @@ class _Nowhere(Folder):
 
 
 def current_folder(what: str) -> Folder:
-    """Returns the running host's folder. `what` names the calling function, for the error if no host is running."""
+    """Returns the running host's folder. If no host is running, raises an error that names the function `what`."""
     if _collector.is_active:
         _collector.nowhere = _collector.nowhere or _Nowhere()
         return _collector.nowhere
@@ -91,12 +95,15 @@ def is_collecting() -> bool:
 
 
 def is_running(folder: Folder) -> bool:
-    """Whether the caller is code of the incarnation that has `folder`."""
+    """Whether the calling code runs on the incarnation that owns `folder`."""
     return folder is (_collector.nowhere if _collector.is_active else getattr(context.here(), "used_folder", None))
 
 
 def on_host(name: str) -> Callable[..., Any]:
-    """Returns a function that makes system call `name` on the running host. Like a builtin, it never binds `self`."""
+    """Returns a function that makes system call `name` on the running host.
+
+    Like a builtin, the function does not become a bound method when it is stored in a class.
+    """
 
     def call(*args: Any, **options: Any) -> Any:
         folder = current_folder(name)

@@ -21,7 +21,10 @@ struct_group = namedtuple("struct_group", "gr_name gr_passwd gr_gid gr_mem")
 
 
 class _Variables(UserDict[bytes, bytes]):
-    """The running host's environment. A solution of the lab gets the real one, which may turn its logging on."""
+    """The running host's environment variables.
+
+    A project gets fixed ones. A solution of the lab gets the real ones, so that a variable can turn on its logging.
+    """
 
     def __init__(self) -> None:
         pass

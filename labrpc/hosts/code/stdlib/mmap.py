@@ -1,8 +1,8 @@
 """`mmap` on a host.
 
-A mapping is a `bytearray` with a copy of its part of the file, so `struct` and `memoryview` work on it. Writes through
-its methods reach the file at once. Writes through its buffer are found by comparing it with the file before the host's
-next effect. So to other hosts, every write appears to reach the kernel at once.
+A mapping is a `bytearray` that holds a copy of a part of the file, so `struct` and `memoryview` work on it. Its methods
+write to the file at once. A write through a `memoryview` cannot be intercepted, so the host compares the mapping with
+the file before its next effect. To other hosts, every write therefore appears to reach the kernel at once.
 """
 
 from __future__ import annotations
@@ -211,7 +211,10 @@ class mmap(bytearray):
                 self._folder.store(self._inode, self._offset + begin, self[begin:end])
 
     def _store(self) -> None:
-        """Copies all changes to the file in one write. Their order is unknown, so no crash may come between them."""
+        """Copies all changes to the file in one write.
+
+        The order of the changes is unknown, so a crash must not come between two of them.
+        """
         if self._fd < 0 or self._is_private or not self._is_writable:
             return
         data, offset = self._inode.data, self._offset

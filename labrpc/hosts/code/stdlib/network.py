@@ -55,12 +55,15 @@ def _adapt_tasks(host: Any, module: ModuleType) -> None:
 
 
 def _record_loops(host: CodeHost, module: ModuleType) -> None:
-    """Records each event loop that starts in `host.stdlib["loops"]`, where `labrpc.hosts.coroutines` finds it."""
+    """Makes `asyncio` record each started loop in `host.stdlib["loops"]`, for `labrpc.hosts.coroutines`."""
     python_internals.before_loop_start(module, lambda loop: host.stdlib.setdefault("loops", {}).setdefault(loop))
 
 
 def _adapt_loops(host: Any, module: ModuleType) -> None:
-    """Hooks `asyncio` to report each loop iteration to the host, and callbacks from other threads to the observer."""
+    """Makes `asyncio` report each loop iteration to the host.
+
+    If the host has a race detector, also tells it that `call_soon_threadsafe` happens before the loop's next callback.
+    """
     python_internals.before_loop_turn(module, host.begin_loop_turn)
     if (observer := getattr(host, "observer", None)) is None:
         return

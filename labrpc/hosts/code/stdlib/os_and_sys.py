@@ -39,7 +39,7 @@ _PROCESS_FUNCTIONS = (
     "execl", "execle", "execlp", "execlpe", "execv", "execve", "execvp", "execvpe", "killpg", "popen", "setsid",
     "spawnl", "spawnv", "system", "wait", "waitid", "waitpid",
 )  # fmt: skip
-"""A project may import these, but calling one raises. `fork` is left out, since libraries test whether it exists."""
+"""Functions that a project may import but not call. `fork` is left out, since libraries test whether it exists."""
 _OS_ADVICE = {
     **dict.fromkeys((*_PROCESS_FUNCTIONS, "fork", "forkpty", "posix_spawn", "register_at_fork"), _USE_THREADS),
     **dict.fromkeys(("_exit", "abort", "kill", "killpg"), _USE_KILL),
@@ -128,7 +128,6 @@ _SYS_ADVICE = {
 
 
 def sys_namespace(host: CodeHost, modules: MutableMapping[str, ModuleType], module: ModuleType) -> dict[str, Any]:
-    """Returns the contents of `module`, which is the host's own `sys`. `modules` becomes its `sys.modules`."""
     host.stdlib["sys"] = module
     contents: dict[str, Any] = {name: getattr(real_sys, name) for name in _SYS_NAMES if hasattr(real_sys, name)}
 

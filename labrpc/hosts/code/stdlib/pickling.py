@@ -20,7 +20,7 @@ _PROTOCOL = 4
 
 
 def _own(module: str, name: str) -> Any:
-    """Finds a class or function of the host. Pickles refer to these through a call of this function."""
+    """Finds a class or function in the host's modules. A pickle stores such an object as a call of `_own`."""
     return current_host().loader.find(module, name)
 
 
@@ -29,9 +29,9 @@ class Pickler(pickle.Pickler):
         super().__init__(file, _PROTOCOL if protocol is None else protocol, **options)
 
     def __init_subclass__(cls) -> None:
-        """Makes the `reducer_override` of a subclass, such as cloudpickle's, fall back to this class's.
+        """Makes a subclass's own `reducer_override`, such as cloudpickle's, fall back to `Pickler.reducer_override`.
 
-        It would otherwise leave importable classes to Python, which cannot see a host's modules.
+        Otherwise the subclass would let Python look up importable classes, and Python cannot see a host's modules.
         """
         if (first := vars(cls).get("reducer_override")) is not None:
 

@@ -27,7 +27,7 @@ class _RawStream(io.RawIOBase):
     def __init__(self, host: Any, fd: int) -> None:
         self._host, self._fd, self._line = host, fd, b""
         self._mu = Lock()
-        """Needed on real hosts, where two threads may write at the same time."""
+        """A lock for real hosts, where two threads may write at the same time."""
         self.name, self.mode = f"<{_NAMES[fd]}>", "wb" if fd else "rb"
 
     @property

@@ -133,7 +133,10 @@ class _Guard:
                     raise error or HostEnded
 
     def drop(self, garbage: object, close: Callable[[Any], None]) -> None:
-        """Closes a discarded cursor or blob. If a thread is using the connection, keeps it alive until that is done."""
+        """Closes `garbage`, a discarded cursor or blob.
+
+        If a thread is using the connection, `garbage` is instead kept alive until that thread is done.
+        """
         if self._depth or self._is_dropping:
             self._dropped.append(garbage)
             return

@@ -35,14 +35,17 @@ _POWERSAFE_OVERWRITE, _SECTOR, _LONGEST_PATH = 0x1000, 4096, 512
 _JULIAN_EPOCH_MS = 210_866_760_000_000
 
 _files: dict[int, _File] = {}
-"""The open files, by the address of their `sqlite3_file`. None refers to its host, so connections can be collected."""
+"""The open files, by the address of their `sqlite3_file`.
+
+A `_File` holds no reference to its host, so this dict does not keep connections alive.
+"""
 _forever: list[object] = [_files]
 """Objects that are never freed, because SQLite may use them to close a connection as late as Python's exit."""
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_forever))
 
 
 class Vfs:
-    """The VFS of one incarnation. Each needs its own, or SQLite would let hosts share caches."""
+    """The VFS of one incarnation. If hosts shared a VFS, SQLite would let them share caches."""
 
     def __init__(self, host: Any) -> None:
         self.host, self.folder, self._time = host, host.folder, host.loader.import_module("time")
@@ -139,7 +142,7 @@ class _Inode:
 
 
 class _File:
-    """One connection's handle on a file. `unsynced_name` is the path of a new journal, until its first sync."""
+    """One connection's handle on a file. For a new journal, `unsynced_name` holds its path until the first sync."""
 
     def __init__(self, owner: int, inode: _Inode, unsynced_name: bytes) -> None:
         self._owner, self._inode, self._unsynced_name = owner, inode, unsynced_name
@@ -259,7 +262,9 @@ def _defer(error: BaseException) -> None:
 
 
 def _callback(find: Callable[[int], Any], method: Callable[..., int | None], *types: Any) -> int | None:
-    """Returns the address of a C function that calls `method`. `find` turns its first argument into an object.
+    """Returns the address of a C function that calls `method`.
+
+    The C function's first argument is an address. `find` turns it into the object on which `method` is called.
 
     `types` must not contain typed pointers, because ctypes cannot create one while an exception is set.
     """
