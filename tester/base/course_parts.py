@@ -33,7 +33,7 @@ FILE = "course.toml"
 """The name of a course's file, both in the course's folder and in a student's lab."""
 
 KEYS = ("title", "packages")
-"""The keys of a table [part.NAME] that declare a part."""
+"""A table [part.NAME] in course.toml declares a new part if it has one of these keys."""
 
 VARIABLE = "RAFTLAB_COURSE"
 """The environment variable that passes the path of course.toml to grading workers."""
@@ -78,13 +78,16 @@ def course_races() -> str:
 
 
 def use_inherited_course() -> None:
-    """Activates, in a worker process, the course that the environment variable `VARIABLE` names, if any."""
+    """Activates the course that the parent process has passed to this worker in `VARIABLE`, if it passed one."""
     if os.environ.get(VARIABLE) and course_folder() is None:
         use_course(Path(os.environ[VARIABLE]))
 
 
 def use_nearest_course(places: Iterable[Path]) -> None:
-    """Activates the first course with tests in or above one of `places`, or else the course in the lab's folder."""
+    """Activates the first course.toml that has a tests/labs beside it, or else no course.
+
+    The search goes upwards from each of `places`, and ends with the lab's own folder.
+    """
     above = (folder for place in map(Path.resolve, places) for folder in (place, *place.parents))
     found = (root / FILE for root in (*above, material_root()) if (root / FILE).is_file() and (root / LABS).is_dir())
     use_course(next(found, None))

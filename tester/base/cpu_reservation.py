@@ -1,4 +1,7 @@
-"""Reserves CPUs, so that processes that pin their servers to a CPU get different ones, even across commands."""
+"""Hands out CPUs to processes that pin their servers to one CPU.
+
+The reservations hold across commands, so two such processes avoid sharing a CPU.
+"""
 
 from __future__ import annotations
 

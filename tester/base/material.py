@@ -46,6 +46,6 @@ def is_packed(path: Path) -> bool:
 
 
 def place_of(root: Path, path: str) -> Path:
-    """Returns the location of the project file or folder `path`: in root/tester/material if there, else in `root`."""
+    """Returns root/tester/material/`path` if that exists, as in an installed package, and otherwise root/`path`."""
     packed = root / MATERIAL / path
     return packed if packed.exists() else root / path

@@ -20,7 +20,7 @@ _GROUPS = {
     "tools": "hunt play replay shrink",
     "course": "update",
 }
-"""For each subpackage, the modules in it that were directly in `tester` in version 0.2.0."""
+"""Maps each subpackage to the modules that moved into it. In version 0.2.0 they were directly in `tester`."""
 
 MOVED = {
     **{f"tester.{name}": f"tester.{group}.{name}" for group in _GROUPS for name in _GROUPS[group].split()},

@@ -1,4 +1,4 @@
-"""Reads files as editors and spreadsheets save them: in UTF-8, or in the encoding that a byte-order mark names.
+"""Reads text files in the encodings that editors and spreadsheets use: UTF-8, or one named by a byte-order mark.
 
 A `msgspec.Struct` declares the fields of a TOML or JSON file, and `load` checks the file against it. The struct of a
 file that people write has `forbid_unknown_fields=True`, so that a misspelt field is an error.

@@ -32,7 +32,7 @@ _GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃]
 
 
 def replace_what_cannot_be_shown() -> None:
-    """Makes stdout and stderr print a similar ASCII text for each character that their encoding lacks."""
+    """Makes stdout and stderr replace each character that they cannot encode with ASCII that looks similar."""
     codecs.register_error(_HANDLER, _replace)
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)  # a replaced stream may lack this method

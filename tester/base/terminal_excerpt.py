@@ -17,7 +17,6 @@ FIRST, LAST = 500, 300
 """How many lines are shown at the beginning and at the end."""
 
 MOST_CHARACTERS = 2000
-"""The length at which a line is cut."""
 
 Line = TypeVar("Line")
 

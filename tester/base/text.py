@@ -38,7 +38,10 @@ def shortened(text: str, most: int) -> str:
 
 
 def short_repr(value: object, most: int = 40) -> str:
-    """Returns `repr(value)` as at most `most` printable characters, or the type's name if `repr` gives up."""
+    """Returns `repr(value)` in at most `most` printable characters.
+
+    If the value is too deeply nested or too large for `repr`, returns the name of its type, as in "a list".
+    """
     try:
         text = repr(value)
     except (RecursionError, ValueError):  # too deep, or a number that is too long to print

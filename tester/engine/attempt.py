@@ -43,7 +43,6 @@ class LabTest(Protocol):
 
 
 def status_of(error: BaseException | None) -> Status:
-    """Returns the status of a run whose test or fixture raised `error`. None means that nothing was raised."""
     if error is None:
         return Status.PASSED
     if isinstance(error, pytest.skip.Exception | pytest.xfail.Exception):
@@ -85,7 +84,6 @@ class Attempt:
             self.error = error
 
     def replace_by(self, other: Attempt) -> None:
-        """Frees this attempt's run, and replaces it by the run and the outcome of `other`."""
         self.run.discard()
         self.run, self.error, self.skipped = other.run, other.error, other.skipped
 
@@ -101,7 +99,7 @@ def execute(spec: RunSpec, test: LabTest | None = None, *, during: Callable[[Run
 
     Args:
         test: the test to run. By default, the graded test named `spec.test` is looked up.
-        during: returns a context manager that limits the given run, in place of `spec.cpu_s`.
+        during: takes the new run, and returns a context manager that enforces its limits. It replaces `spec.cpu_s`.
 
     Raises:
         UsageError: there is no such graded test.

@@ -27,7 +27,7 @@ from tester.engine.deciding_code import deciding_code, modules_named, own_source
 __all__ = ["file_of_tests", "forget", "solution", "with_tests", "without_tests"]
 
 _PROGRAMS = "tester.programs."
-"""Hosts load these modules together with the code under test; nothing imports them."""
+"""The prefix of the programs that hosts load with the code under test. No import leads to them."""
 
 
 def with_tests(*entries: str) -> str:
@@ -45,7 +45,7 @@ def file_of_tests(file: Path) -> str:
 
 
 def without_tests(*entries: str) -> str:
-    """Returns a hash like `with_tests`, but without the test files. Their imports and helper modules still count."""
+    """Like `with_tests`, but ignores the test_*.py files. Helper modules, and what the tests import, still count."""
     return _without_tests(entries, _files_in_labs())
 
 
@@ -78,7 +78,10 @@ def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
 
 
 def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
-    """Returns a hash of the packages in the given folders, and of `change`, which describes an edit to them."""
+    """Returns a hash of the code under test: the packages in the folders `raft`, `kvraft` and `more`.
+
+    If the code is edited before it runs, `change` describes the edit, and is hashed too.
+    """
     files = (
         *sorted(raft.rglob("*.py")),
         *sorted(kvraft.glob("*.py")),

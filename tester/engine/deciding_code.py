@@ -1,9 +1,9 @@
-"""Finds the code that can affect the outcome of a run: all that a worker imports, directly or not, minus `LEFT_OUT`.
+"""Finds the code that can affect the outcome of a run: every module that a worker imports, minus `LEFT_OUT`.
 
     entry modules --imports, and strings that name a module--> more modules --without LEFT_OUT--> a hash each
 
-A new module is included as soon as an included module imports it. So an outdated `LEFT_OUT` is harmless, unless runs
-begin to call something that it lists. A test traces graded runs to rule that out.
+Imports are followed transitively, so a new module is included without any change here. `LEFT_OUT` only becomes wrong if
+runs begin to call code that it lists. A test traces graded runs to rule that out.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ def own_sources() -> dict[str, Source]:
 
 
 def deciding_code(sources: Mapping[str, Source], entries: Iterable[str]) -> dict[str, str]:
-    """Returns a hash for each module that `entries` lead to, by module name. Code in `LEFT_OUT` is not hashed.
+    """Hashes the modules `entries` and all that they import, except for `LEFT_OUT`. Returns the hashes by module name.
 
     An entry is included even if `LEFT_OUT` lists it. Names that are not in `sources` are ignored.
     """
@@ -104,7 +104,7 @@ def deciding_code(sources: Mapping[str, Source], entries: Iterable[str]) -> dict
 
 
 def is_left_out(name: str) -> bool:
-    """Whether `LEFT_OUT` has this dotted name, or the package, module or function that contains it."""
+    """Whether `LEFT_OUT` lists the dotted `name` or one of its parents, such as `a.b` for `a.b.c`."""
     return name in LEFT_OUT or ("." in name and is_left_out(name.rpartition(".")[0]))
 
 
@@ -129,7 +129,7 @@ def modules_named(node: ast.AST, package: str = "") -> Iterator[str]:
 
 
 def _summary(name: str, source: Source) -> bytes:
-    """Returns the module's hash, followed by the names of the modules that it leads to, separated by spaces."""
+    """Returns the module's hash, its parent package and the modules that it may import, separated by spaces."""
     tree, parent = parse(source.code), name.rpartition(".")[0]
     _prune(tree, name)
     named = {other for other in modules_named(tree, name if source.is_package else parent) if not is_left_out(other)}

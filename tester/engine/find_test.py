@@ -12,9 +12,10 @@ __all__ = ["file_name_of", "find_test", "has_own_servers", "own_test_files"]
 
 
 def find_test(test: str) -> str:
-    """Returns the pytest node ID for `test`, which is a node ID or the name of a project's test or of a graded test.
+    """Returns the pytest node ID for `test`.
 
-    Also activates, in this process, the course that pytest will use for the test.
+    `test` may be a node ID, the name of a graded test, or the name of one of the project's own tests. This also
+    activates the course that pytest will use for the test.
 
     Raises:
         UsageError: the name is unknown or ambiguous. For a node ID, only the existence of its file is checked.
@@ -42,7 +43,6 @@ def file_name_of(test: str) -> str:
 
 
 def has_own_servers(file: Path) -> bool:
-    """Whether a test file, or the conftest.py beside it, mentions the `own_cluster` fixture."""
     return any(path.is_file() and b"own_cluster" in path.read_bytes() for path in (file, file.with_name("conftest.py")))
 
 

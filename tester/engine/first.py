@@ -21,7 +21,7 @@ def first(
     *,
     cpu_limit_s: float | None = None,
 ) -> T | None:
-    """Runs each of `tries` until `look` returns something other than None, and returns that. Otherwise returns None.
+    """Runs `tries` in order, and returns the first result of `look` that is not None. Returns None if there is none.
 
     Args:
         tries: pairs of a test's name and a seed.

@@ -41,7 +41,7 @@ STOPPED = 130
 """The exit code of the lab's commands after Ctrl-C. It follows the shell convention of 128 + SIGINT."""
 
 TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.", kind="progress")
-"""The rule that `TookTooLong` reports. Its verdict has the fact `resource`, which is "wall time" or "CPU time"."""
+"""The rule that `TookTooLong` reports. In the verdict, the fact `resource` is "wall time" or "CPU time"."""
 
 
 class TookTooLong(AssertionError):
@@ -149,7 +149,7 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
     report_unraisable = sys.unraisablehook
 
     def on_unraisable(unraisable: sys.UnraisableHookArgs) -> None:
-        """Sets the alarm again if Python dropped its exception, as it does in a finalizer or a `gc` callback."""
+        """Sets the timer again if Python swallowed our `TookTooLong`, as it does in a finalizer or `gc` callback."""
         nonlocal cancel
         if raised is not None and unraisable.exc_value is raised:
             _cancel[kind] = cancel = _start_timer(_ALARM_AGAIN_S, kind)
@@ -193,10 +193,10 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
 
 
 def _insist(error: BaseException | None) -> None:
-    """Signals the main thread once a second, until the servers of the active run have ended.
+    """Forces the active run to end: signals the main thread once a second until all servers have ended.
 
-    If the signal arrives in a server's thread, that thread is abandoned, since it could catch an exception. Anywhere
-    else `error` is raised, at most once, and only if the run has not failed by then.
+    If the signal interrupts a server's thread, that thread is abandoned, because the server could catch an exception.
+    Anywhere else the handler raises `error`. It does so at most once, and only if the run has not failed already.
     """
     coordinators = [weakref.ref(cluster.coordinator) for run in _active for cluster in run.clusters]
     if not coordinators:

@@ -21,7 +21,9 @@ def own_code() -> Path | None:
 
 
 def nearest_code(here: Path, tests: Iterable[Path]) -> Path | None:
-    """Returns the nearest folder with a solution package (such as raft/) in or above `here` or `tests`, or None.
+    """Searches upwards from `here` and from `tests` for a folder that holds a solution package, such as raft/.
+
+    Returns the nearest such folder, or None if there is none.
 
     Args:
         here: the current folder.

@@ -69,7 +69,7 @@ class Lost:
 
 
 class _Beat(NamedTuple):
-    """A heartbeat from a worker, with its memory use in bytes."""
+    """A heartbeat from a worker. It reports the worker's memory use in bytes."""
 
     memory: int
 
@@ -78,7 +78,7 @@ class WorkerProcess:
     """A worker process that is started on first use, and restarted after it was lost.
 
     Args:
-        start: starts the process, given options for `subprocess.Popen`; see `labrpc.base.child_processes`.
+        start: starts the process. It is called with options for `subprocess.Popen`; see `labrpc.base.child_processes`.
     """
 
     def __init__(

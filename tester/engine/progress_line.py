@@ -23,7 +23,7 @@ __all__ = ["ProgressLine"]
 _FIRST_ESTIMATE_S = 3.0
 """No estimate is shown before this time, because the early rate mostly reflects the start-up of workers."""
 _SHORTEST_GAP_S, _LONGEST_GAP_S = 10.0, 60.0
-"""The bounds on the interval between two log lines, which is otherwise a tenth of the elapsed time."""
+"""Log lines are a tenth of the elapsed time apart, within these bounds."""
 
 
 class ProgressLine:

@@ -1,4 +1,4 @@
-"""Runs pytest in a subprocess, which ignores `PYTEST_ADDOPTS` and handles Ctrl-C."""
+"""Runs pytest in a subprocess. The subprocess ignores `PYTEST_ADDOPTS`, and handles Ctrl-C itself."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:
 
 @contextlib.contextmanager
 def _leave_ctrl_c_to_child() -> Iterator[list[int]]:
-    """Ignores Ctrl-C in this process, and yields a list that collects the signals.
+    """Keeps Ctrl-C from interrupting this process. Yields a list that collects the signals instead.
 
-    The child handles Ctrl-C itself: there it may end only a search or a pdb command, and not the whole process.
+    The child decides what Ctrl-C means. It might just stop a search or a pdb command, and keep running.
     """
     signals: list[int] = []
     before = signal.signal(signal.SIGINT, lambda number, _: signals.append(number))  # the child would inherit SIG_IGN

@@ -1,6 +1,6 @@
 """Retries a real-clock run whose timeout may be due to an overloaded machine.
 
-Other failures count however slow the machine was: a broken rule of the paper, a dead thread, or a wrong history.
+Other failures always count, even on a slow machine: a broken rule of the paper, a dead thread, or a wrong history.
 """
 
 from __future__ import annotations
@@ -13,10 +13,13 @@ from tester.engine.attempt import Attempt, execute
 __all__ = ["fair_verdict", "judge_fairly"]
 
 MOST_STALL_NS = 250_000_000
-"""The longest tolerated delay of the harness itself. It is shorter than a clerk's timeout before a retry."""
+"""The machine counts as overloaded if the harness stalls for longer. A clerk waits longer than this to retry."""
 
 MOST_LOST_NS = 50_000_000
-"""The longest tolerated CPU wait of a server per quarter second. A heartbeat this late starts no election."""
+"""The machine counts as overloaded if a server waits longer than this for a CPU within a quarter second.
+
+A heartbeat that is only this late starts no election.
+"""
 
 MOST_TRIES = 4
 
@@ -41,7 +44,10 @@ def judge_fairly(attempt: Attempt) -> str:
 
 
 def fair_verdict(run: Run, error: BaseException) -> BaseException:
-    """Returns `HarnessStalled` if `error` may be due to the machine being too busy during `run`, and else `error`."""
+    """Returns `HarnessStalled` if `error` may be a timeout and the machine was overloaded.
+
+    Otherwise returns `error`.
+    """
     if not _may_be_timeout(error):
         return error
     clocks = [cluster.coordinator.clock for cluster in run.clusters]

@@ -21,7 +21,10 @@ class Status(StrEnum):
 
 
 def counts_as(status: Status, of_all_runs: Collection[Status]) -> Status:
-    """Returns the status that counts for points. A skipped run counts as passed only if another run passed."""
+    """Returns the status that counts for points.
+
+    A skipped run counts as passed if any of the test's runs passed, and otherwise as failed.
+    """
     if status is not Status.SKIPPED:
         return status
     return Status.PASSED if Status.PASSED in of_all_runs else Status.FAILED

@@ -39,7 +39,6 @@ def tag(name: str, /, *content: str, **attributes: str | int | float | bool | No
 
 
 def join(content: Iterable[str], between: str = "") -> Markup:
-    """Joins `content` with `between`, escaping each string that is not `Markup`."""
     return Markup(_piece(between).join(map(_piece, content)))
 
 

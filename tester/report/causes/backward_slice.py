@@ -1,8 +1,8 @@
-"""Follows the dependence graph back from the starting points, and scores each step by how near it is to them.
+"""Follows the dependence graph back from the starting points of a failure, and scores each step that it reaches.
 
-A step is one execution of a statement. Its score, the nearness, falls with the length of the shortest path from a
-starting point, and is summed over the kinds of starting points. All kinds of edges and of starting points weigh the
-same.
+A step is one execution of a statement. Its score is called nearness: the shorter the path from a starting point, the
+higher the score. Each kind of starting point is searched separately, and the scores are added up. All kinds of edges
+and of starting points weigh the same.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ __all__ = ["backward_slice"]
 
 _DECAY = 0.75
 _TO_ANOTHER_THREAD = 3
-"""The length of an edge to another thread. Other edges have length 1, so a handler is followed to its end first."""
+"""The length of an edge to another thread. Other edges have length 1, so the search prefers to stay in a thread."""
 _MOST_STEPS = 150
 """The most steps that are visited from one kind of starting point."""
 _MOST_VISITS = 3
-"""The most visits to one statement."""
 
 
 def backward_slice(
     graph: Dependencies, starts: Iterable[Sequence[Step]], is_suspect: Callable[[Step], bool]
 ) -> dict[Step, float]:
-    """Returns the nearness of each step that is reached, the nearest first.
+    """Returns the nearness of each step that the search reaches, the nearest first.
 
-    `starts` has one list of steps for each kind of starting point. Steps that `is_suspect` rejects are skipped.
+    `starts` has one list of steps for each kind of starting point. A step is skipped if `is_suspect` returns False for
+    it.
     """
     nearness: dict[Step, float] = {}
     for steps in starts:
@@ -49,7 +49,7 @@ def _shortest_chains(
 ) -> Iterator[tuple[int, Step]]:
     """Yields (distance from `starts`, step), the nearest first, by Dijkstra's algorithm.
 
-    A path ends at a field that still has its value from the constructor.
+    The search does not follow a field back to its assignment in `__init__`.
     """
     seen, visits, numbers = set[Question](), Counter[Code](), count()
     waiting = [(0, next(numbers), Question(step)) for step in starts]

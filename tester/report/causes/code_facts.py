@@ -1,4 +1,4 @@
-"""Static analysis of statements: the names that each reads and assigns, and the attributes that a branch may change."""
+"""Static analysis of statements: which names a statement reads and assigns, and which attributes a branch changes."""
 
 from __future__ import annotations
 
@@ -82,7 +82,6 @@ class Code:
 
     @cached_property
     def assigns(self) -> frozenset[str]:
-        """The names of the local variables that the statement assigns."""
         return frozenset(n.id for n in self.nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
 
     @cached_property
@@ -118,7 +117,10 @@ class Code:
         return self.contains(other) and other.node.lineno <= (body[-1].end_lineno or 0)
 
     def value_of(self, variable: str) -> ast.expr | None:
-        """Returns the part of a tuple assignment that goes to `variable`, or None if all inputs may matter."""
+        """Returns the expression that a tuple assignment gives to `variable`: `y` for `b` in `a, b = x, y`.
+
+        Returns None in all other cases. Any expression in the statement may then have contributed to the value.
+        """
         match self.node:
             case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
                 return next(
@@ -142,7 +144,6 @@ class Code:
 
     @cached_property
     def parameters(self) -> list[str]:
-        """The parameter names of the enclosing function, without `self` and `cls`."""
         arguments = ast.iter_child_nodes(self.definition.args) if self.definition else ()
         return [node.arg for node in arguments if isinstance(node, ast.arg) and node.arg not in ("self", "cls")]
 
@@ -193,7 +194,7 @@ class CodeFacts:
         return next((code.argument(name, self._fields[name], field) for name in classes), None)
 
     def governs(self, decision: Code) -> frozenset[str]:
-        """Returns the attributes whose change depends on which branch `decision` takes."""
+        """Returns the attributes that are changed or left alone, depending on which branch `decision` takes."""
         if decision not in self._governed:
             later = (code for code in self.body_around(decision) if code.node.lineno > decision.node.lineno)
             self._governed[decision] = self._changed_by(

@@ -1,4 +1,4 @@
-"""A run's dynamic dependence graph. Edges lead from a step, or a value in it, to the steps that determined it."""
+"""The dynamic dependence graph of a run. Edges lead back from a step to the steps that made it run or gave it data."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ __all__ = ["NO_VALUE", "Dependencies", "Edge", "Question"]
 _FARTHEST = 60
 """How many steps of a frame are searched for conditions."""
 NO_VALUE = ast.Constant(None)
-"""A placeholder for `Question.expression`: the question then asks only why its step ran."""
+"""Used as `Question.expression` to ask only why a step ran, and not where any value came from."""
 
 
 class Edge(enum.Enum):
@@ -39,7 +39,8 @@ class Edge(enum.Enum):
 class Question(NamedTuple):
     """A node of the graph. It asks why `step` ran, and where the value of `expression` came from.
 
-    If `field` is set, only that attribute of the value matters. Without an `expression`, all inputs of the step matter.
+    If `field` is set, the question is only about that attribute of the value. If `expression` is None, it is about
+    every value that the step read.
     """
 
     step: Step
@@ -96,9 +97,9 @@ class Dependencies:
                     yield Edge.EFFECT, Question(last)
 
     def _of_accesses(self, step: Step, uses: Uses, field: str, explained: set[str]) -> Edges:
-        """Yields edges to the writes of the attributes and shared variables that `step` reads.
+        """For each attribute or shared variable that `step` reads, yields an edge to the step that last wrote it.
 
-        Adds the name of each one whose write was found to `explained`.
+        If that step is found, the variable's name is added to `explained`.
         """
         steps, name = step.of, ""
         for position in step.entries[-_FARTHEST:]:
@@ -128,7 +129,10 @@ class Dependencies:
             yield from self._unchanged(steps, name, range(written, step.position))
 
     def _unchanged(self, steps: Steps, attribute: str, since: range) -> Edges:
-        """Yields edges to the last conditions that kept `attribute` from changing in the trail positions `since`."""
+        """Yields edges to the conditions that skipped a change of `attribute`, such as a false `if` around its update.
+
+        Only the last execution of each condition counts, and only if its trail position is in `since`.
+        """
         if (steps, attribute) not in self._deciding:
             decisions = (code for code in steps.statements if code.decides)
             self._deciding[steps, attribute] = [code for code in decisions if attribute in self.source.governs(code)]

@@ -1,6 +1,6 @@
 """Turns a run's events into the rows of a timeline. A row has a time, a host, and a short phrase for its action.
 
-    Reading --rows_of--> all rows --row_selection--> those that are shown
+    RunTrace --rows_of--> all rows --row_selection--> those that are shown
 
 Each row has a weight. Routine rows (a heartbeat, a save) are shown only with `--full`. Key rows (a new leader, a crash,
 a partition) are shown even if they happened long before the failure.
@@ -37,11 +37,11 @@ _READ_ONLY_CALLS = (
 """The test's calls that only read state. They are routine rows, because tests make so many of them."""
 
 _LONG_NS = 100_000_000
-"""An operation that took longer than this has a second row, at its call."""
+"""An operation has a row where it returns. If it took longer than this, it also has a row where it was called."""
 
 
 _LOST = {"vote": "its vote", "append": "its append", "snapshot": "its snapshot", "heartbeat": "its heartbeat"}
-"""For each kind of message, its name in the row that reports its loss."""
+"""What each kind of message is called in a row such as "loses its vote"."""
 
 _NOTES = {  # kind of note -> (weight, format of its text)
     "boot": (KEY, "{}"),
@@ -89,7 +89,7 @@ class Row:
 
     @property
     def phrase(self) -> str:
-        """The text with its log indices, its targets and the number of merged rows filled in."""
+        """The row's text as it is printed: `{span}` and `{targets}` are filled in, and repetitions are counted."""
         text = self.text
         if self.span is not None and "{span}" in text:
             first, last = self.span
@@ -118,7 +118,10 @@ def rows_of(trace: RunTrace) -> list[Row]:
 
 
 def _hide_repeated_losses(rows: Iterable[Row]) -> None:
-    """Marks all but the first vote request that a closed link loses in a term as routine, since candidates retry."""
+    """Marks repeated losses of vote requests on a closed link as routine, because candidates keep retrying.
+
+    The first loss on each link in each term stays visible.
+    """
     shown = set()
     for row in rows:
         if row.kind == "lost vote" and row.text.endswith(")"):
@@ -129,7 +132,7 @@ def _hide_repeated_losses(rows: Iterable[Row]) -> None:
 
 
 def _mark_second_votes(rows: Iterable[Row]) -> None:
-    """Adds the earlier vote to the text of a row in which a server votes for a second candidate in one term."""
+    """Finds rows in which a server votes for a second candidate in one term, and adds the first vote to their text."""
     first: dict[tuple[str, int | None], str] = {}
     for row in rows:
         if row.kind == "reply vote" and row.text.startswith("votes for"):
@@ -157,7 +160,10 @@ def _roles(trace: RunTrace) -> Iterator[Row]:
 
 
 def _arrivals(trace: RunTrace, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
-    """Returns, for each host, the sorted (time, sender) of arrivals. `wanted` picks among a message's arrivals."""
+    """Returns the sorted (time, sender) of the messages that reached each host.
+
+    `wanted(message)` returns the arrival times to include for that message.
+    """
     found: dict[str, list[tuple[int, str]]] = {}
     for message in trace.messages.values():
         for at in wanted(message):
@@ -385,7 +391,6 @@ def _control(call: Call) -> Row:
 
 
 def _is_refused(result: Any) -> bool:
-    """Whether `result` is what `start` returns on a server that is not the leader."""
     return isinstance(result, tuple) and result[-1:] == (False,)
 
 

@@ -18,9 +18,10 @@ __all__ = ["Hold", "holds_of"]
 
 @dataclass(slots=True)
 class Hold:
-    """`clerk` held `lock` from `start` to `end` ns. `order` and `end_order` are the numbers of these events.
+    """A period in which `clerk` held `lock`, from `start` to `end` in ns.
 
     Attributes:
+        order, end_order: the numbers of the events at `start` and at `end`.
         released: whether the clerk released the lock. Otherwise it held the lock to the end of the run.
         others: the clerks that already held the lock.
         shared: (start, end) in ns of the time in which another clerk also held the lock, or None if none did.

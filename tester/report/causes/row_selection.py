@@ -31,7 +31,7 @@ __all__ = [
 
 _MERGED_NS = 10_000_000
 _MERGED_ROWS = 4
-"""A row can be merged into an earlier row of the same kind that is at most this many ns and rows away."""
+"""Two rows of one kind can be merged only if they are at most `_MERGED_NS` and `_MERGED_ROWS` apart."""
 
 _MOST_ASIDE = 4
 """How many routine messages are shown between two rows that the verdict names."""
@@ -40,7 +40,7 @@ _AFTER = 6
 """How many rows after the focus are shown."""
 
 _PRINTED_ROWS = 12
-"""The most printed lines to show when not all rows fit, so that they do not crowd out events."""
+"""If not all rows fit, at most this many show the servers' printed output, so that it does not crowd out events."""
 
 _DURATION = re.compile(r"\b(after|for) \d+\.\d{3} s\b")
 """Matches durations, which are ignored when rows are compared for folding."""
@@ -58,8 +58,8 @@ class Gap:
 def names(verdict: Verdict | None, row: Row) -> bool:
     """Whether `verdict` refers to `row`.
 
-    It does if the row is one of its events, is about its shard, or is about one of its hosts at its log index. For a
-    verdict without an index, the term must match instead.
+    A verdict refers to the rows of its events and of its shard. It also refers to a row about one of its hosts, if the
+    row covers the verdict's log index. If the verdict has no index, the terms are compared instead.
     """
     if verdict is None:
         return False
@@ -97,7 +97,10 @@ def between(
 
 
 def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
-    """Marks the groups' Raft rows as routine, except for new leaders and for the group that the verdict blames."""
+    """Marks the Raft rows of shard groups as routine.
+
+    New leaders, and the group that the verdict blames, stay visible.
+    """
     blamed = None if verdict is None else verdict.facts.get("group")
     for row in rows:
         is_rafts = row.weight == DETAIL and (row.term is not None or row.span is not None)
@@ -106,7 +109,10 @@ def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
 
 
 def is_about_a_result(verdict: Verdict) -> bool:
-    """Whether the verdict is about a service's wrong result. A mistake in Raft would have broken a Raft rule first."""
+    """Whether the verdict is about a wrong result of a service.
+
+    Raft is then an unlikely cause, because a mistake in Raft would have broken one of Raft's rules first.
+    """
     is_safety = verdict.rule in RULES and RULES[verdict.rule].kind == "safety"
     is_of_clerks = is_safety and any(map(is_clerk, verdict.hosts))
     return is_of_clerks or verdict.breaks(DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT)
@@ -115,7 +121,7 @@ def is_about_a_result(verdict: Verdict) -> bool:
 def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
     """Marks elections and replication as routine if the verdict is about a service's wrong result.
 
-    Rows that the service notices stay visible: snapshots, new leaders, and commands that the verdict may be about.
+    Rows that affect the service stay visible: snapshots, new leaders, and commands that the verdict may be about.
     """
     if not is_about_a_result(verdict):
         return
@@ -130,9 +136,9 @@ def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
 
 
 def rows_of_events(rows: Sequence[Row], events: Sequence[int]) -> list[Row]:
-    """Returns the rows of `events`, in that order.
+    """Returns the rows of `events`, in that order, followed by related crashes and restarts, the latest first.
 
-    They are followed by the crashes and restarts of their hosts between the first and the last event, the latest first.
+    A crash or restart is related if it hit the host of one of these rows, between the first and the last event.
     """
     by_event = {row.arrival: row for row in rows if row.arrival} | {row.order: row for row in reversed(rows)}
     by_event |= {row.order: row for row in rows if row.kind == "apply"}  # an apply's row wins over its commit's
@@ -147,9 +153,9 @@ def rows_of_events(rows: Sequence[Row], events: Sequence[int]) -> list[Row]:
 def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
     """Marks the events that the verdict names, and shows them even if they are routine.
 
-    It also shows routine messages that may explain the failure: those that reached a server between its last two rows
-    that the verdict names. For example, a server may vote twice in a term because a heartbeat made it forget the first
-    vote.
+    Routine messages may explain a failure too. For example, a server may vote twice in a term because a heartbeat made
+    it forget the first vote. So this takes each server's last two rows that the verdict names, and also shows the
+    messages that reached the server between them.
     """
     for row in rows:
         if row.order in verdict.events:
@@ -174,14 +180,14 @@ def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
 def near(
     rows: Sequence[Row], *, most: int, focus: int | None = None, verdict: Verdict | None = None, loops: bool = False
 ) -> list[Row | Gap]:
-    """Chooses at most `most` rows: those that led up to `focus`, those that are cited, and earlier key rows.
+    """Chooses at most `most` rows: the rows that led up to `focus`, the cited rows, and earlier key rows.
 
-    Rows that are equal but for their time are folded into one, unless something cited or key happened between them.
+    Rows that differ only in their time are folded into one, unless a cited or key row lies between them.
 
     Args:
         rows: the result of `between`. Rows that are left out are replaced by a `Gap`.
         focus: a time in ns, or None for the end of the run.
-        loops: whether to fold equal rows even if their host did other things in between, provided none of them is new.
+        loops: whether to fold a repeating sequence too, such as A B A B. A row that has not occurred before ends it.
     """
     for row in rows:
         row.cited = row.cited or names(verdict, row)
@@ -227,7 +233,7 @@ def _folded(rows: Iterable[Row], loops: bool) -> list[Row]:
     folded: list[Row] = []
     seen: set[object] = set()
     latest: dict[object, Row] = {}
-    """Each actor's latest row since the last cited or key row. With `loops`, the key also has the text and targets."""
+    """The rows that a repetition can be folded into, by actor. With `loops`, the key includes text and targets."""
     for row in rows:
         if row.cited or row.weight == KEY:
             latest.clear()
@@ -248,7 +254,6 @@ def _folded(rows: Iterable[Row], loops: bool) -> list[Row]:
 
 
 def _is_like(row: Row, other: Row) -> bool:
-    """Whether the two rows are equal apart from times and durations."""
     if (row.kind, row.targets, row.span) != (other.kind, other.targets, other.span):
         return False
     return _DURATION.sub("", row.text) == _DURATION.sub("", other.text)

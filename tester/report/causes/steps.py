@@ -1,4 +1,4 @@
-"""Parses the trail of an incarnation into steps. A step is one execution of a statement, with its call and accesses.
+"""Parses a trail into steps. A trail is the record of what one incarnation did; a step is one executed statement.
 
 Each thread is parsed lazily, when one of its steps is first needed.
 """
@@ -44,7 +44,7 @@ class Frame:
         self.latest: dict[Code, Step] = {}
 
     def note(self, code: Code, seen: Seen) -> None:
-        """Stores a recorded value with the call's arguments, the loop iteration or the step that it belongs to."""
+        """Stores the recorded value `seen` where it belongs: in the arguments, in a loop's iteration, or in a step."""
         if code.is_definition:
             self.arguments[seen.label] = seen.value
         elif code.is_loop and not code.tests_each_turn:
@@ -129,7 +129,10 @@ class Steps:
         return _last(self._index[0].get((owner, key), []), position)
 
     def reaction_to(self, origin: Origin) -> list[Step]:
-        """Returns the steps that handled the message made at `origin`, up to the point where the thread loops back."""
+        """Returns the steps that handled the message made at `origin`.
+
+        They end when the receiving thread loops back.
+        """
         position = self.last_write(origin.trail, origin.step, len(self.trail))
         if position < 0:
             return []
@@ -147,9 +150,9 @@ class Steps:
         return found
 
     def received_before(self, step: Step) -> Received | None:
-        """Returns the last message that the thread of `step` received since it was scheduled.
+        """Returns the last message that the thread received before `step`, since the thread was last scheduled.
 
-        If there is none, returns the request that the step's call handles.
+        If there is none and the step is in a handler, returns the handler's request.
         """
         turn = self.trail[self._starts[self.turn_at(step.position)] : step.position]
         return next((entry for entry in reversed(turn) if type(entry) is Received), step.frame.received)
@@ -160,7 +163,6 @@ class Steps:
 
     @cached_property
     def statements(self) -> list[Code]:
-        """The statements that have run."""
         return [self._source.at[site] for site in self._index[1] if site in self._source.at]
 
     @cached_property

@@ -1,4 +1,4 @@
-"""Clues about answers to clients: those given without a command in the log, or at odds with an earlier attempt."""
+"""Clues about answers to clients that bypass the log, or that contradict an earlier attempt of the same put."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _AT_ONCE_NS = 1_000_000
 
 
 def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a server that answered the blamed operation without applying any command after the request arrived."""
+    """Finds a server that answered the faulty operation on its own: it applied nothing between request and reply."""
     if not run.applied:
         return
     kind = None if run.verdict.breaks(CALLS_RETURN, RESULT_TYPES) else run.facts.get("call")

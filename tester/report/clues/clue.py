@@ -40,7 +40,7 @@ class JudgedRun(RaftRun):
 
 
 Finder = Callable[[JudgedRun], Iterator[Clue]]
-"""Searches a run for one kind of clue. Only the first clue that it yields is used, so it yields its best one first."""
+"""Searches a run for one kind of clue. A finder yields its best clue first, because the others are ignored."""
 
 
 def about(*rules: Rule) -> Callable[[Finder], Finder]:
@@ -49,5 +49,5 @@ def about(*rules: Rule) -> Callable[[Finder], Finder]:
 
 
 def not_about(*rules: Rule) -> Callable[[Finder], Finder]:
-    """Skips a finder for runs that break one of `rules`, which it cannot explain."""
+    """Skips a finder if the run breaks one of `rules`. Use it for verdicts that the finder cannot explain."""
     return lambda find: wraps(find)(lambda run: iter(()) if run.verdict.breaks(*rules) else find(run))

@@ -1,4 +1,4 @@
-"""Clues about entries that are committed too early or too late, or that a leader never sends or was never given."""
+"""Clues about entries that a leader commits too early, does not commit, never sends, or makes up."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _OFTEN = 5
 
 @about(ON_A_MAJORITY)
 def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
-    """Describes the appends and acknowledgements of a leader that committed an entry which no majority has."""
+    """If a leader committed an entry without a majority, describes whether it sent it, and who acknowledged it."""
     if "acknowledged" not in run.facts:
         return
     server, index = run.host, run.index

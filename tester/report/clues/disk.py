@@ -13,10 +13,10 @@ __all__ = ["saved_before_the_answer"]
 
 @about(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
 def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
-    """Describes the saves of the verdict's server between the request and the answer.
+    """Describes what the verdict's server saved between receiving a request and answering it.
 
-    A leader that has not saved its own vote answered no request. For it, the period runs from its last message before
-    the election to its first heartbeat.
+    If the verdict is about a leader's unsaved vote for itself, there is no such request. The period then runs from the
+    leader's last message before the election to its first heartbeat.
     """
     server = run.host
     sent = run.sent_by(server)

@@ -1,4 +1,4 @@
-"""Clues about a thread of the code under test that died. They describe what happened on its server just before."""
+"""Clues about a thread of the code under test that died: what happened on the thread's server just before."""
 
 from __future__ import annotations
 

@@ -112,7 +112,7 @@ def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
 
 @about(TIMER_RESET)
 def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a server that started an election too soon, and whose leader had lately sent it only snapshots."""
+    """Finds a server that started an election too soon, after it had received only snapshots from its leader."""
     server, leader = run.host, run.facts.get("leader")
     sent = {append.message.number: append for append in run.appends_to(server) if append.message.source == leader}
     came = [arrival for arrival in run.arrivals_at(server) if arrival.message.number in sent]
@@ -127,7 +127,10 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
 
 @not_about(TERMS_RISE)
 def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a server that refused its vote, though it had not voted in that term and its log was no newer."""
+    """Finds a server that refused a vote without reason.
+
+    It had not voted in that term, and the candidate's log was at least as up to date as its own.
+    """
     if not run.trace.is_whole:
         return
     given = {(vote.message.source, vote.term) for vote in run.votes} | run.grants()
@@ -157,7 +160,7 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
 
 @about(APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM)
 def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a server that does not adopt the newer terms of candidates, long after it last led or heard a leader."""
+    """Finds a server that keeps ignoring the newer terms of candidates, though it has long been without a leader."""
     for server in run.servers:
         appends = (append.message for append in run.appends if server in (append.message.source, append.message.target))
         since = max((at for message in appends for at in message.arrivals), default=0) + _LONG_AFTER_NS

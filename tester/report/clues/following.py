@@ -1,4 +1,4 @@
-"""Clues about followers: commands that come out of order or at another index."""
+"""Clues about followers that apply commands out of order, or at the wrong index."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ __all__ = ["command_moved", "snapshot_out_of_order"]
 
 @about(IN_ORDER)
 def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a snapshot from the leader that covers the commands which a server skipped."""
+    """If a server skipped indices, finds a snapshot from the leader that covers them but never reached the service."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
     incarnation = run.incarnation_at(server, run.trace.events)
     for append in reversed(run.appends_to(server)):
@@ -29,7 +29,7 @@ def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
 
 @about(SAME_COMMAND)
 def command_moved(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a command that a server applied at a different index than the leader had sent it with."""
+    """Finds a command that the leader sent for one index, and that a server applied at another."""
     server, command, index = run.host, run.facts["command"], run.index
     places: dict[int, Message] = {}
     for append in run.appends_to(server):

@@ -47,7 +47,7 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
 
 @about(SNAPSHOT_STATE)
 def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a leader that sent a snapshot whose size differs from the one that it saved last."""
+    """Finds a leader that sent a snapshot other than the last one it saved. Only the sizes are compared."""
     sent = [append for append in run.appends if append.is_snapshot and append.message.arrivals]
     if not sent:
         return
@@ -96,7 +96,7 @@ def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
 
 
 def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a leader that sent an entry of its own term at an index that its log had already filled at its election."""
+    """Finds a leader that overwrote its log: it sent an entry of its own term at an index from before its election."""
     last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
     for (leader, term), appends in run.appends_by_leader.items():
         own = [(append.own_from, append.message) for append in appends if append.own_from]
@@ -139,7 +139,7 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
 
 
 def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a leader that got no answer to a snapshot, and sends the entries after it instead of retrying."""
+    """Finds a leader that does not resend an unanswered snapshot, and sends the entries after the snapshot instead."""
     for (leader, peer, term), appends in run.conversations.items():
         for place, append in enumerate(appends):
             if not append.is_snapshot or append.reply is not None:

@@ -74,7 +74,10 @@ def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
 
 
 def _marks(run: ClerkRun) -> set[tuple[str, str]]:
-    """Returns the (key, value) pairs that mark a lock as taken: put last by an `acquire`, and by no `release`."""
+    """Returns the (key, value) pairs that mark a lock as taken.
+
+    Such a pair is the last one that some `acquire` wrote, and no `release` ever wrote it.
+    """
     taken: set[tuple[str, str]] = set()
     for call in _calls(run, "acquire"):
         if call.end is not None:

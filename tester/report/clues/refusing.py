@@ -43,7 +43,7 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
 
 @about(APPLIED_IN_TIME)
 def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
-    """Describes the earlier acknowledgements of a follower that keeps refusing the same request."""
+    """If a follower keeps refusing the same request, describes what the follower had acknowledged before."""
     leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
     if not isinstance(leader, str) or not isinstance(index, int):
         return
@@ -101,7 +101,10 @@ def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
 
 @about(KEEPS_ACKNOWLEDGED)
 def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
-    """Explains why a follower lacks entries that it acknowledged: it had conflicting entries, or a snapshot, there."""
+    """Finds a follower that acknowledged entries at indices where it had conflicting entries or a snapshot.
+
+    This may explain why the follower now lacks those entries.
+    """
     server, term = run.host, run.term
     for append in run.appends_to(server):
         reply = append.reply
@@ -123,7 +126,7 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
 
 @about(KEEPS_ITS_LOG)
 def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a server that lacks entries which it had as a leader, though no append has replaced them since."""
+    """Finds a former leader that has lost entries of its own log, though no append has replaced them."""
     server, index = run.host, run.index
     led = [append for append in run.appends if append.message.source == server and append.last >= index]
     if not led:

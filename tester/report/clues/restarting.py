@@ -53,7 +53,10 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
 
 
 def _restart(run: RaftRun, server: str, order: int) -> str:
-    """Describes the restart of `server` between applying its highest index and event `order`. Returns "" if none."""
+    """Returns a phrase about the last restart of `server` before event `order`.
+
+    Returns "" unless the server had applied its highest index before that restart.
+    """
     incarnation = run.incarnation_at(server, order)
     if incarnation is None or run.highest_applied(server, incarnation.order) < run.highest_applied(server, order):
         return ""
@@ -87,7 +90,10 @@ def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> str:
 
 
 def _short_under_way(saves: list[Note], ended: set[int]) -> str:
-    """Describes a save that was pending at a crash and is under half the size of the largest. Returns "" if none is."""
+    """Describes a suspiciously small save that was pending at a crash. Returns "" if there is none.
+
+    A save is suspicious if it is less than half the size of the largest one.
+    """
     pending = [note.state_size for note in saves if note.value not in ended]
     largest = max((note.state_size for note in saves), default=0)
     if pending and 2 * min(pending) < largest:
@@ -100,7 +106,7 @@ def _short_under_way(saves: list[Note], ended: set[int]) -> str:
 
 @about(IN_ORDER)
 def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
-    """Describes the server's snapshot, if the command that came out of order is the first since a restart."""
+    """If a server's first command after a restart came out of order, describes the snapshot that the server had."""
     server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
     incarnation = run.incarnation_at(server, run.trace.events)
     if incarnation is None or incarnation.number == 1:

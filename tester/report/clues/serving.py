@@ -63,7 +63,7 @@ def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
 
 @about(FAST_PUTS)
 def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
-    """Splits the median latency of a put into three stages: until the leader sends, applies, and answers."""
+    """Reports the median time of each stage of a put at the leader: arrival to send, to apply, and to answer."""
     sends: dict[str, list[int]] = defaultdict(list)
     for append in run.appends:
         if append.last >= append.first and not append.is_snapshot:

@@ -13,9 +13,9 @@ __all__ = ["misused_files"]
 
 
 def misused_files(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a file that was read while half written, or that a worker could not rename because another had."""
+    """Finds a file that was read while half written, or that two workers both tried to rename."""
     written: dict[str, tuple[Message, int]] = {}
-    """For each file, the request that began to write it, and the number of that write."""
+    """For each file, the `begin_write` request and the number that the storage gave to that write."""
     ended: list[object] = []
     renamed: dict[str, Message] = {}
     for request, answer in run.answers:

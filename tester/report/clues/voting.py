@@ -79,7 +79,10 @@ def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
 
 @about(MAJORITY, TRUE_ROLE)
 def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
-    """Describes the answers that a server got before it led without a majority: old or repeated votes, or refusals."""
+    """If a server led without a majority, finds replies that it may have miscounted as votes.
+
+    These are votes for an older term, repeated votes, and refusals.
+    """
     server, term = run.host, run.term
     if "votes" not in run.facts:
         return

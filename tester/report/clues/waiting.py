@@ -84,7 +84,11 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
 
 @about(OWN_RESULT)
 def whose_result(run: JudgedRun) -> Iterator[Clue]:
-    """Finds clues to a submit's wrong result: a snapshot just as it returned, or commands with equal first fields."""
+    """Looks for a reason why a submit returned the wrong result.
+
+    The server may have taken a snapshot just as the submit returned. Or two commands may have the same value in their
+    first field, which is probably their ID.
+    """
     server = run.host
     ends = [call.end for call in run.clerks.calls[server] if call.name == "submit" and call.end is not None]
     taken = [note for note in run.notes(server, "snapshot") if any(abs(note.at - end) < _RACE_NS for end in ends)]

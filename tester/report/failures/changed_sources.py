@@ -33,7 +33,7 @@ class SourceFile(NamedTuple):
 
 
 def note_on_changes(folder: Path, sources: Mapping[str, SourceFile]) -> str:
-    """Returns a note on the `sources` that changed or vanished since the run kept in `folder`, or "" if none did."""
+    """Returns a note that lists the `sources` which were edited or deleted since the run in `folder`, or "" if none."""
     changed, missing = [], []
     for name, source in sorted(sources.items()):
         try:
@@ -50,5 +50,5 @@ def note_on_changes(folder: Path, sources: Mapping[str, SourceFile]) -> str:
 
 
 def _digest(text: str) -> str:
-    """Hashes `text`, ignoring line endings and a byte order mark, which editors change without moving any line."""
+    """Hashes `text`, ignoring line endings and a byte order mark. Editors change those without moving any line."""
     return hashlib.sha256(text.removeprefix("\ufeff").replace("\r\n", "\n").encode()).hexdigest()[:16]

@@ -1,4 +1,4 @@
-"""`tester failures`, and the options by which the other commands choose one of the kept runs."""
+"""The command `tester failures`, and the options that other commands use to select a kept run."""
 
 from __future__ import annotations
 

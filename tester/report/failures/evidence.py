@@ -29,19 +29,18 @@ MOST_EVENTS = 250_000
 
 _MOST_BYTES = 32 << 20
 _MOST_BYTES_STOPPED = 4 << 20
-"""The size limits above which a journal's middle is dropped.
+"""A journal above this size loses its middle.
 
-A run that was stopped by a time limit gets the lower one, because such runs mostly repeat themselves.
+The lower limit applies if a time limit stopped the run, because such runs mostly repeat themselves.
 """
 
 
 @dataclass(frozen=True)
 class Evidence:
-    """A finished run with at least one cluster, and how it ended. Only the last cluster is shown: the run ended there.
+    """A finished run and how it ended. The run must have a cluster. If it has several, only the last one is shown.
 
     Attributes:
         error: the exception that the test raised, or None if it passed.
-        test: the test's name.
         replay: the command that repeats the run.
         most_events: how many events at the end of a long run are read. Up to twice as many may be read.
         unnamed: a path prefix to remove from verdicts.
@@ -91,7 +90,7 @@ class Evidence:
 
     @cached_property
     def trace(self) -> RunTrace:
-        """The trace that is parsed from `journal`. It lasts to the test's end, which may be after the last event."""
+        """The trace of `journal`. The trace ends when the test ended, which may be after the last event."""
         cluster = self.run.clusters[-1]
         return read(self.journal, last=self.most_events, end=cluster.coordinator.now)
 
@@ -104,7 +103,7 @@ class Evidence:
 
 
 _REQUESTS = 2_000
-"""How many requests at the end are looked at."""
+"""How many of the run's last requests `last_moments` examines."""
 
 
 def last_moments(trace: RunTrace) -> str:

@@ -29,7 +29,7 @@ from tester.report.timeline import perfetto
 __all__ = ["FORMATS", "export", "register"]
 
 FORMATS = {"jsonl": ".jsonl", "perfetto": ".perfetto.json"}
-"""Each format's file suffix, which is used if no file name is given."""
+"""The file suffix of each format. It is used if no file name is given."""
 
 
 def export(console: Console, progress_console: Console, found: KeptRun, *, file_format: str, out: str | None) -> None:

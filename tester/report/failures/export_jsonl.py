@@ -80,7 +80,7 @@ def _decoded(payload: bytes) -> msgspec.Raw:
 
 
 class _NoValue(Exception):
-    """A value that the codec cannot have written."""
+    """Raised for a value of a type that the codec never writes."""
 
 
 def _value(value: Any) -> Any:
@@ -138,7 +138,6 @@ def schema() -> dict[str, Any]:
 
 
 def _object(properties: dict[str, Any], description: str = "") -> dict[str, Any]:
-    """Returns the schema of an object that has exactly these properties."""
     described = {"description": description} if description else {}
     required = list(properties)
     return {

@@ -1,7 +1,7 @@
 """Groups failures by kind, and counts them.
 
 Two failures are of one kind if their verdicts have the same `Verdict.kind`: one rule broken at one place.
-Of many failing runs of a test, the first of each kind is reported in full, and the others are counted.
+If many runs of a test fail, the first of each kind is reported in full, and the rest are only counted.
 """
 
 from __future__ import annotations
@@ -67,12 +67,15 @@ class FailedRun:
 
 @dataclass(frozen=True)
 class FailureKind:
-    """Failures of one test that are of one kind, in the order in which they were given."""
+    """The runs of one test that failed in the same way, in their original order."""
 
     runs: Sequence[FailedRun]
 
     def lines(self) -> Iterator[str]:
-        """Yields two lines: the number of runs with the first run's verdict, and then the seeds."""
+        """Yields two lines.
+
+        The first has the number of runs and the first run's verdict. The second lists the seeds.
+        """
         count = len(self.runs)
         verdict = clipped(" ".join(self.runs[0].verdict.text.split()))
         yield f"{count:6} {'run: ' if count == 1 else 'runs:'} {verdict}"
@@ -106,7 +109,10 @@ def group_by_kind(runs: Iterable[FailedRun]) -> dict[str, list[FailureKind]]:
 
 
 def of_the_code_itself(runs: Iterable[FailedRun]) -> list[FailureKind]:
-    """Returns the failure kinds that several tests share because code is missing, misuses the lab or cannot start."""
+    """Returns the kinds of failure that hit several tests and have nothing to do with any one test.
+
+    In these failures the code is not implemented, cannot start, or misuses the lab.
+    """
     early = (run for run in runs if any(map(run.verdict.breaks, (IS_IMPLEMENTED, STARTS, NO_MISUSE))))
     return [FailureKind(same) for same in alike(early, lambda run: run.verdict) if len({run.test for run in same}) > 1]
 

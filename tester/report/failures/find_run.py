@@ -40,7 +40,7 @@ __all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
 
 @dataclass(frozen=True)
 class KeptRun:
-    """A run on disk: its journal's file and, if it is a kept failure, the content of its failure.json."""
+    """A run on disk. It has a journal file. If the run is a kept failure, `failure` holds its failure.json."""
 
     journal: Path
     failure: Failure | None = None
@@ -66,7 +66,7 @@ class KeptRun:
             return NO_CAUSE
 
     def changes(self) -> str:
-        """Returns a note that names the files under test which have changed since the run, or "" if none is known."""
+        """Returns a note that lists the files under test that changed since the run, or "" if no change is known."""
         if self.failure is None:
             return ""
         return note_on_changes(self.folder, self.failure.sources or self._recorded_sources(self.failure))

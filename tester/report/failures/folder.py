@@ -12,7 +12,7 @@
         disk/             on the real clock, if a disk lost what it had reported durable: its files
         history.jsonl     the clients' operations, for `tester check-history`; history.html draws them
 
-Of a run with several clusters, only the last is kept, which failed. Only the latest `MOST_KEPT` failures stay.
+If a run has several clusters, only the last is kept, since it failed. Only the latest `MOST_KEPT` failures stay.
 """
 
 from __future__ import annotations
@@ -93,12 +93,10 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
 
     @property
     def name(self) -> str:
-        """The name of the failure's folder."""
         return f"{self.test}-seed-{self.seed}{'-shrunk' if self.is_shrunk else ''}"
 
     @property
     def seed_text(self) -> str:
-        """The seed, and whether the run was shrunk."""
         return f"{self.seed}{' (shrunk)' if self.is_shrunk else ''}"
 
 

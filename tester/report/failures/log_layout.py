@@ -49,8 +49,6 @@ def choose_layout(
 
 
 class _Paint:
-    """Adds colours to text, if the console shows any."""
-
     _PALETTE = (36, 33, 35, 32, 94, 96, 93, 95, 92, 34)
 
     def __init__(self, console: Console) -> None:
@@ -86,7 +84,7 @@ def _colour_index(name: str) -> int:
 
 
 class LogList:
-    """The layout with one line below the other: time, host, topic, text.
+    """The layout as a single list. Each row has the time, the host, the topic and the text.
 
     Args:
         width: the terminal's width, at which texts are wrapped. With None, they are not wrapped.
@@ -132,7 +130,6 @@ class LogColumns:
         self._time = _time_width(survey)
         self._width = width
         self.column = (width - self._time) // max(1, len(hosts)) - 3
-        """The width of a column's text."""
 
     def header(self) -> str:
         names = [_clipped(host_title(host), self.column) for host in self._hosts]

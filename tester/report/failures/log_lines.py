@@ -34,7 +34,10 @@ _CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]"
 
 @dataclass(frozen=True, slots=True)
 class LogLine:
-    """A line that `host` logged at `at` ns ("" is the run as a whole). A lasting annotation ends at `end` ns."""
+    """A line that `host` logged at `at` ns. The host "" stands for the run as a whole.
+
+    For an annotation with a duration, `end` is the time at which it ends, in ns.
+    """
 
     at: int
     end: int
@@ -52,18 +55,18 @@ class LogLine:
 
     @property
     def prefix(self) -> str:
-        """The label in the form that directly precedes the text."""
+        """The label as it is printed directly before the text: `topic:`, or `[topic]` for an annotation."""
         return f"{self.label}:" if self.kind != "annotate" else self.label
 
     @property
     def topic_name(self) -> str:
-        """The topic by which users choose lines: all printed lines have the topic `PRINTED`."""
+        """The name that `--topic` selects this line by. It is `PRINTED` for all printed lines."""
         return PRINTED if self.kind == "print" else self.topic
 
 
 @dataclass
 class Survey:
-    """A summary of all lines, which the layout needs before it can show the first one."""
+    """A summary of all lines. The layout needs it before it can show the first line."""
 
     hosts: list[str] = field(default_factory=list)
     """All hosts that were started or have lines, in the order in which they are shown."""
@@ -103,7 +106,7 @@ class Survey:
         return self.topics.total()
 
     def check(self, topics: Sequence[str]) -> None:
-        """Raises `UsageError` if the run has lines, but none of one of `topics`. The message lists its topics."""
+        """Raises `UsageError` if one of `topics` does not occur in the run, unless the run has no lines at all."""
         for topic in topics:
             if self.count and topic not in self.topics:
                 raise UsageError(f"no line has topic {topic!r}; there are {', '.join(sorted(self.topics))}")
@@ -129,7 +132,6 @@ _LINE_OF: dict[type, Any] = {
         e.at, e.at, e.host, "report", _clean(e.kind), _clean(f"{e.text} at {e.site}" if e.site else e.text)
     ),
 }
-"""For each type of event, the function that makes its line."""
 
 
 def _clean(text: str) -> str:

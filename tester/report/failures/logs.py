@@ -113,7 +113,7 @@ def _topic_list(lines: Iterable[LogLine]) -> Iterator[str]:
 
 
 def _write_all(out: Console, rows: Iterable[str], header: str = "") -> int:
-    """Streams `header` and `rows` to `out`, and returns the row count. A terminal omits the middle of a long list."""
+    """Streams `header` and `rows` to `out`, and returns the row count. On a terminal, a long list loses its middle."""
     shown = Excerpt[str](
         lambda row: _write(out, row),
         lambda count: _write(out, f"… {count:,} rows are left out: use --from, --to or --grep, or pipe into less"),

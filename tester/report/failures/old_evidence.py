@@ -1,4 +1,4 @@
-"""`tester.failures.evidence` and `tester.failures.report`, as versions 0.1.0 and 0.2.0 had them."""
+"""Keeps `tester.failures.evidence` and `tester.failures.report` working as they did in versions 0.1.0 and 0.2.0."""
 
 from __future__ import annotations
 

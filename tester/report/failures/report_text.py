@@ -54,6 +54,5 @@ def report_text(
 
 
 def section(console: Console, title: str) -> None:
-    """Prints a blank line and the title of a section."""
     console.print()
     console.print(title_line(title, console.width), soft_wrap=True)

@@ -1,9 +1,9 @@
-"""Shortens a journal that is too long to open in seconds: it keeps how the run began and how it ended.
+"""Shortens a journal that would take too long to open. The beginning and the end of the run are kept.
 
     journal --> first events | middle events with a lasting effect | a note on what is left out | last events
 
-A server that sends in an endless loop can fill hundreds of megabytes with near-identical messages before its run is
-stopped. The result is an ordinary journal. It has fewer events, so its hash differs from the run's.
+A server that sends in an endless loop can write hundreds of megabytes of near-identical messages before its run is
+stopped. The shortened journal is an ordinary journal. It has fewer events, so its hash differs from the run's.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from tester.judge.trace.run_elements import LEFT_OUT
 __all__ = ["shortened"]
 
 _LASTING = (Booted, Stopped, Faulted, Controlled, Returned, Reported)
-"""Events with a lasting effect on which hosts are up, cut off or busy. They are kept even from the middle."""
+"""These events change which hosts are up, cut off or busy. They are kept even in the middle of the journal."""
 
 _decode = msgspec.msgpack.Decoder[Any](Event).decode
 
@@ -95,7 +95,7 @@ class _Latest:
 
 
 class _OpenEvents:
-    """Tracks the messages still in flight, and the annotations still open, after the events `first`."""
+    """Tracks the messages and annotations that begin in the events `first`, and have not ended yet."""
 
     def __init__(self, first: Iterable[Any]) -> None:
         self._begun: set[tuple[str, int]] = set()

@@ -23,7 +23,7 @@ from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 __all__ = ["Sentence", "describe", "remaining_text"]
 
 _MOST_SHOWN = 40
-"""Longer commands are cut off."""
+"""Commands with more characters than this are cut off."""
 
 
 class Sentence(NamedTuple):

@@ -1,6 +1,6 @@
 """Writes a run's timeline as one HTML page, which needs no network and no server.
 
-    Reading --page_data--> JSON, deflated --> page/page.html with styles, scripts and the data in it --> one file
+    RunTrace --page_data--> JSON, deflated --> page/page.html with styles, scripts and the data in it --> one file
 
 Time runs from left to right. Each server has a lane with its role, term and log, and each clerk one with its
 operations. Messages are arrows, and faults are bands. Panels show the servers' logs, fields and code at the cursor. All
@@ -38,7 +38,6 @@ _SCRIPTS = (
 
 
 def write_page(trace: RunTrace, path: Path, **options: Any) -> None:
-    """Writes the page to `path`, in UTF-8. `options` are those of `page_html`."""
     path.write_text(page_html(trace, **options), encoding="utf-8", newline="\n")
 
 

@@ -45,8 +45,9 @@ NO_CAUSE = PageCause()
 def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | None) -> dict[str, Any]:
     """Returns the page's data about the cause, ready for JSON.
 
-    Each link, origin of a finding, and access of a race becomes a "stop": a place that the reader can jump to, with a
-    host, a time if it is known, and statements. The key `sources` holds the files of these statements.
+    A "stop" is a place that the reader can jump to. It has a host, statements, and a time if that is known. There is a
+    stop for each link of the chain, each origin of a finding, and each access in a race. The key `sources` holds the
+    source files that the stops refer to.
     """
     stops = _Stops(recording or Recording())
     findings = [

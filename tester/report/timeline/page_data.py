@@ -1,6 +1,6 @@
 """The data of the HTML page: a run as columns of numbers and texts, which are small to store and quick to unpack.
 
-    Reading --> {"messages": {"sent": [differences], "from": [...], ...}, "notes": ..., "texts": [each once], ...}
+    RunTrace --> {"messages": {"sent": [differences], "from": [...], ...}, "notes": ..., "texts": [each once], ...}
 
 Hosts are numbers: servers first, then clerks; -1 is the run as a whole. Times are in ns, and `order` is an event's
 number in the journal. The columns `sent`, `at`, `start` and `order` hold the difference from the previous row. The

@@ -1,8 +1,8 @@
-"""The linearization of the clerks' operations, as the HTML page shows it on their bars.
+"""The page's data about the order in which the clerks' operations took effect. The page marks it on their bars.
 
 (Model, LinearizationInfo) --> for each operation: its place in the order, and the state after it
 
-The page places the linearization points, with `linearizationPoints` of tester/base/pages/operations.js.
+The linearization points are not computed here, but by `linearizationPoints` in tester/base/pages/operations.js.
 """
 
 from __future__ import annotations
@@ -74,7 +74,6 @@ def _states(model: Model, operations: Sequence[Operation], order: Sequence[int])
 
 
 def _name(operations: Sequence[Operation], number: int) -> str:
-    """Names a partition by the key that all its inputs share, or else by its number."""
     keys = {getattr(operation.input, "key", None) for operation in operations}
     key = keys.pop() if len(keys) == 1 else None
     return f"partition {number + 1}" if key is None else f"key {words(key)}"

@@ -1,9 +1,9 @@
 """A run as a trace for Perfetto (ui.perfetto.dev, or SQL in its trace processor), in the JSON Trace Event Format.
 
-    Reading --trace_events--> {"ph": "X", "pid": 3, "tid": 5, "ts": 310215.307, "dur": 1204.5, ...} --> one file
+    RunTrace --trace_events--> {"ph": "X", "pid": 3, "tid": 5, "ts": 310215.307, "dur": 1204.5, ...} --> one file
 
-In the trace, the run, the network, each server and each clerk is a process. Its threads are the kinds of things that
-happen there:
+The trace has a process for the run, for the network, and for each server and clerk. A process has one thread for each
+kind of activity:
 
     role          slices: follower, candidate, leader or down, with the term; last, commit and applied index as counters
     operations    slices: a clerk's operation from its call to its return
@@ -17,8 +17,9 @@ happen there:
 
 An arrow leads from each sending to each arrival. Slices that would overlap in a thread go to a second one, `calls 2`.
 
-Perfetto draws an arrow from the end of one slice to the start of another. So the sending and the reply within a call
-are slices of 1 ns, as is the reply within a handler, and calls and handlers last until that slice ends.
+Perfetto draws an arrow from the end of one slice to the start of another. So the ends of arrows get slices of their
+own, 1 ns long: a call contains one for the request and one for the reply, and a handler contains one for the reply.
+Calls and handlers last until that slice ends.
 
 Times are in microseconds. Perfetto multiplies them by 1,000 and cuts off the fraction. In runs of up to 26 days that
 gives exactly the ns since the run began.
@@ -81,7 +82,7 @@ def trace_events(trace: RunTrace, *, verdict: Verdict | None = None) -> list[dic
 
 @dataclass(slots=True, eq=False)
 class _Slice:
-    """A slice on a row of a host, from `start` to just before `end` in ns; an instant if `end` is None."""
+    """A slice on one of a host's rows, from `start` to just before `end`, in ns. If `end` is None, it is an instant."""
 
     host: str
     row: str
@@ -270,7 +271,6 @@ class _Trace:
         return max(request.sent, *lost) if lost else self._next_stop(request.source, request.sent)
 
     def _next_stop(self, host: str, at: int) -> int:
-        """Returns the time at which `host` next stops after `at`, or else the end of the run."""
         stops = self._stops[host]
         place = bisect.bisect_left(stops, at)
         return stops[place] if place < len(stops) else self._trace.end

@@ -7,9 +7,9 @@
    ┃ 0.5120   L1a   F1b   F1b   c3     put('x', '1', 0) …
 
 A lane shows the server's role (F follower, C candidate, L leader, - down) and term, or ? if the term is unknown. A mark
-behind them means: x cut off from all others, z paused, a, b, … the sides of a partition. The clients' lane names the
-client that acts, or else says how many clients wait. The bracket on the left shows how long a fault of the whole
-network lasts. Colours only repeat what the text says.
+may follow: x for cut off from all others, z for paused, and a, b, … for the sides of a partition. The clients' lane
+names the client that acts, or else says how many clients wait. The bracket on the left shows how long a fault of the
+whole network lasts. Colours only repeat what the text says.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ def lines(
         full: also show heartbeats, replies, saves, lost messages, and the test's calls that only read state.
         start, end: ns; show everything between them.
         hosts: show only what these hosts did, what was sent to them, and faults.
-        verdict: rows about the hosts, term, index and events that it names are marked with *.
+        verdict: a row is marked with * if it is about the verdict's events, hosts, term or index.
         marked: more events to mark, by their numbers in the journal.
         focus: the time of the failure in ns. By default it is the return of the operation that `verdict` blames, or
             the end of the run if it blames none.
@@ -127,10 +127,10 @@ def lines(
 def lines_of_events(
     trace: RunTrace, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int
 ) -> list[Text]:
-    """Returns a timeline of only `events` and `others`, in at most `most` lines. It is empty if they have no rows.
+    """Returns a timeline that shows only `events` and `others`, in at most `most` lines.
 
-    If not all rows fit, those of the events listed last are dropped, but two rows always stay. If there are `others`,
-    the rows of `events` are marked with *.
+    If the rows do not all fit, the events that are listed last are dropped first, but two rows always stay. If `others`
+    is given, the rows of `events` are marked with *. The result is empty if none of the events has a row.
     """
     rows = rows_of_events(rows_of(trace), [*events, *others])[: max(most, _LEAST_ROWS)]
     for row in rows if others else ():
@@ -188,7 +188,7 @@ class _Drawing:
             yield from _wrapped(Text(explained, style="dim", end=""), self._width)
 
     def _marks(self, row: Row) -> Iterator[str]:
-        """Yields the marks in the line of `row` that need an explanation. `row` must be the row drawn last."""
+        """Yields the marks that the line of `row` uses, for the legend. `row` must be the row that was drawn last."""
         if row.cited:
             yield "*"
         if row.lost and self._has_lanes:

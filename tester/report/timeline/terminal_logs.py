@@ -25,11 +25,10 @@ LEGEND = "each entry's term, as far as the messages tell; ] ends what is committ
 _COLOURS = ("green", "yellow", "blue", "magenta", "cyan", "red")
 _MOST_COLUMNS = 24
 _OF_LOGS = CONSISTENCY_CHECK, CONVERGES, FOLLOWS, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, OFFERS_ITS_LOG, UP_TO_DATE
-"""The rules about logs whose verdicts may name no index."""
+"""Rules about logs. The logs are shown for these even if the verdict names no index."""
 
 
 def is_about_logs(verdict: Verdict) -> bool:
-    """Whether the logs help to understand `verdict`."""
     return verdict.index is not None or verdict.breaks(*_OF_LOGS)
 
 

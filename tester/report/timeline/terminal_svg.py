@@ -1,7 +1,7 @@
 """Draws terminal output as an SVG picture, for documents.
 
 The picture has its own background, follows the reader's light or dark scheme, and loads nothing. It looks right in any
-monospaced font, because every piece of text has a fixed place, and long ones also a fixed length.
+monospaced font, because every piece of text has a fixed position, and long pieces also have a fixed width.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _CHARACTER = 7.8
 _LINE = 18
 _MARGIN = 12
 _LONG = 4
-"""Texts with more characters than this get a fixed length."""
+"""Pieces of text with more characters than this get a fixed width."""
 
 _WORDS = re.compile(r"\S+(?: \S+)*")
 """Words with single spaces between them. Wider gaps are not drawn, since their width would depend on the font."""
@@ -80,7 +80,6 @@ def _line(line: Text, number: int, console: Console) -> Iterator[str]:
 
 
 def _pieces(line: Text, console: Console) -> Iterator[tuple[str, Style]]:
-    """Splits a line into pieces of equal style."""
     piece, last = "", Style.null()
     for segment in line.render(console):
         style = segment.style or Style.null()

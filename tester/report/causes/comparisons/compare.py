@@ -16,9 +16,10 @@ __all__ = ["compare"]
 
 
 def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> list[Finding]:
-    """Returns at most one finding about state, from the lowest layer that shows a mistake, and one about progress.
+    """Returns at most two findings: one about wrong state, and one about stuck work.
 
-    Without a recorder, the only possible finding is the last step that stuck work has reached.
+    The first comparison that finds wrong state wins, in this order: Raft's restarts, the service's snapshots, the
+    replicas. Without a recorder, only stuck work can be found.
     """
     if recorder is None:
         stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}))

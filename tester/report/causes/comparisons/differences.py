@@ -22,7 +22,7 @@ class Difference(NamedTuple):
 
 
 def difference(path: str, one: Any, other: Any) -> Difference:
-    """Returns the first place where `one` and `other` differ. They are unequal copies of the field named `path`."""
+    """Returns the first place where `one` and `other` differ. Both are copies of the field `path`, and must differ."""
     if type(one) is type(other) and (type(one) is not Instance or one.name == other.name):
         if type(one) is frozenset:
             member = min(one ^ other, key=short_repr)

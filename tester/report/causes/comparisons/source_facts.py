@@ -30,7 +30,6 @@ class SourceFacts:
         self._definitions: dict[tuple[str, str], list[_Function]] = {}
 
     def function(self, site: str) -> str:
-        """Returns the name of the function around `site`, without its class."""
         return attribute_of(self._lines[site].function)
 
     def place(self, site: str) -> str:
@@ -68,7 +67,10 @@ class SourceFacts:
         return found
 
     def distance(self, site: str, names: Collection[str]) -> int | None:
-        """Returns how many calls deep the function at `site` uses one of `names`, or None if not within the limit."""
+        """Returns how many calls separate the function at `site` from a use of one of `names`.
+
+        The result is 0 if the function itself uses one. It is None if that takes `_MOST_CALLS` calls or more.
+        """
         level, seen = {self.function(site)}, {"__init__", "start"}  # `start` is usually `Thread.start`
         for calls in range(_MOST_CALLS):
             seen |= level

@@ -1,7 +1,7 @@
 """Compares the fields of state machines: across a snapshot, and between replicas at the same index.
 
-Only replicated fields count: those that `do_op` changes and that some code reads. A server's number, its waiting
-requests and its statistics may differ.
+Only replicated fields are compared. A field counts as replicated if `do_op` changes it and some code reads it. So a
+server's number, its waiting requests and its statistics may differ.
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ class _Loss(NamedTuple):
 
 
 def lost_in_a_snapshot(trace: RunTrace, verdict: Verdict, states: MachineStates, source: SourceFacts) -> Finding | None:
-    """Finds a restore from a snapshot that did not bring a field back.
+    """Finds a field that was lost when a server restored a snapshot.
 
-    Prefers a restore that made a server wrongly refuse a put, then the latest restore on a server that the verdict
-    names, then the latest on any server.
+    If there are several such restores, the best is one that made a server wrongly refuse a put. Next comes the latest
+    one on a server that the verdict names, and then the latest one on any server.
     """
     end, differing = time_of_failure(verdict) or trace.end, _field_finder(states, source)
     losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
@@ -51,7 +51,10 @@ def lost_in_a_snapshot(trace: RunTrace, verdict: Verdict, states: MachineStates,
 
 
 def _repeated_and_refused(trace: RunTrace) -> Iterator[tuple[Message, Message]]:
-    """Yields (first attempt, refusal) for each put that was retried and refused, though a get read its value."""
+    """Finds puts whose retry was refused with VERSION, though a get shows that the put took effect.
+
+    Yields the first request and the refusal of each.
+    """
     requests = list(ClerkRun(trace).all())
     read = {(get.key, get.value, get.version - 1) for get in requests if not get.is_put}
     firsts: dict[object, Message] = {}
@@ -63,7 +66,7 @@ def _repeated_and_refused(trace: RunTrace) -> Iterator[tuple[Message, Message]]:
 
 
 def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]:
-    """Returns the values in `request` that are keys of items which the server lost before it sent `reply`."""
+    """Returns the fields of `request`, such as a clerk's ID, whose dict entries the server lost before `reply`."""
     field, before, after = loss
     had, has = before.fields[field], after.fields[field]
     is_between = request.sent < before.origin.at and after.origin.at < reply.sent
@@ -119,7 +122,7 @@ def diverged_replicas(
 
 
 def _field_finder(states: MachineStates, source: SourceFacts) -> Callable[[MachineState, MachineState], str]:
-    """Returns a function that finds the first replicated field in which two states differ, or ""."""
+    """Returns a function that compares two states. It returns the first replicated field that differs, or ""."""
     is_replicated = functools.cache(lambda field: field in states.written and source.is_used(attribute_of(field)))
 
     def differing(one: MachineState, other: MachineState) -> str:

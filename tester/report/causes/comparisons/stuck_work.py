@@ -1,8 +1,9 @@
-"""Finds the last step that stuck work has reached, and the thread that should take the next one.
+"""Finds where work got stuck, and the thread that should move it on. Work passes through these steps:
 
     a call --> a leader --> its log --> the followers' logs --> committed --> apply_ch --> do_op --> the answer
 
-The journal shows the step. A thread is recognised by what its code does, such as making an `ApplyMsg`, not by its name.
+The journal shows the last step that was reached. Thread names are up to the student, so a thread is recognised by its
+code. For example, the thread that applies entries is the one that makes an `ApplyMsg`.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ __all__ = ["stuck_work"]
 _LONG_NS = 500_000_000
 _READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
-"""The thread that is responsible for a step is the one whose code uses these names."""
+"""The names that identify the thread for each step. For example, the election thread uses one of `_ELECTS`."""
 
 _OF_RAFT = APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM, graded_rules.SENDS_AGAIN, graded_rules.SUBMIT_SUCCEEDS
 _OF_CALLS = (
@@ -81,7 +82,7 @@ class _EndOfRun:
     # -------------------------------------------------------------- steps
 
     def not_applied(self) -> Iterator[Finding]:
-        """Finds servers that have long known of a committed entry, but whose Raft or service has not applied it."""
+        """Finds entries that a server has long known to be committed, but that its Raft or service has not applied."""
         known = {progress.lane: progress for progress in self._trace.progress if self._is_old(progress.at)}
         for host in self._hosts:
             last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda note: note.order, default=None)
@@ -162,7 +163,10 @@ class _EndOfRun:
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
     def not_returned(self) -> Iterator[Finding]:
-        """Describes a call from the test that has not returned: its latest request, and any handler that blocks it."""
+        """Describes a call that has not returned to the test.
+
+        The findings name the call's latest request, and the handler of that request if it has not answered.
+        """
         name = f"{CALL}{self._verdict.facts.get('call') or ''}"
         for host in self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts:
             wait = next((wait for wait in self._waits[host] if wait.origin.thread.startswith(name)), None)
@@ -193,7 +197,10 @@ class _EndOfRun:
             yield self._finding(f"{title} has sent no request", wait)
 
     def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:
-        """Describes the errors that `host` has received in its latest call, or its last reply if there were none."""
+        """Describes the errors that `host` received during its latest call.
+
+        Without errors, describes the last reply.
+        """
         began = max((call.order for call in self._trace.calls if call.host == host), default=0)
         replies = (reply for request, reply in answers if request.order > began and isinstance(reply.body, Record))
         errors = Counter((err_of(reply.body), reply.source) for reply in replies if "err" in reply.body.fields)
@@ -205,7 +212,10 @@ class _EndOfRun:
         return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
 
     def longest_wait(self) -> Iterator[Finding]:
-        """Describes the waiting threads of the verdict's host: those at its place first, then the longest idle."""
+        """Describes the waiting threads of the verdict's host.
+
+        Threads that wait at the verdict's source line come first. After that, the longest wait comes first.
+        """
         waits = [wait for host in self._verdict.hosts[:1] for wait in self._waits.get(host, ()) if not wait.has_ended]
         for wait in sorted(waits, key=lambda wait: (wait.origin.stack[0] != self._verdict.place, wait.origin.at)):
             text = f"a thread of {host_title(wait.origin.host)} has been waiting since {seconds(wait.origin.at)}"
