@@ -1,4 +1,4 @@
-"""Options, printing and file error handling that the grading commands and the instructor's commands share."""
+"""Helpers for the grading commands and the instructor's commands: shared options, printing, and file errors."""
 
 from __future__ import annotations
 
@@ -42,7 +42,6 @@ def as_command(request: type[_Request], run: Callable[[Console, Console, _Reques
 
 
 def names(text: str) -> list[str]:
-    """Splits a comma-separated list of names."""
     return [name.strip() for name in text.split(",") if name.strip()]
 
 

@@ -33,7 +33,7 @@ class PytestTest:
     Attributes:
         run: the run that the test's fixtures use. If it is None, the fixture `lab_run` creates one.
         phases: pytest's report and the exception for each phase of the latest run: setup, call and teardown.
-        is_driven: whether `drive` is running the test now. The lab, rather than another plugin, then reports on it.
+        is_driven: whether `drive` is running the test now. If so, the lab reports the run, and no other plugin does.
     """
 
     def __init__(self, item: pytest.Item) -> None:
@@ -47,7 +47,6 @@ class PytestTest:
 
     @classmethod
     def of(cls, item: pytest.Item) -> PytestTest:
-        """Returns the `PytestTest` of `item`, and creates it on the first call."""
         return item.stash.get(_TEST, None) or item.stash.setdefault(_TEST, cls(item))
 
     @property
@@ -62,7 +61,7 @@ class PytestTest:
 
     @property
     def name(self) -> str:
-        """The function's name, with its own parameters if it has any."""
+        """The name of the test function, followed by the test's parameters if it has any."""
         return file_name_of(self._case)
 
     @property
@@ -84,7 +83,7 @@ class PytestTest:
             self.is_driven = False
 
     def attempt(self, run: Run) -> BaseException | None:
-        """Runs the test on `run`. Returns its exception, or None if it passed. Only a `DebuggedRun` opens prompts."""
+        """Runs the test on `run`, and returns its exception or None. pdb works only in a `DebuggedRun`."""
         item: Any = self.item
         before, self.run = self.run, run
         if item.config.option.trace:

@@ -18,13 +18,13 @@ from tester.engine.pytest_command import start_pytest
 __all__ = ["JOURNAL_FILE", "first_difference", "journal_of_replay"]
 
 JOURNAL_FILE = "{test}-seed-{seed}-cluster-{number}.journal"
-"""The name of the file that --journal DIR writes for each cluster. `labrpc.wire.journal.Journal.read` reads it."""
+"""The file name under which --journal DIR saves each cluster's journal; see `labrpc.wire.journal.Journal.read`."""
 
 _LIMIT_S = 600
 
 
 def first_difference(ours: Iterable[Any], theirs: Iterable[Any]) -> str:
-    """Describes the first hashed event in which two journals differ. Returns "" if there is none."""
+    """Describes where two journals first differ, or returns "". Only the events in the journal hash are compared."""
     for number, (mine, other) in enumerate(itertools.zip_longest(_hashed(ours), _hashed(theirs))):
         if mine != other:
             return f"event {number} differs:\n  first run:  {_describe(mine)}\n  second run: {_describe(other)}"

@@ -1,7 +1,7 @@
-"""The plugin of `tester hunt`: in place of one run of each test, pytest makes the runs that a hunt chooses.
+"""The pytest plugin of `tester hunt`. It makes the runs that a hunt chooses, instead of running each test once.
 
-Each run has its own fixtures. Runs of the search are not reported. A failing run is repeated as an ordinary pytest run,
-so it is shrunk, explained and saved in the usual way. With -n, each worker runs the same pytest command.
+Each run has its own fixtures. The runs of the search are not reported. A failing run is repeated as an ordinary pytest
+run, so it is shrunk, explained and saved in the usual way. With -n, each worker runs the same pytest command.
 """
 
 from __future__ import annotations
@@ -139,7 +139,7 @@ class HuntUnderPytest:
     # -------------------------------------------------------------- the search
 
     def _dialogues_fail(self, hunt: Hunt, parts: list[str], seed: int) -> bool:
-        """Spends a tenth of the budget on the dialogues of the last Raft part in `parts`. Returns whether one fails."""
+        """Plays dialogues for the last Raft part in `parts`, for a tenth of the budget. Returns whether one failed."""
         part = max({*parts} & {*RAFT_PARTS}, default=None)
         if part is None:
             return False
@@ -244,9 +244,9 @@ class HuntUnderPytest:
             _say(f"\nIf you have not begun part {trial.target.part}, name the parts to hunt in: tester hunt PART…")
 
     def _command(self, hunt: Hunt, trial: Trial, *more: str, suffix: str = "") -> str:
-        """Returns the command that repeats `trial`, and saves its --shrunk file if it needs one.
+        """Returns the command that repeats `trial`. If the command needs a --shrunk file, saves that file too.
 
-        `suffix` follows the test's name in the name of that file.
+        The file is named after the test, followed by `suffix`.
         """
         plan, file = trial.plan, None
         if trial.needs_file:
@@ -259,7 +259,7 @@ class HuntUnderPytest:
         return self._make(replace(trial, plan=replace(trial.plan, recorded=True)), 2 * hunt.limit_s).decisions
 
     def _save(self, trial: Trial, decisions: Overrides, suffix: str = "") -> Path:
-        """Writes the --shrunk file for a run that its seed alone does not repeat. Shrinking overwrites the file."""
+        """Writes a --shrunk file, for a run that needs more than its seed to repeat. Shrinking overwrites the file."""
         name = self._name(trial.target)
         file = shrunk_file(self._config, name + suffix, trial.seed)
         ShrunkRun(name, trial.seed, dict(decisions)).save(file)

@@ -19,7 +19,7 @@ from tester.plugin.run_times import Record
 __all__ = ["order", "records_of", "seed_of", "test_of"]
 
 RECORDS = pytest.StashKey[Mapping[str, Record]]()
-"""The stash key of each test's record from earlier sessions. There are no records if the order must stay."""
+"""The stash key under which `records_of` caches its result."""
 
 _ORDERING = "lf", "failedfirst", "newfirst", "stepwise"
 
@@ -39,7 +39,7 @@ def records_of(config: pytest.Config) -> Mapping[str, Record]:
 
 
 def order(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Sorts the lab's tests among `items`. All others keep their places."""
+    """Sorts the lab's tests in `items`, likeliest failure first. Other tests keep their places."""
     records = records_of(config)
     is_named = config.args_source is config.ArgsSource.ARGS and len(config.args) > 1
     places = [place for place, item in enumerate(items) if is_lab_test(item)]
@@ -57,7 +57,7 @@ def order(config: pytest.Config, items: list[pytest.Item]) -> None:
 
 
 def seed_of(item: pytest.Item) -> int | None:
-    """Returns the seed under which the test failed last time. Returns None if it passed, or `item` is a later run."""
+    """Returns the seed under which the test failed last time, or None. Only a test's first run gets this seed."""
     record = records_of(item.config).get(test_of(item.nodeid))
     parameters = getattr(getattr(item, "callspec", None), "params", {})
     return record.failed_seed if record and parameters in ({}, {"run_number": 0}) else None

@@ -1,4 +1,4 @@
-"""Shows what hosts print and log, where pytest shows a test's own output.
+"""Shows what hosts print and log, under the same options with which pytest shows a test's own output.
 
     -s, --capture=tee-sys       at once
     -rP, -rA, junit_logging     with each run that has passed
@@ -25,7 +25,7 @@ def live_printer(config: pytest.Config) -> Callable[[Printed], None] | None:
 
 
 def reported_output(config: pytest.Config, run: Run) -> str:
-    """Returns the hosts' output for the report of a passed run, or "" if pytest would not show it or has already."""
+    """Returns the hosts' output for the report of a passed run. Returns "" if pytest hides it, or it was shown live."""
     if not _is_reported(config) or _is_live(config):
         return ""
     return "".join(

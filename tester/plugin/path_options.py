@@ -1,8 +1,8 @@
 """Makes the lab's path options work in every form: `--solution DIR`, `--solution=DIR` and `--solution=~/DIR`.
 
-pytest looks for its settings before it loads plugins. So it does not know yet that `--solution` takes a value, treats
-DIR as a folder of tests, and looks for the settings there. If that may have made a difference, the command is started
-again with DIR joined to its option.
+pytest looks for its configuration file before it loads plugins. At that point it does not know that `--solution` takes
+a value. So it treats DIR as a folder of tests, and looks for the file there. If pytest may have missed the right file
+for this reason, the command is restarted with `--solution=DIR`.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ _CONFIG = ("-c", "--config-file")
 
 
 def find_settings_again(config: pytest.Config) -> None:
-    """Restarts the command if pytest may have taken a path option for a test folder. In that case it never returns.
+    """Restarts pytest if it may have mistaken the value of a path option for a test folder. A restart never returns.
 
     Raises:
-        UsageError: another program has called pytest, so a restart is impossible, and no test path was given.
+        UsageError: no test path was given, and pytest cannot be restarted because another program has called it.
     """
     given = [str(argument) for argument in config.invocation_params.args]
     wanted = _joined(given)
@@ -55,7 +55,7 @@ def expand_home(config: pytest.Config) -> None:
 
 
 def _joined(arguments: Iterable[str]) -> list[str]:
-    """Returns `arguments` with each path joined to its option by `=`."""
+    """Rewrites each `--solution DIR` in `arguments` as `--solution=DIR`, and likewise for the other path options."""
     joined: list[str] = []
     for argument in arguments:
         if joined and joined[-1] in _NAMES:

@@ -3,7 +3,7 @@
     breakpoint() in a test, --trace --> LabPdb, which steps over the lab's code
     --pdb                           --> the line of the test at which the verdict interrupted it
 
-The prompt in the code under test is in `tester.engine.debugged_run`.
+See `tester.engine.debugged_run` for the prompt that opens inside the code under test.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class LabPdb(Prompt):
     """The pdb prompt in a test. On the real clock, it is also the prompt in the code under test."""
 
     has_left = False
-    """Whether the user has quit in the code under test, where other servers may be about to open a prompt."""
+    """Whether the user has quit at a prompt in the code under test. If so, other servers open no further prompts."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
@@ -62,7 +62,7 @@ class LabPdb(Prompt):
         return (self._is_in_lab or not self._is_passed_over(frame)) and super().stop_here(frame)
 
     def _is_passed_over(self, frame: FrameType) -> bool:
-        """Whether `frame` belongs to the lab or pytest, or was called through them from the file being debugged."""
+        """Whether stepping skips `frame`: it is in the lab or pytest, or the debugged file called it through them."""
         caller: FrameType | None = frame
         while caller is not None and caller.f_code.co_filename != self._file:
             if _package(caller) in (*_LAB, *_RUNNER):
@@ -137,7 +137,7 @@ def on_terminal(config: pytest.Config, debugger: pdb.Pdb) -> Iterator[None]:
 
 @contextlib.contextmanager
 def at_the_tests_line(call: pytest.CallInfo[Any]) -> Iterator[None]:
-    """Within this block, reduces the traceback of the exception in `call` to the test's own frames.
+    """Within this block, the traceback of the exception in `call` has only the test's own frames.
 
     The traceback stays whole if the lab may be at fault, because the lab's frames are then the interesting ones.
     """
@@ -167,7 +167,7 @@ def _own(trace: TracebackType | None) -> TracebackType | None:
 
 @contextlib.contextmanager
 def without_prompts(config: pytest.Config) -> Iterator[None]:
-    """Keeps breakpoints, --trace and --pdb from opening a prompt within this block."""
+    """Within this block, no prompt opens: breakpoints, --trace and --pdb are ignored."""
     plugins = {name: config.pluginmanager.unregister(name=name) for name in ("pdbtrace", "pdbinvoke")}
     hook, set_trace = sys.breakpointhook, pdb.set_trace
     sys.breakpointhook = pdb.set_trace = lambda *_, **__: None

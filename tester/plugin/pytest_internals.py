@@ -1,6 +1,6 @@
 """Wraps every private interface of pytest that the lab uses.
 
-If a version of pytest lacks one, the lab either does without it, or stops with an error that names that version.
+If a version of pytest lacks such an interface, the lab does without it, or stops with an error that names the version.
 """
 
 from __future__ import annotations
@@ -32,12 +32,15 @@ def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pyt
 
 
 def tear_down(item: pytest.Item, following: Any) -> None:
-    """Tears down the fixtures that the node `following` does not share, or all of them if it is None."""
+    """Tears down all fixtures except those that the node `following` needs. If `following` is None, none is kept."""
     _private(item.session, "_setupstate.teardown_exact")(following)
 
 
 def mark_as_shown(report: Any) -> None:
-    """Keeps pytest from printing a failure at the end. If pytest ignores the mark, it only prints more."""
+    """Tells pytest not to print this failure again at the end.
+
+    If pytest ignores the mark, the output is only longer.
+    """
     report._pdbshown = True
 
 
@@ -48,16 +51,17 @@ def suspend_capture(debugger: Any) -> None:
 
 
 def uncaptured_stderr(config: pytest.Config) -> int | None:
-    """Returns the uncaptured stderr descriptor of pytest's faulthandler plugin.
+    """Returns the descriptor of the real stderr, which pytest's faulthandler plugin has saved.
 
-    Returns None if that plugin is off, or if it has a timeout of its own: `faulthandler` has only one timer.
+    Returns None if that plugin is off. Also returns None if the plugin uses a timeout, because `faulthandler` has only
+    one timer.
     """
     key = getattr(config.pluginmanager.get_plugin("faulthandler"), "fault_handler_stderr_fd_key", None)
     return None if key is None or float(config.getini("faulthandler_timeout") or 0) else config.stash.get(key, None)
 
 
 def timeout_of(item: pytest.Item) -> float:
-    """Returns the seconds that pytest-timeout allows `item` including its fixtures, or 0 if there is no such limit."""
+    """Returns pytest-timeout's limit for `item` in seconds. Returns 0 if there is none, or if it excludes fixtures."""
     read = getattr(item.config.pluginmanager.get_plugin("timeout"), "_get_item_settings", None)
     settings = read and read(item)
     return float(settings.timeout or 0) if settings and not settings.func_only else 0.0

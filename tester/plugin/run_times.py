@@ -1,6 +1,6 @@
 """Records how long pytest's runs took on this machine, and how they ended, in `.raftlab/run-times.json`.
 
-The next session uses this to order its tests (`likeliest_first`), and to decide whether to use workers (`spread_runs`).
+The next session uses the file to order its tests (`likeliest_first`), and to decide on workers (`spread_runs`).
 """
 
 from __future__ import annotations
@@ -49,16 +49,15 @@ class _File(msgspec.Struct):
     kinds: dict[str, dict[str, Record]] = {}
     """The records by kind of run, then by test. The most recently written kind comes last."""
     selections: dict[str, float] = {}
-    """For each selection of tests, the seconds that all its runs took together."""
+    """The total seconds of all runs, for each selection of tests; see `spread_runs.selection_of`."""
     version: int = 1
 
 
 class RunTimes:
-    """The records of the runs of one kind.
+    """Stores the records of tests that ran in one mode, on one folder of code.
 
     Args:
-        file: the file that stores the records.
-        kind: the mode of the runs: clock, servers and the like.
+        kind: describes the mode: the clock, how servers run, and so on.
         code: the folder with the code under test.
     """
 

@@ -2,9 +2,9 @@
 
     pytest -m 2A --runs 100 --> a worker process of pytest-xdist for each core
 
-A few runs are spread too, if the chosen tests took long last time. An explicit `-n` always wins, and `-n 0` keeps all
-runs in one process. Runs also stay in one process if the options or the code need the terminal, and on the real clock,
-where runs must not disturb each other.
+A small number of runs is spread too, if the same tests took long last time. An explicit `-n` always wins, and `-n 0`
+keeps all runs in one process. Runs also stay in one process if the options or the code need the terminal. They do so on
+the real clock too, where parallel runs would disturb each other.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from tester.plugin.run_times import RUN_TIMES, seconds_of
 __all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
 
 FEWEST_RUNS = 10
-"""The --runs from which workers are always started. Fewer runs usually end before the workers are ready."""
+"""Workers are started if --runs is at least this. Fewer runs usually end before the workers are ready."""
 _LEAST_S = 4.0
-"""With fewer runs, workers are started only if the same selection took at least this many seconds last time."""
+"""Below `FEWEST_RUNS`, workers are started only if the same tests took at least this many seconds last time."""
 
 
 def spread(config: pytest.Config) -> None:
@@ -48,7 +48,7 @@ def _is_worth_it(config: pytest.Config, runs: int) -> bool:
 
 
 def selection_of(config: pytest.Config) -> str:
-    """Returns a key that is equal for sessions which make the same runs, apart from their seeds."""
+    """Returns a key for the session's choice of tests and runs. Sessions that differ only in seeds get the same key."""
     option = config.option
     chosen = option.markexpr.upper(), option.keyword, option.file_or_dir, option.deselect, option.solution
     return repr((*chosen, str(option.runs), option.servers, str(config.invocation_params.dir)))
@@ -68,12 +68,11 @@ def order_in_rounds(items: list[pytest.Item]) -> None:
 
 
 def needs_terminal(config: pytest.Config) -> bool:
-    """Whether the options, or the code under test, use the terminal while runs go on."""
+    """Whether the runs need the terminal, for uncaptured output (-s) or for a debugger."""
     return config.option.capture == "no" or may_stop(config)
 
 
 def may_stop(config: pytest.Config) -> bool:
-    """Whether runs may stop in a debugger."""
     option = config.option
     is_asked = option.usepdb or option.trace or getattr(option, "replay_break", None)
     return bool(is_asked) or editor_debugger.is_attached() or _stops_for_a_debugger(config)

@@ -1,6 +1,7 @@
-"""Gives each run of a lab test the full time that pytest-timeout allows the test.
+"""Restarts the timer of pytest-timeout for each run of a lab test, so that every run gets the full timeout.
 
-pytest-timeout sets one timer for a test, and cancels it at the first failure, which is when repetitions begin.
+On its own, pytest-timeout sets one timer for the whole test, and cancels it at the first failure. The lab repeats a run
+after it has failed, so these repetitions would have no limit.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ class WallLimit:
 
     @contextlib.contextmanager
     def renewed(self) -> Iterator[None]:
-        """Applies the test's full timeout anew to the run in this block."""
+        """Restarts the timer, so that the run in this block gets the test's full timeout."""
         if (seconds := timeout_of(self._item)) > 0:
             self.start(seconds)
         try:

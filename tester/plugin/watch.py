@@ -34,7 +34,7 @@ _POLL_INTERVAL_S = 0.03
 
 
 class _Saved(Exception):
-    """Ends a run whose code is out of date."""
+    """Raised to end the current run, because the user has saved a newer version of the code."""
 
 
 class Watch:
@@ -97,7 +97,7 @@ class Watch:
             yield from ((rounds, item, seed) for item in items)
 
     def _watch_folders(self, options: Any) -> None:
-        """Adds the folders of the code under test to the watched ones. With `own_cluster`, only a run knows them."""
+        """Starts watching the folders of the code under test. With `own_cluster`, they are known only after a run."""
         try:
             self._folders = self._folders | {Path(file).parent for file in options.bundle().files}
         except (UsageError, OSError):  # a file is being saved

@@ -1,6 +1,6 @@
 """Builds `result.json`, from which Classroom 50 reads a submission's points. Its schema is classroom50/result/v1.
 
-The schema has only whole points. They are rounded down, but full points stay full.
+The schema allows only whole numbers. Points are rounded down, but a full score is still reported as a full score.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _VARIABLES = {
     "release": "RELEASE_URL",
     "review": "REVIEW_URL",
 }
-"""For each field of the result, the environment variable in which Classroom 50's runner passes its value."""
+"""Maps each field of result.json to the environment variable that holds its value. Classroom 50's runner sets them."""
 
 
 def submission_in(environment: Mapping[str, str]) -> dict[str, str] | None:

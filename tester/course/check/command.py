@@ -175,7 +175,6 @@ def _solution(folder: Path) -> Path | None:
 
 
 def _first(test: TestScore) -> Outcome | None:
-    """Returns the first failed run, else the first run in which the harness failed, else None."""
     return next(iter((*test.failed, *test.broken)), None)
 
 

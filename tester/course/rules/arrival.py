@@ -12,7 +12,7 @@ from tester.course.rules.days_late import days_between
 __all__ = ["Arrival"]
 
 _ROUNDING_S = 3660
-"""The tolerance for comparing deadlines. Moodle rounds a lateness to the hour, and a time to the minute."""
+"""Deadlines this close count as equal, because Moodle rounds a lateness to the hour and a time to the minute."""
 
 
 class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -34,8 +34,8 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
     def stored_under(self, due: float | None, former: Iterable[float]) -> Arrival:
         """Returns a copy with `due_then` set to `due`.
 
-        If `own_due` matches one of the part's `former` due dates before `due`, the course system still counts from that
-        date, so `due_then` is set to it instead.
+        If the instructor has postponed the due date, the course system may still use the old one. So if `own_due`
+        matches one of the `former` due dates before `due`, `due_then` is set to that date instead.
         """
         if due is not None and self.own_due is not None:
             due = min((old for old in former if old < due and abs(old - self.own_due) <= _ROUNDING_S), default=due)

@@ -47,7 +47,7 @@ class TestRule:
             `threshold` awards them if the pass rate is at least `threshold`.
         threshold: in (0, 1]; only used by the policy `threshold`.
         visibility: one of `VISIBILITIES`.
-        all_runs: whether runs are made and shown even if they cannot change the points.
+        all_runs: whether to make and show every run, even after the test's points are certain.
         is_secret: whether students are not given the test, and so cannot replay its runs.
     """
 
@@ -70,7 +70,7 @@ class TestRule:
 
     @property
     def condition(self) -> str:
-        """The condition for earning the points, worded to complete a sentence that begins with “the test”."""
+        """Describes when the test earns its points. The text completes a sentence that begins with “the test”."""
         if self.policy == "fraction":
             return "earns the share of its points that is the share of its runs that pass"
         runs = "every run passes" if self.policy == "all" else f"at least {self.threshold * 100:.4g} % of its runs pass"
@@ -131,11 +131,11 @@ class Course:
         name: the course's name, or "".
         tests: the graded tests, in the order of their parts.
         due: the due date of each part that has one.
-        late_before: the late rule of each part that was taken over from an earlier grading; see `with_parts_of`.
-        timezone: the zone whose clocks count late days; None if the course names none.
+        late_before: the late rules of the parts that `with_parts_of` has copied from an earlier grading.
+        timezone: the time zone in which late days are counted; None if the course names none.
         unused: a sentence for each setting in the file that has no effect.
         slip_days: each student's free late days, for all parts together; None if the file does not set them.
-        withheld: the secret tests of these parts that count in a grading, but are not in this tree.
+        withheld: the secret tests that are missing from this copy of the lab. They count in the instructor's grading.
         common_due: the due date of the parts that have none of their own.
     """
 
@@ -180,7 +180,7 @@ class Course:
         }
 
     def with_parts_of(self, earlier: Mapping[str, Any]) -> Course:
-        """Returns a copy that also has the parts which only the `earlier` course (from `as_json`) has."""
+        """Returns a copy that adds the parts of the `earlier` course (from `as_json`) that this course lacks."""
         rules = [TestRule(**rule) for rule in earlier.get("tests", ()) if rule["part"] not in self.parts]
         late = {rule.part: LateRule(**earlier.get("late_of", {}).get(rule.part, earlier["late"])) for rule in rules}
         tests = tuple(sorted([*self.tests, *rules], key=lambda rule: rule.part))
@@ -198,8 +198,8 @@ class Course:
     def as_begun(self, earlier: Mapping[str, Any]) -> Course:
         """Returns a copy without the tests that were added since the `earlier` course; see `added_since`.
 
-        An added test took its points from the other tests of its part. Those tests get their earlier points back,
-        unless the course sets their points itself.
+        When a test is added, the other tests of its part give up some points to it. They get those points back here,
+        unless course.toml sets their points explicitly.
         """
         added = self.added_since(earlier)
         parts = {rule.part for rule in self.tests if rule.test in added}
@@ -215,7 +215,6 @@ class Course:
         return replace(self, tests=tuple(rule for rule in self.tests if rule.test not in tests))
 
     def with_all_runs(self) -> Course:
-        """Returns a copy in which every test makes all its runs, even when its points are already certain."""
         return replace(self, tests=tuple(replace(rule, all_runs=True) for rule in self.tests))
 
     def changed_since(self, earlier: Mapping[str, Any]) -> list[str]:
@@ -250,7 +249,7 @@ def load_course(path: Path | None, *, parts: Sequence[str] = (), runs: int | Non
     Also activates the parts that the file declares, for this whole process; see `tester.base.course_parts`.
 
     Args:
-        parts: the parts to grade. If empty, they are those that the file names, or else all that are not `ELECTIVE`.
+        parts: the parts to grade. The default is the parts that the file names, or else all but the `ELECTIVE` ones.
         runs: the number of runs of each test; overrides the file.
 
     Raises:
@@ -343,7 +342,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
 
 @dataclass(frozen=True)
 class _Rules:
-    """The settings that a test inherits from its part, and a part from the course."""
+    """The settings that are inherited: from the course to each part, and from a part to each of its tests."""
 
     runs: int | str
     policy: str

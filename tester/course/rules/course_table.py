@@ -14,11 +14,11 @@ from tester.course.rules.days_late import in_zone
 __all__ = ["INSTRUCTOR", "CourseTable", "suggestion"]
 
 INSTRUCTOR = "instructor"
-"""The table that only the instructor's commands read."""
+"""The name of the table in course.toml that only the instructor's commands read."""
 
 
 def suggestion(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
-    """Returns the end of an error message about an unknown `key`: the closest known name, or else all of them."""
+    """Returns the end of an error message about an unknown `key`. It suggests a similar name, or lists all names."""
     near = difflib.get_close_matches(key, list(known), 1)
     return f"; did you mean {near[0]}?" if near else f"; there are {', '.join(known)}"
 
@@ -125,7 +125,7 @@ class CourseTable:
         return {name: table.table(name) for name in table.data}
 
     def done(self, *read_elsewhere: str) -> None:
-        """Raises `UsageError` if the table has a key that was neither read nor is listed in `read_elsewhere`."""
+        """Raises `UsageError` if a key of the table was never read. The keys in `read_elsewhere` are exempt."""
         self._asked |= dict.fromkeys(read_elsewhere)
         for key in self.data:
             if key not in self._asked:

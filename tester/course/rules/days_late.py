@@ -22,12 +22,12 @@ _MOST_S = 10_000 * DAY_S
 
 
 def days_in(seconds: float) -> float:
-    """Converts seconds to days, rounded down to millionths so that the last second of a grace period is within it."""
+    """Converts seconds to days. Rounds down to millionths, so the last second of a grace period is not late."""
     return max(0, math.floor(seconds * 1_000_000 / DAY_S)) / 1_000_000
 
 
 def shown_days(days: float) -> str:
-    """Formats days as `11 minutes`, `1.5 days` or `4 days 3 hours`. A started day shows as at least one minute."""
+    """Formats days as `11 minutes`, `1.5 days` or `4 days 3 hours`. A remainder under a minute shows as `1 minute`."""
     if not days or (days >= 1 and not days * 2 % 1):
         return _counted(days, "day")
     whole = int(days)
@@ -62,7 +62,7 @@ def time_after(due: float, days: float, zone: datetime.tzinfo | None) -> float:
 
 
 def depends_on_zone(due: datetime.datetime, at: float) -> bool:
-    """Whether a clock change could put `at` on a different late day than counting days of 24 hours does.
+    """Whether the number of late days at time `at` depends on the time zone, because of a clock change.
 
     Every time zone that matches the UTC offset of `due` is tried. If `due` is in UTC, all zones are tried.
     """

@@ -19,7 +19,7 @@ from tester.engine.graded import GradedTest, graded_tests
 __all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "why_not_sandboxed"]
 
 ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
-"""The modules that decide a graded run. The first makes the run, and the second turns its result into an outcome."""
+"""The entry modules of a graded run: `worker` makes the run, and `run_jobs` turns its result into an outcome."""
 
 
 @functools.cache
@@ -48,7 +48,7 @@ def options(solution: Path) -> Options:
 
 
 def graded_here(part: str) -> list[GradedTest]:
-    """Returns the graded tests of a part that apply in the mode that a grading uses.
+    """Returns the graded tests of `part`, except those that cannot run under the options of a grading.
 
     For example, a test that measures memory is left out, because it skips itself on the virtual clock.
 
@@ -60,5 +60,5 @@ def graded_here(part: str) -> list[GradedTest]:
 
 
 def suite_digest() -> str:
-    """Hashes the graded tests and the code that can decide their runs. All versions of Python give the same hash."""
+    """Hashes the graded tests and all code that can affect their results. The hash is the same on every Python."""
     return fingerprint.with_tests(*ENTRIES) + "+races" * (course_races() == "fail")

@@ -20,19 +20,19 @@ DEFAULT_RUNS = 20
 
 
 class TunedTest(Struct, frozen=True, array_like=True):
-    """A test's number of runs, and the CPU time of one of them on the sandboxed reference."""
+    """A test's number of runs, and the CPU time that one run takes with the reference solution in the sandbox."""
 
     runs: int
     cpu_s: float
 
 
 class TunedPart(Struct, frozen=True):
-    """The tuned run counts of a part's tests, and how well they catch mutants that were held out from the tuning.
+    """The tuned run counts of a part's tests, and how well they catch mutants that the tuning has not seen.
 
     Attributes:
-        mutants: the number of held-out mutants.
-        caught: how many of them fail at least one of the tuned runs.
-        caught_by_equal_runs: pairs of (runs, mutants caught) for when every test gets the same number of runs.
+        mutants: the number of such held-out mutants.
+        caught: how many of these mutants fail at least one of the tuned runs.
+        caught_by_equal_runs: for comparison, pairs of (runs, mutants caught) if all tests get equally many runs.
     """
 
     tests: dict[str, TunedTest]
@@ -53,7 +53,7 @@ def table_names() -> list[str]:
 
 @functools.cache
 def tuned_table(name: str) -> dict[str, TunedPart]:
-    """Loads the tuned table `name`. Its keys are the names of parts."""
+    """Loads the tuned table `name`, as a dict by part."""
     return stored_files.load(Path(__file__).with_name(f"{name}.toml"), dict[str, TunedPart])
 
 

@@ -4,9 +4,11 @@
     --hidden-seed-file FILE  hidden: HMAC-SHA256(secret, student's name, test, run), 63 bits
 
 Hidden seeds differ between students, and stay the same when a student hands in again. So a new submission is run under
-the seeds that failed before, and cannot pass by drawing luckier ones. A failing run's replay command reveals its seed,
-but no other. The secret itself is never written, printed or sent to a worker: only a fingerprint that is slow to
-compute is stored, and a worker receives the seed of one run.
+the seeds that failed before, and cannot pass by drawing luckier ones. The replay command of a failing run reveals only
+that run's seed.
+
+The secret itself is never written, printed or sent to a worker. A worker receives the seed of one run. The grading
+stores only a fingerprint of the secret, which is slow to compute.
 """
 
 from __future__ import annotations
@@ -83,8 +85,8 @@ class HiddenSeeds:
 Seeds = PublicSeeds | HiddenSeeds
 """A source of seeds.
 
-A grading can only be continued with a source of the same `fingerprint`. Its attribute `most` is the number of runs that
-it has seeds for, or None if there is no limit.
+`fingerprint` identifies the source: a grading can only be continued under the same fingerprint. `most` is the number of
+runs that the source has seeds for, or None if there is no limit.
 """
 
 

@@ -2,8 +2,8 @@
 
     days late - extension --beyond the grace period?--> rounded up - slip days = the days that cost points
 
-Slip days are whole days of one budget for the term. They are spent on late parts in the order of the due dates, so the
-order in which parts are graded does not matter.
+Each student has one budget of whole slip days for the term. They are spent on late parts in the order of the due dates,
+so the order in which parts are graded does not matter.
 """
 
 from __future__ import annotations
@@ -26,8 +26,7 @@ class Allowance(msgspec.Struct, frozen=True):
     """The exceptions of one student in one part.
 
     Attributes:
-        extension: the days by which the part is due later.
-        slip_days: the slip days that are spent on the part.
+        extension: the number of days by which the student's deadline is postponed.
         points: if not None, the part's points as set by hand. They replace the test results and the late deduction.
         adjustment: points that are added to the part's total.
         reasons: the instructor's reasons for `points` and `adjustment`.
@@ -46,7 +45,6 @@ class Allowance(msgspec.Struct, frozen=True):
         return self.points is not None or bool(self.adjustment)
 
     def days_beyond(self, days_late: float) -> float:
-        """Returns how many of the `days_late` are not covered by the extension."""
         return max(0.0, round(days_late - self.extension, 6))
 
 
@@ -56,7 +54,7 @@ def with_slip_days(
     """Spends one student's slip days on late parts.
 
     Returns the allowance for each part, and the number of slip days left (None if the course has no slip days). Parts
-    that were handed in together spend their days once. No day is spent where lateness costs nothing.
+    that were handed in together share the same slip days. No day is spent on a part that would lose no points.
 
     Args:
         exceptions: the allowances that the instructor has granted this student, by part.

@@ -25,7 +25,6 @@ DRAWN_EVENTS = (40_000, 10_000, 2_000)
 
 
 def artefacts_of(evidence: Evidence, symptoms: Sequence[str], races: Sequence[Race] = ()) -> dict[str, bytes]:
-    """Returns the files to keep for a failed run, as contents by file name."""
     report = Report.of(evidence, symptoms=symptoms, races=races)
     return {"report.txt": _report(evidence, report), "timeline.html": _page(evidence, report)}
 

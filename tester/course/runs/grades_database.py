@@ -7,8 +7,8 @@
 A new grading keeps the earlier results: a student's result for a part stays until that student is graded for that part
 again.
 
-Results do not depend on the order in which runs end. `outcomes` follows the plan, and artefacts are kept for the two
-failing runs of each test with the lowest numbers.
+Results do not depend on the order in which runs end. `outcomes` returns them in the order of the plan. Each test keeps
+artefacts for its two lowest-numbered failing runs.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ __all__ = ["EXPLAINED", "FILE", "Store"]
 
 FILE = "grades.sqlite"
 EXPLAINED = 2
-"""For each test, artefacts are kept for this many failing runs, those with the lowest numbers."""
+"""How many failing runs of each test keep their artefacts. The lowest-numbered runs are chosen."""
 
 _LOCK = "grades.lock"
 _FORMAT = 3
@@ -153,10 +153,10 @@ class Store:
         return self.fact("suite")
 
     def seeds_before(self, submission: Submission, part: str) -> dict[tuple[str, int], int]:
-        """Returns the seeds that earlier gradings of `part` have planned for this submission, by (test, run).
+        """Returns the seeds that earlier gradings of `part` used for this submission, by (test, run).
 
-        They come from the plan of identical code, or else from the plan of the student's previous submission. The
-        previous submission is ignored if another student handed in the same code, because the seeds may be theirs.
+        If identical code was graded before, its seeds are returned. Otherwise the seeds of the student's previous
+        submission are, unless another student handed in that same code: the seeds may then be the other student's.
         """
         rows = self._db.execute(
             "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions "
@@ -185,7 +185,7 @@ class Store:
             suite: see the property `suite`.
             seeds: the fingerprint of the seeds' source.
             course: the course's rules in JSON, for programs that read the file.
-            settings: more data for such programs, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
+            settings: more data for programs that read the file, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
             is_recorded: whether `replace_all` has already stored the submissions' names and times.
 
         Raises:
@@ -317,7 +317,7 @@ class Store:
                 )
 
     def is_explained(self, job: Job) -> bool:
-        """Whether enough earlier runs of the same test have failed that `job` needs no artefacts, even if it fails."""
+        """Whether `job` needs no artefacts even if it fails, because `EXPLAINED` earlier runs of its test failed."""
         lowest = self._lowest_failed(job)
         return len(lowest) >= EXPLAINED and lowest[EXPLAINED - 1] < job.run
 
@@ -434,7 +434,10 @@ def _describe_seeds(before: str, now: str) -> str:
 
 
 def _can_continue(before: str, now: str) -> bool:
-    """Whether a grading under the seeds `before` can continue under `now`. Public seeds may be added or removed."""
+    """Whether a grading under the seeds `before` can continue under the seeds `now`. Both are fingerprints.
+
+    A list of public seeds may grow or shrink at its end.
+    """
     if before.startswith("public ") and now.startswith("public "):
         first, second = before.split(), now.split()
         common = min(len(first), len(second))

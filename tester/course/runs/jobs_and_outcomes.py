@@ -43,10 +43,10 @@ class Task(msgspec.Struct, frozen=True):
     """A job with all that a worker needs for it.
 
     Attributes:
-        files: the submission's files. When sent to a worker, None means the same files as for its previous job.
+        files: the submission's files. None tells a worker to reuse the files of its previous job.
         explain: whether to return artefacts if the run fails.
         schedule: as in `Options`. Submissions are always graded under the default.
-        wall_limit_s: the most seconds of real time for the run; the pool sets it.
+        wall_limit_s: the run's limit in seconds of real time; the pool sets it.
     """
 
     job: Job

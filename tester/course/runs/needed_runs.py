@@ -2,8 +2,8 @@
 
     policy "all"    passed  passed  FAILED | not needed  not needed  …
 
-Whether a run is needed depends only on the runs before it in the plan. So the same runs count in whatever order the
-workers finish them. A needless run that was made in parallel with the deciding run changes nothing.
+Whether a run is needed depends only on the runs before it in the plan. So the order in which workers finish does not
+affect which runs count. If a worker has already made a needless run, that run is ignored.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ TRIES = 3
 """If a submission's servers fail to start in this many runs, they are assumed to fail in the remaining runs too."""
 
 _FIRST_START_S = 0.25
-"""No test restarts a server before this virtual time. After it, a failure to start may depend on the seed."""
+"""Until this virtual time, no test restarts a server. A later failure to start may depend on the seed."""
 
 
 class NeededRuns:
     """Collects the outcomes of one submission, and decides from them which runs are still needed.
 
     Args:
-        rules: the rules of its tests, in the order of the plan.
+        rules: the rules of the graded tests, in the order of the plan.
     """
 
     def __init__(self, rules: Iterable[TestRule], outcomes: Iterable[Outcome] = ()) -> None:
@@ -74,9 +74,9 @@ class NeededRuns:
         return [rule.test for rule in self._rules.values() if rule.part == part][:TRIES]
 
     def _is_not_imported(self, part: str) -> bool:
-        """Whether the first run of each of the part's first `TRIES` tests failed with an import error.
+        """Whether the submission cannot be imported: the part's first `TRIES` tests each began with an import error.
 
-        An import error fails every test of a part. A constructor that fails in one test may work for another cluster.
+        Only import errors rule out a whole part. A constructor that fails in one test may work in another test.
         """
         firsts = [self._runs[test].get(0) for test in self._first_tests(part)]
         return len(firsts) == TRIES and all(map(_cannot_be_imported, firsts))

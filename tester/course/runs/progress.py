@@ -22,7 +22,7 @@ class GradingProgress:
     """Runs the jobs of a grading, all at once or in batches, and shows the overall progress.
 
     Args:
-        names: for each digest, the names of the submissions that have it.
+        names: the names of the submissions, by digest. Identical submissions share a digest.
         jobs: the jobs of all batches together.
     """
 
@@ -35,12 +35,10 @@ class GradingProgress:
         self._line = ProgressLine(err, f"0 of {len(jobs)} runs")
 
     def do(self, store: Store, jobs: Sequence[Job], pool: Pool, course: Course) -> None:
-        """Runs some or all of the jobs, and stores their outcomes."""
         with self._line:
             do_jobs(store, jobs, pool, self.outcome, self.doubt, rules=course.tests, on_needless=self.needless)
 
     def outcome(self, outcome: Outcome) -> None:
-        """Counts a job that is done."""
         job = outcome.job
         self._ended += 1
         self._runs[job.digest] += 1

@@ -4,9 +4,11 @@
                                   \\-- doubtful --> repeated, one at a time --> Outcome --> store
 
 A result is doubtful if its worker was lost, if the harness failed, or if the machine may have influenced the verdict: a
-server's process was killed or hung, or the run exceeded its wall limit. The second result counts. With one worker a job
-is repeated at once, so that a grading with a time limit knows as much as possible when it is stopped. With more, the
-other runs of its test wait for the second result, which may make them needless (see `tester.course.runs.needed_runs`).
+server's process was killed or hung, or the run exceeded its wall limit. The second result counts.
+
+With one worker, the job is repeated at once, so that a grading that hits its time limit has as many final results as
+possible. With several workers, the test's other runs wait for the second result, because it may make them needless (see
+`tester.course.runs.needed_runs`).
 """
 
 from __future__ import annotations
@@ -27,7 +29,10 @@ from tester.engine.result import Result
 __all__ = ["NOT_SKIPPED", "RUN_COMPLETED", "do_jobs", "needed_jobs", "outcome_of"]
 
 BUSY = 0.25
-"""Minimum CPU share at which a second time-out counts against the submission."""
+"""A run that times out twice fails only if its servers used the CPU for at least this share of the time.
+
+Otherwise the machine may have been too busy, and the run counts as a harness error.
+"""
 
 RUN_COMPLETED = Rule(
     "run-completed", "The harness completes every run of a grading. This says nothing about the code.", kind="progress"
@@ -64,8 +69,8 @@ def do_jobs(
         jobs: some or all of `store.missing()`.
         on_outcome: called with each outcome after it is stored.
         on_doubt: called with each job that will be repeated.
-        rules: decide when a test has had enough runs. All jobs of a test without a rule are done.
-        on_needless: called with each job that is left out for that reason.
+        rules: the rules that decide when a test has had enough runs. A test without a rule gets all its runs.
+        on_needless: called with each job that is skipped because its test has had enough runs.
     """
     needed = _needed_runs(store, jobs, rules)
     may_end_early = {rule.test for rule in rules if not rule.all_runs}

@@ -4,7 +4,7 @@
 
 Each test's points are rounded to hundredths, so every total is the sum of the points that are shown. A run does not
 count if it was not made, or if the harness failed in it. If such runs could change the points, the test is unresolved
-and its points are pending. Its bounds `lowest` and `highest` then hold for every possible result of those runs.
+and its points are pending. The test's `lowest` and `highest` then bound its points, however those runs would end.
 """
 
 from __future__ import annotations
@@ -69,7 +69,6 @@ class TestScore:
 
     Attributes:
         passed: the runs that passed, sorted by run number.
-        failed: the runs that failed.
         broken: the runs in which the harness failed.
         missing: the number of runs that were not made.
         absent: the reason why the submission has no code for the test, or "" if it has the code.
@@ -106,7 +105,7 @@ class TestScore:
 
     @property
     def ended_early(self) -> bool:
-        """Whether the points are final though not all runs count."""
+        """Whether the points are final, although some runs were not made or ended in a harness error."""
         return bool(self.lost) and not self.unresolved
 
     @property
@@ -121,7 +120,6 @@ class TestScore:
 
     @property
     def flaky(self) -> bool:
-        """Whether some runs pass and others fail."""
         return bool(self.passed and self.failed)
 
     @property
@@ -256,7 +254,7 @@ class PartScore:
 
 @dataclass(frozen=True)
 class Late:
-    """A submission's late deduction: `deduction` is taken off the points that it `earned` in its `parts`."""
+    """A submission's late deduction. The submission has `earned` points in `parts`, and loses `deduction` of them."""
 
     parts: tuple[str, ...]
     days: float
@@ -268,11 +266,11 @@ class Late:
 
 @dataclass(frozen=True)
 class Scale:
-    """How the points of some parts become one grade in a course system.
+    """Converts the points of `parts` into one grade in a course system.
 
     Attributes:
-        out_of: the grade that full points give, or None if the points are not scaled.
-        is_capped: whether the course system rejects grades above the one for full points.
+        out_of: the maximum grade, which full points earn. None if the points are not scaled.
+        is_capped: whether the course system rejects grades above that maximum.
     """
 
     parts: tuple[str, ...]
@@ -291,7 +289,7 @@ class Scale:
 
 @dataclass(frozen=True)
 class Grade:
-    """A student's `total` points out of `of` in the parts of `scale`. `value` is the grade that is uploaded."""
+    """A student's grade for the parts of `scale`: `total` points out of `of`. `value` is the number to upload."""
 
     scale: Scale
     total: Decimal
@@ -309,7 +307,7 @@ class Grade:
 
 @dataclass(frozen=True)
 class SubmissionScore:
-    """The score of all that was handed in under one name: one submission, or several for different parts.
+    """The score of one student's work: one submission, or several submissions for different parts.
 
     Attributes:
         parts: in the course's order; at least one.
@@ -349,7 +347,7 @@ class SubmissionScore:
         return tuple(test for part in self.parts for test in part.tests)
 
     def warnings(self, solution: Path | None = None) -> list[tuple[str, str]]:
-        """Returns (sentence, replay command) for the first warning of each rule or source line in the passed runs.
+        """Returns (sentence, replay command) for the warnings of the passed runs, one for each rule or source line.
 
         The command is "" if only secret tests have shown the warning.
         """
@@ -362,7 +360,7 @@ class SubmissionScore:
         return list(first.values())
 
     def without(self, visibilities: Collection[str]) -> SubmissionScore:
-        """Returns a copy without the tests that have one of these visibilities, for a report that must hide them."""
+        """Returns a copy without the tests whose visibility is in `visibilities`, so that a report can hide them."""
         parts = [
             replace(part, tests=tuple(test for test in part.tests if test.rule.visibility not in visibilities))
             for part in self.parts
@@ -373,7 +371,7 @@ class SubmissionScore:
 
     @property
     def grades(self) -> tuple[Grade, ...]:
-        """The grade for each of `scales` whose parts have final points."""
+        """One grade for each of `scales`. A scale is skipped if none of its parts is graded, or points are pending."""
         found = []
         for scale in self.scales:
             parts = [part for part in self.parts if part.part in scale.parts]
@@ -400,7 +398,6 @@ class SubmissionScore:
 
     @property
     def lateness(self) -> tuple[Late, ...]:
-        """The deduction of each late submission."""
         parts: dict[tuple[str, float, LateRule, float, int], list[PartScore]] = {}
         for part in self.parts:
             submission, allowed = part.submission, part.allowed
@@ -416,7 +413,6 @@ class SubmissionScore:
 
     @property
     def days_late(self) -> float:
-        """The days late, summed over all submissions."""
         return sum((late.days for late in self.lateness), 0.0)
 
     @property
@@ -452,7 +448,6 @@ def score_submission(
 
     Args:
         rules: the tests' rules, in the order in which they are shown.
-        outcomes: the outcomes of this submission.
         late: returns the late rule of a part.
         absent: for each part that the submission has no code for, the reason.
     """
@@ -506,7 +501,7 @@ def score(
 
 
 def _absent(submission: Submission, rules: Iterable[TestRule]) -> dict[str, str]:
-    """Returns the parts that cannot be tested because a folder is missing, each with a message naming it."""
+    """Maps each part whose folder the submission lacks to a message that names the folder."""
     there = {path.partition("/")[0] for path in submission.files if "/" in path}
     missing = {}
     for part in dict.fromkeys(rule.part for rule in rules):

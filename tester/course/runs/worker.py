@@ -2,7 +2,7 @@
 
     Task --> the submission's files into FOLDER/trees/DIGEST, one graded test on them --> Result
 
-This process only reads and compiles a submission. Its code runs in the sandboxed children of the fork server.
+This process only reads and compiles a submission. The submission's code runs in sandboxed children of the fork server.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from tester.report.failures.second_run import SecondRun, second_run
 __all__ = ["answer_of", "run_worker"]
 
 _SYMPTOMS_S = 5.0
-"""How long a repeated run goes on after its failure to find later symptoms, in seconds of the run's clock."""
+"""A repeated run continues for this long after its failure, to find later symptoms. In seconds of the run's clock."""
 _MOST_SENTENCE = 2_000
 
 
@@ -98,9 +98,10 @@ def _judge(job: Job, made: Attempt, watch: _Watch, solution: Path, *, explain: b
 
 
 class _Watch:
-    """Limits a run's wall time. In the second half of that time it measures how busy the servers are, and where.
+    """Limits a run's wall time, and finds out who is to blame if the run exceeds the limit.
 
-    If the servers used the CPU, the submission is slow. Otherwise the machine or the supervisor took the time.
+    During the second half of the allowed time, it measures the servers' CPU use and finds the line that they run. If
+    the servers used the CPU, the submission is slow. Otherwise the machine or the supervisor took the time.
     """
 
     def __init__(self, run: Run, limit_s: float) -> None:
@@ -112,7 +113,7 @@ class _Watch:
         self._stacks: list[str] = []
 
     def site(self) -> str:
-        """Returns the line of the submission at which a server was just before the limit, or "" if it is unknown."""
+        """Returns the submission's source line that a server was running just before the limit, or "" if unknown."""
         files = self._run.options.bundle().files
         return next(filter(None, (innermost_site(stack, files) for stack in self._stacks)), "")
 
@@ -144,7 +145,7 @@ class _Watch:
 
 
 def _tree(task: Task, trees: Path) -> Path:
-    """Returns the folder with the submission of `task`. If the task has files, they replace everything in `trees`.
+    """Returns the folder that holds the submission of `task`. If `task` brings files, `trees` is emptied first.
 
     Raises:
         HarnessError: a file name is invalid, or the task has no files and no earlier task has left them here.
@@ -164,7 +165,7 @@ def _tree(task: Task, trees: Path) -> Path:
 
 
 def run_worker(answer_to: Callable[[Task, Path], Result]) -> None:
-    """Serves tasks as the process of a `Worker`. Calls `answer_to` with each task and the folder of its submission."""
+    """The main loop of a worker process. Answers each task with `answer_to(task, folder of its submission)`."""
     folder = Path(sys.argv[1])
     use_inherited_course()
     serve(

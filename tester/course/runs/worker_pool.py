@@ -1,4 +1,4 @@
-"""Runs jobs on the workers of `tester.engine.pool`, which get a submission's files with its first job.
+"""Runs jobs on the workers of `tester.engine.pool`. A worker gets each submission's files once, with the first job.
 
 Task --> LocalPool --> Worker --> (job, Result or Lost)
 """
@@ -75,7 +75,7 @@ class Worker(WorkerProcess):
         self._jobs = self._submissions = 0
 
     def do(self, task: Task) -> Result | Lost:
-        """Runs one job. First replaces the worker's process if that has reached its limit of jobs or submissions."""
+        """Runs one job. If the worker's process has reached its limit of jobs or submissions, it is replaced first."""
         if self._jobs >= _MOST_JOBS or (task.job.digest != self._digest and self._submissions >= _MOST_SUBMISSIONS):
             self.end()
         is_new, self._digest = task.job.digest != self._digest, task.job.digest

@@ -45,12 +45,12 @@ __all__ = [
 ]  # fmt: skip
 
 MOST_FILE = 512 << 10
-"""The most bytes in one graded file."""
+"""The size limit of one graded file, in bytes."""
 MOST_MEMBERS = 50_000
 MOST_ARCHIVE = 256 << 20
-"""The most bytes in an archive."""
+"""The size limit of an archive, in bytes."""
 MOST_UNPACKED = 1 << 30
-"""The most bytes that a tar may unpack to. Reading any file of a tar unpacks everything before it."""
+"""The limit on a tar's unpacked size, in bytes. To read one file of a tar, everything before it must be unpacked."""
 CLASS_SIZE = 10
 """The factor by which the limits are raised for an archive of a whole class."""
 MOST_RATIO = 200
@@ -61,7 +61,6 @@ _LZMA_MEMORY = 128 << 20
 _MOST_READS_AT_END = 100
 
 ARCHIVES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".tar.bz2", ".tbz2", ".tbz")
-"""The file name suffixes of supported archives."""
 
 
 class Refused(Exception):
@@ -110,8 +109,9 @@ class SubmissionSource(Protocol):
 class FolderSource:
     """A folder that contains a submission.
 
-    It lists its top-level entries, and all files of the graded packages at its top or one folder down. So that a
-    refusal can name them, it also lists Python files and archives one folder down, and packages two folders down.
+    `members` lists the top-level entries, and all files of the graded packages. These packages may be at the top or
+    one folder down. It also lists misplaced things, so that a refusal can name them: Python files and archives one
+    folder down, and packages two folders down.
 
     Args:
         ignored: the name of a top-level entry that is not listed.
@@ -140,7 +140,7 @@ class FolderSource:
                         yield Member(path, kind)
 
     def helper_package(self, path: str) -> Iterator[Member]:
-        """Yields the contents of the folder `path`, if it exists. `members` skips such packages beside graded ones."""
+        """Yields the contents of the folder `path`, if it exists. `members` lists only those of graded packages."""
         if (self._folder / path).is_dir() and not (self._folder / path).is_symlink():
             yield from self._below(path)
 
@@ -206,7 +206,7 @@ def is_archive(path: Path) -> bool:
 
 
 def plain_name(file: str) -> str:
-    """Returns the name of an archive without its suffix, such as .tar.gz."""
+    """Strips the archive suffix from a file name: `ada.tar.gz` becomes `ada`."""
     for ending in sorted(ARCHIVES, key=len, reverse=True):
         if file.lower().endswith(ending):
             return file[: -len(ending)]
@@ -306,7 +306,7 @@ def _names_in_zip(archive: zipfile.ZipFile) -> Callable[[zipfile.ZipInfo], str]:
 
 
 def _name_in_zip(info: zipfile.ZipInfo) -> str:
-    """Decodes an entry's name. Debian's zip writes UTF-8 without the flag, so zipfile misreads it as code page 437."""
+    """Decodes an entry's name. Debian's zip writes UTF-8 without saying so, and zipfile then assumes code page 437."""
     if not info.flag_bits & 0x800:
         with contextlib.suppress(UnicodeError):
             return info.filename.encode("cp437").decode("utf-8")
@@ -371,7 +371,7 @@ def _kind_in_tar(info: tarfile.TarInfo) -> FileType:
 
 @contextlib.contextmanager
 def _refused_if_damaged(archive: str) -> Iterator[None]:
-    """Turns any exception that an archive library raises over a damaged archive into `Refused`."""
+    """Turns the exceptions that archive libraries raise for a damaged archive into `Refused`."""
     try:
         yield
     except Refused:

@@ -52,7 +52,7 @@ def git_folder(path: Path) -> Path | None:
 
 
 class GitSource:
-    """The files of revision `rev` in the git folder `folder`. With `until`, its last commit up to that time is used.
+    """Reads revision `rev` from the git folder `folder`. With `until`, reads the last commit up to that time.
 
     Raises:
         Refused: there is no such revision, or its objects are stored in another repository.

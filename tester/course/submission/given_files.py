@@ -1,4 +1,4 @@
-"""Completes a submission with the given files that it imports but lacks. They come from the skeleton.
+"""Adds the skeleton's files to a submission that imports them but does not include them.
 
     kvraft/server.py  -->  kvraft/server.py, .given/kvraft/__init__.py, …, .given/raft/raft.py
 
@@ -18,7 +18,7 @@ GIVEN = ".given/"
 
 
 def completed(files: Mapping[str, bytes], given: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Returns `files` plus the files of the skeleton `given` that they import but lack.
+    """Returns `files`, plus each skeleton file in `given` that they import and that is not among them.
 
     A file that nothing imports is not added: a solution may define the same messages in another module.
     """
@@ -32,12 +32,10 @@ def completed(files: Mapping[str, bytes], given: Mapping[str, bytes]) -> dict[st
 
 
 def own_files(files: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Returns the files that the student has handed in."""
     return {path: source for path, source in files.items() if not path.startswith(GIVEN)}
 
 
 def given_paths(files: Mapping[str, bytes]) -> list[str]:
-    """Returns the paths of the files that were added from the skeleton."""
     return sorted(path.removeprefix(GIVEN) for path in files if path.startswith(GIVEN))
 
 

@@ -2,9 +2,9 @@
 
     SubmissionSource --files_of--> raft/**/*.py, kvraft/**/*.py, …, the paths of all other files, notes for the student
 
-The graded packages are at the submission's top or one folder down. Modules and packages beside them count if they are
-imported. A submission that is malicious or ambiguous is refused, with a reason. An invalid file that the graded parts
-do not import is only left out.
+The graded packages are at the submission's top or one folder down. A module or package next to them is graded too, if
+they import it. A malicious or ambiguous submission is refused, with a reason. An invalid file is merely left out if the
+graded parts do not import it.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ __all__ = [
 
 MOST_FILES = 300
 MOST_TOTAL = 4 << 20
-"""The most bytes in all graded files of a submission."""
+"""The limit on the total size of a submission's graded files, in bytes."""
 MOST_LEFT_OUT = 50
 OTHER_ARCHIVES = (".rar", ".7z", ".gz", ".xz", ".bz2", ".zst")
 """The file name suffixes of archives that cannot be read."""
@@ -144,9 +144,10 @@ def _files_among(
 def _helpers(
     source: SubmissionSource, written: Mapping[str, Member], root: str, sources: Iterable[bytes]
 ) -> dict[str, str]:
-    """Finds the files of the modules and packages that `sources` import from beside the graded packages.
+    """Finds the student's helpers: modules and packages that lie next to the graded packages.
 
-    Returns a dict from each file's path below `root` to its path in `source`.
+    Only helpers that `sources` import are included. Returns a dict that maps each file's path below `root` to its path
+    in `source`.
     """
     imports = (node for text in sources if len(text) <= MOST_FILE for node in outline_of(text).imports)
     names = {node.module.partition(".")[0] for node in imports if not node.level} - {*PACKAGES}
@@ -163,7 +164,7 @@ def _helpers(
 
 
 def checked(members: Iterable[Member]) -> Iterator[Member]:
-    """Yields `members`, but refuses paths that only a malicious or faulty program writes."""
+    """Yields `members`. Raises `Refused` if a path is unsafe, for example absolute, too long, or with `..` in it."""
     for member in members:
         path = member.path
         shown = ascii(path[:100])
@@ -249,7 +250,7 @@ def _root_of(members: Sequence[Member]) -> str:
 def _projects(members: Sequence[Member]) -> set[str]:
     """Returns the folders that contain a graded package but are not packages themselves.
 
-    Such a folder may have a package's name, like the clone of a repository called Raft.
+    Such a folder may be named like a package: the clone of a repository called Raft contains Raft/raft/.
     """
     code = {member.path for member in members if member.kind is FileType.FILE and member.path.endswith(".py")}
     inside = re.compile(rf"((?:[^/]+/)?[^/]+)/(?:{'|'.join(PACKAGES)})/")

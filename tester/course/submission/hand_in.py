@@ -15,7 +15,7 @@ __all__ = ["write_hand_in"]
 
 
 def write_hand_in(submission: Submission, path: Path) -> int:
-    """Writes the student's own files to a zip, and returns their number. The grading adds skeleton files again.
+    """Zips the student's own files, and returns their number. Skeleton files are omitted: the grading adds them.
 
     Raises:
         UsageError: `path` does not end in .zip, or cannot be written.

@@ -1,4 +1,4 @@
-"""Finds the modules of a submission that a part uses: its packages, and all that their import statements name."""
+"""Finds the modules of a submission that a part uses, by following the imports of the part's packages."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def module_of(path: str) -> str:
 
 
 def imported_modules(packages: Iterable[str], files: Mapping[str, bytes]) -> set[str]:
-    """Returns `packages` and all modules that they may import, directly or indirectly, even those not in `files`."""
+    """Returns `packages` and all modules that they may import, directly or not. A module need not be in `files`."""
     paths: dict[str, list[str]] = {}
     for path in files:
         paths.setdefault(module_of(path), []).append(path)

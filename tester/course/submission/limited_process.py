@@ -75,9 +75,9 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
 
 @contextlib.contextmanager
 def forking() -> Iterator[None]:
-    """Keeps a child process that is forked in this block from ever collecting its parent's garbage.
+    """Wraps a fork, so that the child's garbage collector never frees objects that it inherits from the parent.
 
-    The child has none of the parent's other threads, and a finalizer may wait for one of them forever, as gRPC's does.
+    Their finalizers could hang. gRPC's, for example, waits for another thread, which does not exist in the child.
     """
     parent, collects = os.getpid(), gc.isenabled()
     gc.disable()

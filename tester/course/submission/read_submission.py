@@ -31,7 +31,7 @@ __all__ = ["differing_files", "digest_of", "in_child", "read_files", "result_of"
 
 
 def take_folder(folder: Path, *, parts: Collection[str] = (), without: Path | None = None) -> Submission | Refusal:
-    """Reads the current files in `folder`, even if it is a git repository with other files in its last commit.
+    """Reads the files that are in `folder` now. In a git repository, that is the working tree, not the last commit.
 
     Args:
         without: a file at the top of `folder` that is ignored.
@@ -65,7 +65,7 @@ def differing_files(first: Submission | Refusal, second: Submission | Refusal) -
 
 
 def in_child(look: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    """Returns `look()` from a child process, or {"refused": reason} if it raises `Refused` or exceeds the limits."""
+    """Calls `look` in a child process. Returns its result, or {"refused": reason} on `Refused` or an exceeded limit."""
     try:
         return dict(apart(look))
     except Refused as error:
@@ -90,7 +90,7 @@ def read_files(make_source: Callable[[], SubmissionSource], parts: Collection[st
 
 
 def _used(files: Mapping[str, bytes], parts: Collection[str]) -> list[str]:
-    """Returns the files that the graded parts may use. Only these count for lateness; work on later parts does not."""
+    """Returns the files that the graded parts may use. Only their dates count, so work on a later part is not late."""
     packages = {package for part in parts for package in packages_of(part)}
     modules = imported_modules(packages, files)
     return [path for path in files if not parts or path.partition("/")[0] in packages or module_of(path) in modules]

@@ -1,4 +1,4 @@
-"""Finds this lab's skeleton files. A release stores them, and the full package generates them from the reference."""
+"""Finds this lab's skeleton files. A release has a stored copy; the full package derives them from the reference."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MAKER = "tester.instructor.release.skeleton_files"
 
 
 def skeleton() -> Mapping[str, bytes]:
-    """Returns the sources of all parts' packages by path, as students are given them."""
+    """Returns the skeleton: the source files that students start from, by path, for all parts."""
     return _skeleton(course_folder(), tuple(PACKAGES))
 
 

@@ -15,7 +15,8 @@ class Submission:
     """One student's work: the files that are graded.
 
     Attributes:
-        name: the name of its folder, archive or repository; a valid folder name. In a `Store`, its author's key.
+        name: the name of its folder, archive or repository. It is a valid folder name. In a `Store`, it is the key
+            that identifies the student.
         digest: SHA-256 of `files` in hex; identical submissions have the same digest.
         files: the contents of the files that students write, by relative path with / (`raft/raft.py`). Files that
             were added from the skeleton are below `given_files.GIVEN`.
@@ -24,7 +25,7 @@ class Submission:
         days_late: 0 if it was handed in on time. If `arrival` has a time, this is computed from it and not stored.
         original: the student's name, or the name under which the work was handed in; "" if that equals `name`.
         parts: the parts that it is graded for; set once it is in a grading.
-        handed_in: its file or folder name in the download from a course system; "" if it came from no download.
+        handed_in: the name of its file or folder in a course system's download; "" if it was not downloaded.
     """
 
     name: str
@@ -45,7 +46,7 @@ class Refusal:
 
     Attributes:
         name, original, parts, handed_in, days_late, arrival: as in `Submission`. If the instructor repairs the work,
-            the repaired submission inherits the last three.
+            the repaired submission inherits `handed_in`, `days_late` and `arrival`.
         content: a hash of the refused upload, by which it is recognised later; "" if it is unknown.
     """
 

@@ -20,7 +20,7 @@ from tester.course.update.student_tree import StudentTree
 __all__ = ["KEPT", "apply", "kept_folder", "new_marker", "remove"]
 
 KEPT = "kept-edits"
-"""The folder in a tree for files that a student edited and an update replaced."""
+"""The folder in which an update backs up the files that the student has edited, before it replaces them."""
 
 _STAGE = Path(".raftlab", "update")
 
@@ -59,7 +59,7 @@ def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
 
 
 def _check_links(folder: Path, files: list[str]) -> None:
-    """Raises `UsageError` if one of `files` is in a folder that links out of the tree. That place must not change."""
+    """Raises `UsageError` if a symbolic link would make the update write one of `files` outside the tree."""
     root = folder.resolve()
     for parent in sorted({(folder / file).parent for file in files}):
         if not parent.resolve().is_relative_to(root):
@@ -67,7 +67,7 @@ def _check_links(folder: Path, files: list[str]) -> None:
 
 
 def new_marker(tree: StudentTree, release: Release, changes: TreeChanges) -> Marker:
-    """Returns the tree's marker after the update. It has the hash of each file as the lab last wrote it."""
+    """Returns the marker for the updated tree. A file's hash is that of the last version that the lab wrote."""
     files = dict(marker_of(release.student, release.files).files)
     for file, digest in tree.base.items():
         is_skeleton = file.partition("/")[0] in release.student

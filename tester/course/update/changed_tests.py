@@ -10,7 +10,7 @@ from tester.engine.canonical_code import canonical
 __all__ = ["changed_tests"]
 
 _MOST = 4
-"""The most tests that are named for each kind of change."""
+"""A description names at most this many tests for each kind of change."""
 
 
 def changed_tests(before: bytes, after: bytes) -> str:

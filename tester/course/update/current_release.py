@@ -22,7 +22,7 @@ _RELEASES = "tester.instructor.release.write_release"
 
 
 def current_release(course: Path | None = None) -> Release:
-    """Returns this lab's release. A student's tree or package is read as it is, and a project checkout builds one.
+    """Returns this lab's release. A student's copy of the lab already is one; a checkout of the project builds one.
 
     Args:
         course: a course file, whose rules and own parts are included in the release.

@@ -55,7 +55,6 @@ def marker_in(folder: Path) -> Marker | None:
 
 
 def read_marker(text: str | bytes) -> Marker | None:
-    """Parses a marker. Returns None if `text` is not a valid one."""
     try:
         data = json.loads(text)
     except ValueError:

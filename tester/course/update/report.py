@@ -21,11 +21,11 @@ from tester.parts import part_of
 __all__ = ["report"]
 
 _MOST = 5
-"""If more files than this change in one of the harness's folders, they are counted instead of listed."""
+"""If more files than this change in a folder of the harness, the report gives only their number."""
 
 
 def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:
-    """Yields the lines to print. They are valid both before and after the update is applied."""
+    """Yields the lines to print. Their wording suits both a dry run and an update that has been applied."""
     yield from _listed("new", changes.added)
     yield from _listed("changed", changes.written.keys() - changes.added, _tests(tree, changes))
     yield from _listed("removed", changes.removed)
@@ -95,11 +95,13 @@ def _below(folder: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
 
 
 def missing_methods(skeletons: Mapping[str, bytes], own: Mapping[str, bytes]) -> dict[str, str]:
-    """Finds the public names, such as Raft.transfer, that `skeletons` define and `own` does not.
+    """Finds the public names, such as Raft.transfer, that the skeleton defines and the student's code lacks.
 
-    Returns each name with the skeleton's sentence about what it must do. Both arguments hold the sources of one
-    package, by path. If a class in `own` has a base class, or a module cannot be parsed, every word that occurs
-    anywhere in `own` counts as defined.
+    `skeletons` and `own` each hold the sources of one package, by path. The result maps each missing name to the
+    skeleton's description of what it must do.
+
+    The members of a class are uncertain if it has a base class, or if a module cannot be parsed. A member then counts
+    as defined if its name occurs anywhere in `own`.
     """
     anywhere = {word for source in own.values() for word in re.findall(r"\w+", source.decode(errors="replace"))}
     classes = _members_of_classes(own)

@@ -1,4 +1,4 @@
-"""Reads the student's tree that is to be updated: its current files, and the record of those that the lab wrote."""
+"""Reads a student's tree before an update: the files that it has now, and the files that the lab wrote into it."""
 
 from __future__ import annotations
 

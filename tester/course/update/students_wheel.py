@@ -35,12 +35,7 @@ _WHEEL = b"Wheel-Version: 1.0\nGenerator: raftlab\nRoot-Is-Purelib: true\nTag: p
 
 @dataclass(frozen=True)
 class Wheel:
-    """A wheel in memory.
-
-    Attributes:
-        name: the name of its file.
-        members: path in the archive -> content.
-    """
+    """A wheel in memory. `name` is its file name, and `members` maps each path in the archive to its content."""
 
     name: str
     members: Mapping[str, bytes]
@@ -78,7 +73,7 @@ def read_wheel(name: str, content: bytes) -> Wheel:
 
 
 def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
-    """Builds the wheel of a tree. Its version ends in a hash of the tree, since pip skips a version already installed.
+    """Builds the wheel of a tree. Its version ends in a hash of the tree, because pip skips an installed version.
 
     Raises:
         UsageError: the tree's pyproject.toml is missing or damaged.

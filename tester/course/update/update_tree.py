@@ -71,12 +71,15 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
 
 
 def _behind_course(folder: Path) -> list[str]:
-    """Returns warnings if an instructor's tree in `folder` differs from the course, which this update leaves alone."""
+    """Returns warnings if an instructor's tree differs from the course. Only --course updates the course's files."""
     return [*importlib.import_module(_DRIFT).drift_from_course(folder)] if has_solutions() else []
 
 
 def _with_own_parts(release: Release, tree: StudentTree) -> Release:
-    """Adjusts a `release` that has no course, so that the parts which the tree's course has added stay unchanged."""
+    """Adjusts `release` so that an update keeps the parts that the student's course has added to the lab.
+
+    This matters if the tree has a course.toml and `release` has none.
+    """
     if COURSE in release.files or COURSE not in tree.base:
         return release
     packages = [package for package in tree.student if package not in release.student]

@@ -14,7 +14,7 @@ __all__ = ["write_tree"]
 
 
 def write_tree(tree: Mapping[str, bytes], out: Path, earlier: Collection[str] = ()) -> None:
-    """Writes `tree` into `out`, and removes the `earlier` files.
+    """Writes `tree` into `out`. `earlier` lists the files of a previous version, which are removed.
 
     All files go to a temporary folder first, so a full disk does not damage the earlier files.
 

@@ -20,7 +20,6 @@ __all__ = ["RAFT_PARTS", "RUNS", "dialogues", "register"]
 RAFT_PARTS = ("2A", "2B", "2C", "2D")
 
 RUNS = 200
-"""How many dialogues the command plays by default."""
 
 
 def register(app: typer.Typer) -> None:

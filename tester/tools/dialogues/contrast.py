@@ -27,7 +27,7 @@ A condition is listed as (site, outcome), and a statement as (site, None).
 
 
 class Suspect(NamedTuple):
-    """A statement or a condition's outcome, and in how many failing and passing dialogues it occurs."""
+    """A statement or an outcome of a condition, with the numbers of failing and passing dialogues that executed it."""
 
     site: str
     outcome: bool | None
@@ -57,7 +57,7 @@ def executed(recorder: Recorder) -> Executed:
 def contrast(failing: Sequence[Executed], passing: Sequence[Executed]) -> Contrast:
     """Ranks the lines of the first failing dialogue by how strongly they correlate with failure.
 
-    Lines that passing dialogues run at least as often are dropped. In a tie, conditions come before statements.
+    A line is dropped if it is at least as common in passing dialogues. In a tie, conditions come before statements.
     """
     failed, passed = [set(run) for run in failing], [set(run) for run in passing]
     counted = (

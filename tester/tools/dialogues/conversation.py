@@ -1,4 +1,4 @@
-"""Passes the messages of one dialogue between server and peers, has the model check them, and keeps a transcript."""
+"""Carries the messages of one dialogue between the server and its peers. Each is checked by the model and recorded."""
 
 from __future__ import annotations
 
@@ -35,8 +35,6 @@ class Line(NamedTuple):
 
 
 class Transcript:
-    """The record of one dialogue so far."""
-
     def __init__(self) -> None:
         self.lines: list[Line] = []
         self.judged: Line | None = None
@@ -71,11 +69,14 @@ class Conversation:
         self._script, self._habits, self._transcript = script, habits, transcript
         self.calls: list[Call] = []
         self.misunderstandings = 0
-        """How many of the server's requests the test could not answer. While this grows, no progress is demanded."""
+        """How many of the server's requests the test could not answer.
+
+        If one occurs, a wait for progress is excused.
+        """
         self._restores_snapshot = False
 
     def note(self, kind: Any, content: Any, peer: int = 0, output: Output | None = None) -> None:
-        """Adds a line to the transcript, and marks it as the line to blame if the next check fails."""
+        """Adds a line to the transcript. If the next check fails, the report blames this line."""
         event, at = output[:2] if output else (len(self.server.journal), self.server.now)
         self._transcript.judged = Line(event, at, kind, content, peer)
         self._transcript.lines.append(self._transcript.judged)

@@ -1,4 +1,4 @@
-"""Plays a script. Each step becomes moves of the peers, messages to the server, or a check that it makes progress.
+"""Plays a script. A step makes the peers act, sends messages to the server, or checks that the server makes progress.
 
 A step does nothing if it is impossible in the current state, or needs a feature that the solution lacks.
 """
@@ -28,7 +28,7 @@ __all__ = ["Dialogue"]
 T = TypeVar("T")
 
 _PROMPT = 0.02
-"""A reply that is sent within this many seconds surely arrives before the server's call times out."""
+"""The test can rely on a reply within this many seconds to arrive before the server's call times out."""
 
 
 def _pick(choice: int, *values: T) -> T:
@@ -41,7 +41,7 @@ def _recent(choice: int, values: Sequence[T]) -> T:
 
 
 class Dialogue:
-    """Plays one script against the server. Each public method that takes a `Step` implements the action of its name."""
+    """Plays one script against the server. A step's action is the name of the method that performs it."""
 
     def __init__(self, run: Run, script: Script, habits: Habits, transcript: Transcript) -> None:
         self._script = script if habits.compacts else replace(script, snapshot_interval=0)
@@ -70,7 +70,8 @@ class Dialogue:
     def _demand(self, rule: Rule, text: str, goal: Callable[[], object], within: float = PATIENCE) -> bool:
         """Waits for `goal()`, and fails with `rule` and `text` if it is still false after `within` seconds.
 
-        Returns False instead of failing if the server may be waiting for a reply that the test cannot build.
+        Returns False instead of failing if the server may be waiting for a reply that the test cannot build. If the
+        solution has extra RPCs, waits only one second and never fails.
         """
         talk, before = self._talk, self._talk.misunderstandings
         if self._habits.has_own_messages:
@@ -103,12 +104,12 @@ class Dialogue:
         self._peers.elect(step.who, self._term(step.much))
 
     def write(self, step: Step) -> None:
-        """Appends commands to the log of the peer that leads: usually 1 to 3, and now and then 120."""
+        """Appends commands to the log of the leader among the peers: usually 1 to 3, and now and then 120."""
         count = 120 if step.much >= 117 else 1 + step.much % 3
         self._peers.write(self._leader(step), self._commands(step, count))
 
     def replicate(self, step: Step) -> None:
-        """Replicates the log of the peer that leads to some or all of the other peers."""
+        """Copies the log of the leader among the peers to some or all of the other peers."""
         self._peers.replicate(self._leader(step), self._peers.starting_at(step.who)[_pick(step.much, 0, 0, 1, 2) :])
 
     # -------------------------------------------------------------- the server as a follower
@@ -141,7 +142,7 @@ class Dialogue:
         self._send(whole._replace(log=whole.log[:end], previous=previous))
 
     def install(self, step: Step) -> None:
-        """Sends the server a snapshot of entries that a leader among the peers has committed."""
+        """Sends the server a snapshot. It covers only entries that one of the peers has committed as leader."""
         self._leader(step)
         whole = _recent(step.who, self._peers.leaderships)
         if whole.commit and INSTALL in self._habits.requests:
@@ -157,12 +158,11 @@ class Dialogue:
     # -------------------------------------------------------------- crashes and time
 
     def restart(self, step: Step) -> None:
-        """Crashes and restarts the server, if the solution persists its state."""
         if self._habits.saves:
             self._talk.restart()
 
     def wait(self, step: Step) -> None:
-        """Lets time pass, and then demands that the server applies the entries that it knows to be committed."""
+        """Lets time pass. Then the server must apply every entry that it knows to be committed."""
         self._talk.wait(_pick(step.much, 0.1, 0.02, 0.2, 0.3))
         self._demand_applied()
 
@@ -239,8 +239,8 @@ class Dialogue:
     def _demand_leadership(self, term: int) -> None:
         """Demands that the server becomes the leader of `term`, now that it has a majority of the votes.
 
-        It may be waiting for its other calls, so those are made to fail. It is excused if it has moved to a newer term,
-        because its election timer may have just expired.
+        The server may be waiting for its remaining calls, so the test makes them fail. The server is excused if it has
+        moved on to a newer term, because its election timer may have just expired.
         """
         talk, model = self._talk, self._model
         began = talk.server.now
@@ -257,7 +257,6 @@ class Dialogue:
             model.fail(LEADER_IN_TIME, text)
 
     def start(self, step: Step) -> None:
-        """Calls the server's `start` with one or two commands."""
         for command in self._commands(step, 1 + step.much % 2):
             self._talk.start(command)
 
@@ -270,7 +269,7 @@ class Dialogue:
                 talk.wait(_pick(step.how, 0.001, 0.001, 0.11))
 
     def serve(self, step: Step) -> None:
-        """If the server leads, lets enough peers for a majority (or all peers) answer its requests promptly.
+        """If the server is the leader, answers its requests promptly, from all peers or just enough for a majority.
 
         The server must then replicate and commit its log, or step down.
         """

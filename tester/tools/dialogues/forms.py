@@ -1,6 +1,7 @@
-"""Learns from examples how a solution fills the fields that it has added to a message.
+"""Learns from example messages how a solution fills the extra fields that it has added to the paper's.
 
-A field is explained if it is constant, or always equals one known fact plus -1, 0 or 1. Its name does not matter.
+A fact is a value that the sender knew, such as the index of the last entry in the request. A field is explained if it
+is constant, or if it always equals the same fact plus -1, 0 or 1. The field's name does not matter.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ __all__ = ["Example", "Facts", "Form", "fields_of"]
 
 Facts = Mapping[str, Any]
 Example = tuple[Any, Facts]
-"""A message, and the facts (name -> value) from which its sender may have filled its fields."""
+"""A message, and the facts that its sender knew, by name. The sender may have copied them into the message."""
 
 
 def fields_of(message: object) -> dict[str, Any]:
@@ -29,7 +30,7 @@ class Form:
 
     Attributes:
         name: the name of the message's class on the wire; "" for a dictionary.
-        formulas: for each field that varies, every (fact, offset) whose sum equals the field in all examples.
+        formulas: for each field that varies, all pairs (fact, offset) with field == fact + offset in every example.
     """
 
     name: str
@@ -60,7 +61,6 @@ class Form:
 
     @property
     def unexplained(self) -> list[str]:
-        """The fields that no formula fits."""
         return [name for name, formulas in self.formulas.items() if not formulas]
 
     def make(self, given: Facts, facts: Facts) -> Any:

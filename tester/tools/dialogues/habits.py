@@ -18,7 +18,7 @@ ENTRY, HEARTBEAT, PRE_VOTE = "entry", "heartbeat", "pre-vote"
 
 
 def kind_of(method: str, body: Any) -> str:
-    """Classifies a request as `PRE_VOTE`, `HEARTBEAT` or its method. Returns "" if it is not as in the paper."""
+    """Classifies a request as `PRE_VOTE`, `HEARTBEAT` or its method. Returns "" if it does not match the paper."""
     fields = fields_of(body)
     if hasattr(body, "fields") and pre_vote_term(Message(0, 0, "", "", method, 0, 0, body)):
         return PRE_VOTE
@@ -30,7 +30,7 @@ def kind_of(method: str, body: Any) -> str:
 
 
 def entries_of(append: Facts) -> Log | None:
-    """Returns the entries of an AppendEntries request, or None unless they are a list of terms and commands."""
+    """Returns the entries of an AppendEntries request. Returns None unless each has a term and a command."""
     entries = append["entries"] or ()
     if not isinstance(entries, list | tuple):
         return None
@@ -59,19 +59,21 @@ def facts_of(request: Facts, receiver: Peer | None = None) -> dict[str, Any]:
 
 @dataclass
 class Habits:
-    """The features and message formats of one solution, as far as the part under test needs them.
+    """The features and message formats of one solution. It covers only what matters for the part under test.
 
     Attributes:
         requests: the template for each kind of request that the test can send, and for a log entry (`ENTRY`).
         replies: the template for each kind of reply, by (method or `PRE_VOTE`, outcome).
-        readable: the kinds of request from the solution that mean the same as in the paper.
+        readable: the kinds of request that the test can interpret, because the solution uses them as the paper does.
         has_state: whether `get_state` is implemented.
-        stands, leads, has_log, saves, compacts: whether dialogues test, in this order, elections, leadership, log
-            entries, restarts and the service's snapshots.
-        has_own_messages: whether the solution has extra RPCs. A reply may then promise less than in the paper.
-        probes_with_heartbeats: whether its heartbeats name entries that the follower has not acknowledged.
-        stops_short: the kinds of append that it sends with a `leader_commit` beyond their last entry.
-        ignores_candidates: whether it ignores vote requests while a leader may be alive (§6).
+        stands, leads: whether dialogues test the server as a candidate, and as a leader.
+        has_log, saves, compacts: whether dialogues test log entries, restarts, and the service's snapshots.
+        has_own_messages: whether the solution has extra RPCs. If so, the model infers less from the server's replies.
+        probes_with_heartbeats: whether the leader sends heartbeats whose `prev_log_index` the follower has not yet
+            acknowledged.
+        stops_short: contains `APPEND` or `HEARTBEAT` if the leader sends such a request with a `leader_commit` beyond
+            the request's last entry.
+        ignores_candidates: whether the server ignores vote requests while a leader may be alive (§6).
         left_out: notes for the user on what is not checked, and why.
     """
 

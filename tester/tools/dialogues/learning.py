@@ -1,4 +1,4 @@
-"""Learns a solution's `Habits` by running it. A run that fails is not reported, and only yields fewer examples.
+"""Learns a solution's `Habits` by running it. If a run fails, that is not reported; it just yields fewer examples.
 
     a short run of three servers --> the formats of requests, and which ones a leader sends
     fixed requests to one server --> the formats of replies, and which handlers are implemented
@@ -118,7 +118,7 @@ class _Learner:
             self._leave_out("appends that end before the leader's log does", "its leader sent none in a short run")
 
     def _is_implemented(self, body: Callable[[Run], object]) -> bool:
-        """Runs `body`. Returns False if it has reached a function that is not implemented."""
+        """Runs `body`. Returns False if it called a function that the solution has not implemented."""
         if self._spins:  # every further run would take seconds
             return True
         with run_body(body, self._options, plan=Plan(most_events=_MOST_EVENTS)) as made:
@@ -129,7 +129,7 @@ class _Learner:
     # -------------------------------------------------------------- requests
 
     def _short_run(self, run: Run) -> None:
-        """Runs three servers to collect example messages. Three times, a follower lags and the leader is cut off."""
+        """Runs three servers to collect example messages. Three times, it cuts off a follower and then the leader."""
         config = {"snapshot_intervals": dict.fromkeys(range(3), 20 * self._habits.compacts)}
         cluster = Cluster(run, 3, program=PROGRAM, config=config, latency=0.001, stalls="never")
         sent: list[Sent] = []
@@ -260,7 +260,7 @@ class _Learner:
     def _probe(self, method: str, me: int, examples: dict[str, list[Example]], run: Run) -> None:
         """Sends fixed requests to the server, and adds its replies to `examples`, by outcome.
 
-        A correct `Peer` gets the same requests. Its state stands in for the server's, which the test cannot see.
+        The test cannot see the server's state. So a correct `Peer` gets the same requests, and its state is used.
         """
         server, twin = LoneServer(run, Script(size=5, me=me)), Peer(me)
         for request in _probes(method, me):
@@ -278,7 +278,8 @@ class _Learner:
     def _probe_stickiness(self, run: Run) -> None:
         """Sets `ignores_candidates` by asking the server for a vote right after a heartbeat.
 
-        If the test cannot build these requests, it assumes that a solution that can lead ignores candidates.
+        If the test cannot build these requests, it assumes that the solution ignores candidates, provided that the
+        solution can lead.
         """
         habits, server = self._habits, LoneServer(run, Script())
         heartbeat, vote = habits.request(Request(APPEND, 1, 1)), habits.request(Request(VOTE, 2, 2))
@@ -292,7 +293,7 @@ class _Learner:
 
 
 def _probes(method: str, me: int) -> Iterator[Request]:
-    """Yields requests that provoke every outcome. Their numbers vary so that no two facts are always equal."""
+    """Yields requests that provoke every outcome. Terms and indexes vary, so that no two facts are always equal."""
     log = (Entry(1, _COMMAND),) * (2 + me)
     for number, term in enumerate((10, 20, 30), 1):
         if method == APPEND:

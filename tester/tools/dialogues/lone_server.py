@@ -25,11 +25,11 @@ _LATENCY = 0.0001
 
 
 class Output(NamedTuple):
-    """A request or a reply that the server has sent. If `method` is empty, it is a message that the server has applied.
+    """A request or reply from the server. If `method` is empty, it is a message that the server has applied.
 
     Attributes:
-        event, message: its event number and its message number in the journal.
-        at: when it left the server, in seconds.
+        event, message: the event number and the message number in the journal.
+        at: when the message left the server, in seconds.
     """
 
     event: int
@@ -74,7 +74,7 @@ class LoneServer(Cluster):
                 self.outputs.append(output)
 
     def poll(self, condition: Callable[[], object], within: float) -> bool:
-        """Waits like `wait_until`, but checks `condition` at short intervals at first. Returns False on timeout."""
+        """Like `wait_until`, but the first checks of `condition` come in quick succession. Returns False on timeout."""
         deadline, pause = self.now + within, 3 * _LATENCY
         while not condition():
             if self.now >= deadline:

@@ -14,10 +14,9 @@ FIELDS = {
     APPEND: ("term", "leader_id", "prev_log_index", "prev_log_term", "entries", "leader_commit"),
     INSTALL: ("term", "leader_id", "last_included_index", "last_included_term", "data"),
 }
-"""The paper's fields of each request."""
 
 AGREES = {VOTE: "vote_granted", APPEND: "success"}
-"""For each method, the reply's field that is true if the request was accepted."""
+"""For each RPC method, the name of the reply field that says whether the request was accepted."""
 
 
 class Entry(NamedTuple):
@@ -51,7 +50,7 @@ class Request(NamedTuple):
     """A RequestVote, AppendEntries or InstallSnapshot request.
 
     Attributes:
-        log: the sender's log, from index 1 to the last entry that the request names or contains.
+        log: the sender's log, from index 1 to the end of the request: its last entry, or the last index that it names.
         previous, commit: `prev_log_index` and `leader_commit` of an append.
     """
 

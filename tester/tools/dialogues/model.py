@@ -46,7 +46,7 @@ _TOO_SOON = 0.1
 """A lower bound on election timeouts, in seconds. The paper's shortest timeout is 0.15 s."""
 
 _UNDER_WAY = 0.03
-"""An election that shows within this many seconds after a message may have begun before the message arrived."""
+"""If a vote request comes within this many seconds after a message, the election may have begun before that message."""
 
 
 class Model:
@@ -64,16 +64,16 @@ class Model:
         self._leaders: dict[int, int] = {}
         """For each term, the leader whose requests the server has answered."""
         self._taken_terms: set[int] = set()
-        """Terms in which the server may refuse all votes, since it may have been a candidate, or knows the leader."""
+        """The terms in which the server may refuse every vote: it may have been a candidate, or it knows the leader."""
         self.logs: set[Log] = {()}
         """The logs that the server may have. Invariant: this is a subset of `_saved_logs`, and not empty."""
         self._saved_logs: set[Log] = {()}
         """The logs that the server may have after a crash."""
         self._refused: list[Request] = []
         self.acknowledged: dict[int, int] = defaultdict(int)
-        """For each term, the last index that the server has surely acknowledged to that term's leader."""
+        """For each term, the last index that the server has definitely acknowledged to that term's leader."""
         self._committed: Log = ()
-        """The entries that the server can know to be committed."""
+        """The longest prefix of the log that the server could know to be committed."""
         self._boot(-math.inf)
 
     def _boot(self, now: float) -> None:
@@ -87,7 +87,7 @@ class Model:
         self._voters: dict[int, set[int]] = defaultdict(lambda: {self._me})
         self._matches: dict[int, dict[int, int]] = defaultdict(dict)
         self._former_logs: dict[Log, int] = {}
-        """Logs that the server may once have had, each with the term of the last request that may have changed it."""
+        """Maps each log that the server may have had earlier to the last term in which it may have had that log."""
         self._booted, self._first_term = now, self.term
         self._reset = -math.inf, 0
         """The time and the term at which the server last had to reset its election timer."""
@@ -96,11 +96,11 @@ class Model:
         """The terms that the server has entered because of a request."""
 
     def fail(self, rule: Rule, text: str) -> NoReturn:
-        """Raises the verdict that `rule` is broken. Its sentence is "server N", followed by `text`."""
+        """Raises the verdict that `rule` is broken, with the message "server N " + `text`."""
         raise rule.broken(f"server {self._me} {text}", self._me).error()
 
     def restart(self, now: float) -> None:
-        """Records a crash and restart. The server need only remember the state that it was obliged to persist."""
+        """Records a crash and restart. Afterwards the model expects only the state that Fig. 2 requires to be saved."""
         self._taken_terms |= {self.term, self.term + 1, self.highest_term + 1}
         self.term, self.logs = self._saved_term, set(self._saved_logs)
         self._boot(now)
@@ -120,11 +120,11 @@ class Model:
     # -------------------------------------------------------------- follower
 
     def may_know(self, committed: Log) -> None:
-        """Records that the server may have learned that the entries in `committed` are committed."""
+        """Records that the server may now know that the entries in `committed` are committed."""
         self._committed = max(self._committed, committed, key=len)
 
     def replied(self, request: Request, reply: Facts, now: float) -> None:
-        """Checks the server's reply to `request`, and updates the model. `owes_vote` checks a refused vote."""
+        """Checks the server's reply to `request`, and updates the model. A refused vote is left to `owes_vote`."""
         term, flag = request.term, AGREES.get(request.method)
         if type(reply.get("term")) is not int or (flag and flag not in reply):
             self.fail(REPLY_FIELDS, "returns no reply with the paper's fields")
@@ -203,9 +203,9 @@ class Model:
         self.acknowledged[request.term] = max(self.acknowledged[request.term], min(ends))
 
     def _ends_named(self, request: Request, reply: Facts) -> Iterable[int]:
-        """Yields the indexes that extra fields of `reply` may name as the last entry that the follower accepted.
+        """Yields the indexes at which the server may have stopped accepting the entries of `request`.
 
-        A student's follower may accept only some of the entries, and report that in such a field.
+        A student's follower may accept only some of the entries, and say how many in an extra field of `reply`.
         """
         form = self._habits.replies.get((APPEND, "yes"))
         for name, value in reply.items():
@@ -234,7 +234,7 @@ class Model:
     def requested(self, method: str, fields: Facts, at: float) -> Request:
         """Checks a request that the server has sent, and returns it as a `Request`.
 
-        The server may have built the request before its latest replies, so it may show an older state.
+        The request may reflect an older state, because the server may have built it before its latest replies.
         """
         term = fields["term"]
         if method == VOTE:
@@ -282,7 +282,7 @@ class Model:
         self._elections.append(at)
 
     def is_elected(self, term: int) -> bool:
-        """Whether a majority of the votes in `term` has been sent to the server, counting its own."""
+        """Whether the server has a majority in `term`, counting its own vote and the votes that peers have sent."""
         return len(self._voters[term]) >= self._majority
 
     def _leads(self, term: int) -> Log:
@@ -297,7 +297,10 @@ class Model:
         return self.candidacies[term]
 
     def answered(self, request: Request, peer: int, term: int, *, agrees: bool) -> None:
-        """Records the reply of `peer`, which is in `term`, to the server's `request`. The reply may come too late."""
+        """Records the reply of `peer` to the server's `request`. `term` is the peer's term.
+
+        The reply may reach the server too late.
+        """
         self.highest_term = max(self.highest_term, term)
         if agrees and request.method == VOTE:
             self._voters[request.term].add(peer)

@@ -1,6 +1,6 @@
-"""The peers that the test plays. They are correct Raft servers, whose messages to each other arrive at once or never.
+"""The peers that the test plays. They are correct Raft servers. Messages between them arrive at once or never.
 
-Each move follows Figure 2. So any sequence of moves is a legal history, even after shrinking has removed steps.
+Each action of a peer follows Figure 2. So any sequence of actions is legal, even after shrinking has removed steps.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class Peer:
 
 
 class Peers:
-    """All servers of a cluster except `me`. With `size` at least 3, they form a majority without that server."""
+    """All servers of a cluster except `me`. If `size` is at least 3, they form a majority on their own."""
 
     def __init__(self, size: int, me: int) -> None:
         self.all = {number: Peer(number) for number in range(size) if number != me}
@@ -67,7 +67,6 @@ class Peers:
 
     @property
     def leader(self) -> Peer | None:
-        """The peer that leads the newest term."""
         return max((peer for peer in self.all.values() if peer.leads), key=lambda peer: peer.term, default=None)
 
     def stand(self, peer: Peer, term: int) -> None:
@@ -77,7 +76,10 @@ class Peers:
         self.candidacies.append(Request(VOTE, peer.term, peer.number, peer.log))
 
     def elect(self, choice: int, term: int) -> Peer:
-        """Elects and returns the first peer from `choice` on whose log can win. It leads `term` or a later term."""
+        """Elects a peer as the leader of `term` or a later term, and returns that peer.
+
+        The winner is the first peer in `starting_at(choice)` whose log is up to date enough to win.
+        """
         peers = self.starting_at(choice)
         least = sorted(last_of(peer.log) for peer in peers)[self.majority - 1]
         winner = next(peer for peer in peers if last_of(peer.log) >= least)

@@ -23,7 +23,7 @@ _MOST_ENTRIES = 6
 
 
 def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lists_omissions: bool = True) -> str:
-    """Returns the report on a search: the checks that it skipped, and its finding, which is first shrunk."""
+    """Returns the report of a search: the skipped checks, and `finding`. With `shrinks`, shrinks the finding first."""
     effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
     lines = [f"dialogues leave out {note}" for note in search.habits.left_out if lists_omissions]
     if finding is None:
@@ -64,7 +64,7 @@ def _suspects(search: Search, found: Contrast) -> list[str]:
 
 
 def _rows(transcript: Transcript) -> list[str]:
-    """Formats the transcript up to the line at fault. Repeats of unanswered requests in the same term are omitted."""
+    """Formats the transcript up to the faulty line. Omits retries of an unanswered request within a term."""
     rows, seen, judged = [], set(), transcript.judged
     for line in sorted(transcript.lines, key=lambda line: line.at):
         key = line.kind, getattr(line.content, "type_name", ""), repr(fields_of(line.content).get("term"))

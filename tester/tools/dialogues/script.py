@@ -1,7 +1,7 @@
 """Scripts: the steps that the test takes in one dialogue, drawn at random from a seed.
 
-A step names no term and no index. Its numbers choose among the moves that are possible at that point, and 0 is the
-simplest choice. So a script stays legal when shrinking removes steps or lowers their numbers.
+A step contains no term and no index. It has only numbers that choose among the moves that are possible at that point;
+0 picks the simplest move. So a script stays legal when shrinking removes steps or lowers their numbers.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _WEIGHTS = {
 """Sequences of actions, and the weight with which each is drawn. Each action is a method of `Dialogue`."""
 
 _SHORTER = {"win": "time_out", "insist": "time_out", "serve": "answer"}
-"""Maps an action to a similar one with fewer messages, which shrinking tries in its place."""
+"""Maps an action to a similar one that needs fewer messages. Shrinking tries these replacements."""
 
 
 class Step(NamedTuple):
@@ -48,7 +48,7 @@ class Script:
         first_term: the lowest term in which the peers hold an election.
         snapshot_interval: the number of commands between the service's snapshots; 0 means no snapshots.
         longest_save_ms: how long a save may take.
-        lost_after_ms: the time after which an unanswered call of the server fails.
+        lost_after_ms: how long the server waits for a reply before its call fails.
     """
 
     steps: tuple[Step, ...] = ()

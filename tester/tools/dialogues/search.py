@@ -1,4 +1,4 @@
-"""Plays dialogues under one seed after the other, and shrinks the first that fails."""
+"""Plays one dialogue for each seed in turn, and shrinks the first dialogue that fails."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _MOST_EVENTS = 30_000
 
 _MOST_TRIES = 400
 _LONGEST_SHRINKING_S = 30.0
-"""The CPU time limit for shrinking. Only very slow code hits it before `_MOST_TRIES`, so reports are repeatable."""
+"""The CPU time limit for shrinking. `_MOST_TRIES` usually ends shrinking first, which keeps reports repeatable."""
 _MOST_SHORTER, _COMPARED, _LONGEST_COMPARISON_S = 6, 60, 15.0
 
 
@@ -46,7 +46,7 @@ class Finding:
 
 
 class Search:
-    """Searches for a dialogue of `part` that the solution in `options` fails. The constructor learns its `Habits`."""
+    """Searches for a dialogue of `part` in which the solution fails. The constructor learns the solution's `Habits`."""
 
     def __init__(self, options: Options, part: str) -> None:
         self._began = time.process_time()
@@ -71,7 +71,10 @@ class Search:
         return not (self.habits.requests or self.habits.stands)
 
     def find(self, seed: int, runs: int, seconds: float = math.inf) -> Finding | None:
-        """Plays up to `runs` seeds from `seed` on, until `cpu_s` reaches `seconds`. Returns the first failure."""
+        """Plays the dialogues of `runs` seeds, starting at `seed`. Returns the first failure, or None.
+
+        Stops early once the search has used `seconds` of CPU time.
+        """
         for number in range(seed, seed + runs):
             self.runs += 1
             finding = self.play(number, draw_script(number))
@@ -121,9 +124,9 @@ class Search:
         return self.play(finding.seed, finding.script, records_code=True) or finding
 
     def compare(self, finding: Finding) -> Contrast:
-        """Ranks source lines by comparing dialogues that break the rule of `finding` with dialogues that pass.
+        """Ranks source lines by comparing passing dialogues with those that break the same rule as `finding`.
 
-        It plays the failing script, some copies of it that lack one step, and the scripts of the following seeds.
+        It plays the failing script, copies of that script with one step removed, and the scripts of the next seeds.
         """
         if finding.verdict.breaks(NO_SPIN):
             return Contrast((), 1, 0)

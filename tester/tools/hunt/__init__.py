@@ -4,7 +4,7 @@
                                                  |                   ^
                                                  +--- a strategy ----+ trials
 
-A strategy chooses the next run: `seeds` tries new seeds, and `placements` enumerates faults. `trials` executes one run.
-`suspects` collects warnings, and aims further runs at them to provoke a failure. `races` does the same for data races,
-and chooses the runs that use the race detector.
+A strategy chooses the next run: the module `seeds` tries new seeds, and `placements` enumerates faults. The module
+`trials` executes one run. `suspects` collects warnings, and adds "aimed" runs, which try to turn a warning into a
+failure. `races` does the same for data races, and chooses the runs that use the race detector.
 """

@@ -107,7 +107,7 @@ def hunt(
 
 
 def _tests_named(name: str) -> list[str]:
-    """Returns the pytest paths or node IDs for one argument, which names a part, a file or a test."""
+    """Converts one command-line argument (a part, a file or a test) into pytest paths or node IDs."""
     if NAME.fullmatch(name.upper()):
         if name.upper() not in PARTS:
             raise UsageError(f"part {name} is not one of {', '.join(PARTS)}")

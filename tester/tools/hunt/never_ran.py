@@ -24,7 +24,7 @@ def never_ran(
 
     Args:
         branches: see `Hunt.branches`. It has several keys if the user's own tests load different sets of files.
-        parts: the parts of the hunt. Files of their own packages are listed before those of packages they build on.
+        parts: the parts that the hunt covers. They order the files: for part 4, kvraft/ comes before raft/.
     """
     missed: dict[str, dict[int, str]] = {}
     """For each file, the numbers of the lines that never ran, each with the name of its function."""
@@ -42,7 +42,7 @@ def never_ran(
 
 
 def _depth(package: str, parts: Collection[str]) -> float:
-    """Returns the sort rank of `package`: 0 if it is a part's own package, 1 if that builds on it, and so on."""
+    """Returns the sort key of `package`: 0 for a part's own package, 1 for the package below it, and so on."""
     return min((stack[::-1].index(package) for stack in map(packages_of, parts) if package in stack), default=math.inf)
 
 

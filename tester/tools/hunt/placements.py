@@ -1,10 +1,10 @@
-"""The strategy of an exhaustive hunt: tries every placement of up to K faults in the small scenario of each storm.
+"""The strategy of an exhaustive hunt: tries every way to place up to K faults in a small version of each storm.
 
     no fault --> its run offers a, b, c --> the run with a offers the later points x, y --> a x, a y, b …
 
-Each run reports the points after its last fault at which one more fault could be placed. Two runs are identical until
-their placements differ, so these points are all the ways to extend that run's faults. Each set of faults is tried once,
-and runs with fewer faults come first.
+Each run reports the points after its last fault where another fault could go. Each such point gives a new run, with one
+more fault. No placement is missed, because two runs are identical up to the first fault in which they differ. Each set
+of faults is tried once, and runs with fewer faults come first.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Placements:
     def __init__(self, targets: Sequence[Target], seed: int, most: int) -> None:
         self._seed, self.most = seed, most
         self._open: list[deque[tuple[Target, tuple[Key, ...], deque[Key]]]] = [deque()]
-        """One queue for each number of faults. An item is (target, a run's decisions, untried decisions to add)."""
+        """One queue for each number of faults. An item is (target, the faults of a run, faults still to try next)."""
         self._open[0].extend((target, (), deque([SMALL])) for target in targets)
         self.passed: dict[Target, Counter[int]] = {target: Counter() for target in targets}
         """For each target, how many runs have passed, by number of faults."""
@@ -62,7 +62,7 @@ class Placements:
 
     @property
     def is_finished(self) -> bool:
-        """Whether every placement has been run and has passed, not counting targets that were left out."""
+        """Whether all placements have run and passed. Targets that `leave_out` has removed do not count."""
         return self.passed == self.known
 
     def describe(self, target: Target) -> str:

@@ -1,10 +1,10 @@
 """Finds data races in a hunt, and aims further runs at them to turn them into failures.
 
-The detector slows a run down, but it needs no luck: it usually finds a race in the first run that reaches both lines.
-So it gets a small share of the work. That share goes first to repeating runs with branches that it has not seen yet.
+The race detector slows a run down, but needs no luck: it usually finds a race in the first run that reaches both lines.
+So only a small share of the runs uses it. It prefers to repeat runs that reached branches that it has not seen yet.
 
-An aimed run stalls threads at a line of the race; see `labrpc.virtual.line_stalls`. It repeats a run that had the race,
-or uses a new seed for the same test. An exhaustive hunt gets no aimed runs.
+An aimed run stalls threads at one of the race's source lines; see `labrpc.virtual.line_stalls`. It reuses the seed of a
+run that had the race, or tries a new seed for the same test. An exhaustive hunt gets no aimed runs.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, Trial
 __all__ = ["FoundRace", "RaceChecks", "Races"]
 
 _SHARE = 2
-"""The initial ratio of the work that the hunt's strategy gets to the work of runs aimed at races."""
+"""At first, other runs get this many times as much work as the runs that are aimed at races."""
 _STORM_SHARE = 8
-"""In aimed runs, a storm gets this many times the work of another test, because a storm allows long stalls."""
+"""Among aimed runs, a storm gets this many times as much work as another test, because a storm allows long stalls."""
 _EAGER_RUNS = 20
-"""The ratio `_SHARE` grows by one whenever every race has had this many more aimed runs."""
+"""Aimed runs become rarer over time: the ratio `_SHARE` grows by one after this many aimed runs for each race."""
 
 
 @dataclass
@@ -100,15 +100,15 @@ class Races:
 
 
 _SHARE = 16
-"""The ratio of the work in runs without the detector to the work in runs with it."""
+"""Runs without the race detector get this many times as much work as runs with it."""
 _ADVANCE = 4 * USUAL_COST
-"""How much work repeated runs may do beyond the detector's share, so that even a short hunt repeats some."""
+"""Repeated runs may exceed the detector's share by this much work, so that even a short hunt repeats a few runs."""
 _DELAY = 25 * USUAL_COST
-"""The work that a hunt does before it uses the detector in parts 4 to 6. Most mistakes have shown by then."""
+"""In parts 4 to 6, the detector stays off until the hunt has done this much work. Most bugs show up before that."""
 
 
 class RaceChecks:
-    """Decides which runs use the race detector. Tracks the detector's share of the work, and the branches it saw."""
+    """Decides which runs use the race detector, based on its share of the work and the branches that it has seen."""
 
     def __init__(self) -> None:
         self._credit = self._work = 0
@@ -132,7 +132,7 @@ class RaceChecks:
         return self._checked(trial) if self._credit >= 0 and self._may_check(trial) else trial
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Records the cost of a run, and queues it for a repeat if it reached branches that are new to the detector."""
+        """Records a run's cost. Queues the run for a repeat if it reached branches that the detector has not seen."""
         self._work += result.cost
         if trial.detects_races:
             self._credit += USUAL_COST - result.cost

@@ -3,13 +3,14 @@
 Storms get three quarters of the work, and the other tests get the rest. Within each group all tests get the same amount
 of work, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`.
 
-In parts 4A, 5 and 6, the first run of an ordinary test finds more for its time than one more storm does. So a storm
-lends most of its first turns to the tests of its part (a to f below), and gets each back when that test's turn comes:
+In parts 4A, 5 and 6, running an ordinary test for the first time finds more bugs per second than one more storm. So at
+the start, a storm lends most of its turns to the other tests of its part (a to f below). When such a test's own turn
+comes, the storm runs in its place:
 
     without lending    STORM a b STORM c STORM d STORM e f STORM a b
     with lending       a b c STORM d e f STORM STORM STORM STORM a b
 
-Only the order changes. A long hunt makes the same runs, and other parts keep their share.
+Lending changes only the order. A long hunt makes the same runs, and other parts keep their share.
 """
 
 from __future__ import annotations
@@ -23,15 +24,15 @@ from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
 __all__ = ["Seeds"]
 
 _STORM_SHARE = 3
-"""The ratio of the work that storms get to the work that all other tests get."""
+"""Storms get this many times as much work as all other tests together."""
 
 _HEAD_START = {"4A": 1} | dict.fromkeys(("5A", "5B", "5C", "6A", "6B"), 20_000)
-"""For each part whose storm lends turns, the work that its other tests do before the first storm.
+"""Maps a part to the amount of work that its ordinary tests do before its first storm. Only these parts lend turns.
 
 The storm of 4A is as short as most tests of 4A. The storm of 4B is shorter than most, so it lends no turns.
 """
 _EARLY_TEST_SHARE = 2
-"""After the head start, a part's other tests get this many times the work of its storm, until each has run once."""
+"""After the head start, ordinary tests get this many times as much work as the storm, until each has run once."""
 
 
 @dataclass
@@ -40,7 +41,7 @@ class _Account:
     runs: int = 0
     cost: int = 0
     lender: Target | None = None
-    """The storm that has lent this test a turn. It is charged with `cost` until this test's own first turn."""
+    """The storm that has lent this test a turn. `cost` counts as the storm's work until this test's own turn comes."""
 
 
 class Seeds:
@@ -85,7 +86,7 @@ class Seeds:
         return min(storms if storms and is_a_storms_turn else others, key=work.__getitem__)
 
     def _borrower(self, due: Target) -> Target | None:
-        """Returns the test to which the storm `due` lends its turn, or None if `due` runs itself."""
+        """Returns the test that borrows the turn of `due`, or None if `due` takes the turn itself."""
         if not (due.part in _HEAD_START and self._accounts[due].is_stormy):
             return None
         tests = {
@@ -98,7 +99,10 @@ class Seeds:
 
 
 def _in_turns(targets: Sequence[Target]) -> list[Target]:
-    """Sorts storms first, then each part's first test, each part's second, and so on. Early tests are the cheapest."""
+    """Sorts storms first, then each part's first test, each part's second test, and so on.
+
+    The first tests of a part are its cheapest.
+    """
     seen: Counter[str] = Counter()
     places = {}
     for target in targets:

@@ -1,9 +1,11 @@
 """Collects the warnings that a hunt finds, and aims further runs at them to turn them into failures.
 
-A warning does not end a hunt. It is a breach of a watched variable, or a broken rule that costs no points in its test.
-A storm that shows a warning is repeated with extra faults right after the warning; see
-`tester.clusters.storm.follow_up`. If only another test has shown it, that test gets extra seeds. An exhaustive hunt
-gets no aimed runs, because its runs have only the faults that it places.
+A run gives a warning if it breaches a watched variable, or breaks a rule that costs no points in its test. A warning
+does not end a hunt.
+
+If a storm gave the warning, the storm is repeated with extra faults right after that moment; see
+`tester.clusters.storm.follow_up`. If only an ordinary test gave it, that test is run under extra seeds. An exhaustive
+hunt gets no aimed runs, because it must control every fault itself.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, Trial
 __all__ = ["Suspect", "Suspects"]
 
 _EAGER_RUNS = 50
-"""Aimed runs get half of the work. That falls to 1/3 after this many runs for each suspect, then to 1/4, and so on."""
+"""Aimed runs start with half of the work. After this many for each suspect they get 1/3, then 1/4, and so on."""
 
 
 @dataclass
@@ -28,10 +30,10 @@ class Suspect:
 
     Attributes:
         verdict, first: the first such warning, and its run.
-        base: the run that aimed runs are variations of. It is the latest storm with this warning, or else the latest
-            other run with it.
+        base: the starting point for aimed runs: the latest storm that gave this warning. If no storm did, it is the
+            latest run that did.
         is_in_storm: whether `base` is a storm.
-        aimed: how many runs were aimed at it.
+        aimed: how many runs were aimed at this suspect.
     """
 
     verdict: Verdict

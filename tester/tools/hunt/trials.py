@@ -33,17 +33,12 @@ _DETECTOR_SLOWDOWN = 2.5
 """The factor by which a run's time limit is raised if it uses the race detector."""
 
 _EVENTS_OF_A_START = 100
-"""The cost of building a cluster, as the number of events that take about the same time."""
+"""Building a cluster takes about as long as this many events, so it adds that much to a run's cost."""
 
 
 @dataclass(frozen=True)
 class Target:
-    """A test that a hunt runs.
-
-    Attributes:
-        name: a name that is unique among the hunt's targets.
-        part: the test's part of the lab; "" for a test that is not graded.
-    """
+    """A test that a hunt runs. `name` is unique within the hunt. `part` is "" if the test is not graded."""
 
     name: str
     part: str = ""
@@ -54,7 +49,7 @@ class Trial:
     """One run of a test.
 
     Attributes:
-        is_aimed: whether it was chosen to follow up a warning or a race, and not by the hunt's strategy.
+        is_aimed: whether it follows up a warning or a race. Otherwise the hunt's strategy chose it.
         is_for_race: whether it was chosen to follow up a race.
         detects_races: whether it uses the race detector. The detector does not change what happens in the run.
         is_repeated: whether it has passed before, and is repeated only for the detector.
@@ -110,7 +105,7 @@ class TrialResult(Result, frozen=True, kw_only=True):
 
     Attributes:
         cost: the run's work, counted in events. Unlike CPU time, this is the same whenever the run is repeated.
-        project: the code under test, if that is the user's own project and not a solution of the lab.
+        project: the user's own project, if that is the code under test. None for a solution of the lab.
         branches: the branches of the code under test that have run; see `labrpc.hosts.code.coverage`.
         suspects: the run's warnings; see `Run.breaches` and `Run.waived`.
         placements: the points at which one more fault could be placed; see `Run.placements`.

@@ -54,12 +54,13 @@ def new_story(run: Run, servers: int, *, store: bool = False, snapshots: int = 0
 
 @contextlib.contextmanager
 def inside_a_test(run: Run, test: Callable[[], BaseException | None], cluster: int = 0) -> Iterator[Story]:
-    """Starts `test`, and yields a story on its cluster number `cluster` as soon as the test first waits on it.
+    """Starts `test`, and yields a story that plays on the test's cluster with the number `cluster`.
 
-    The test runs on while the story waits. If the test fails, the current step raises its error.
+    The story begins when the test first waits on that cluster. The test continues whenever the story lets time pass. If
+    the test fails, the current step raises the test's error.
 
     Args:
-        test: runs the test on `run`, and returns what it raised.
+        test: runs the test on `run`, and returns the test's exception or None.
 
     Raises:
         UsageError: the test has closed that cluster, or does not build it.
@@ -96,7 +97,7 @@ def saved_story(
     schedule: str = "mix",
     shrunk: str = "",
 ) -> Iterator[Story]:
-    """Yields the story with which a test saved by `tester play` begins. `seed` replaces the seed of `run`.
+    """Yields the initial story for a test that `tester play` has saved. `seed` replaces the seed of `run`.
 
     Args:
         servers, store, snapshots: see `new_story`.

@@ -48,7 +48,7 @@ def text_of_test(name: str, opening: Mapping[str, Any], steps: Sequence[Step], v
 
 
 def save_test(folder: Path, title: str, opening: Mapping[str, Any], steps: Sequence[Step], verdict: str) -> Path:
-    """Writes the steps as a test to a new file in `folder`, and returns its path. Both are named after `title`.
+    """Saves the steps as a test in a new file in `folder`, and returns its path. `title` names the file and test.
 
     Raises:
         UsageError: the title has no letter or digit, the file exists, or it cannot be written.

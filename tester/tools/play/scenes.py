@@ -1,6 +1,6 @@
 """Stories for a lecture. They work on any correct Raft: timers are slowed down, and fire only where a scene says so.
 
-A Raft that appends an entry of its own when it is elected has longer logs than the paper's figures.
+Some Raft implementations append a no-op entry when elected. Their logs are then longer than in the paper's figures.
 """
 
 from __future__ import annotations

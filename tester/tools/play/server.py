@@ -3,8 +3,10 @@
     GET /TOKEN/     the page
     POST /TOKEN/    {"do": …}  -->  {"view": …, "said": …, "error": …, "goes_on": …}
 
-The token is random, so other users of the machine cannot drive the session. A request with another `Host` or `Origin`
-is refused, so other web sites cannot either. The simulator runs in the thread that calls `serve`; requests are queued.
+The token is random, so other users of the machine cannot drive the session. Other web sites cannot drive it either,
+because a request with a foreign `Host` or `Origin` is refused.
+
+Requests are queued, and the simulator handles them in the thread that calls `serve`.
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ class _Order(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def open_scene(session: Session, name: str) -> None:
-    """Starts the scene `name` in `session`.
+    """Starts the lecture scene `name` in `session`; see `tester.tools.play.scenes`.
 
     Raises:
         UsageError: there is no such scene.

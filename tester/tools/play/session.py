@@ -29,7 +29,7 @@ SHOWN_EVENTS = 300
 """The page shows the latest events: at least this many, and at most twice as many."""
 
 _RECORDED_NS = 2_000_000_000
-"""A replay records the executed code only for this much virtual time before its end."""
+"""A replay records the executed code only during its last stretch of virtual time, which is this long."""
 
 _LONGEST_STEP_S = 5.0
 
@@ -65,7 +65,7 @@ class Session:
     reader: Reader
     verdict: Verdict | None
     _cut: Step | None
-    """The full form of the last step, if going back has cut that step short."""
+    """If the user went back into the middle of a step, this is the whole step. Otherwise it is None."""
 
     def __init__(self, run: Run, opening: Opening, ahead: Iterable[Step] = ()) -> None:
         self.run, self._plan, self._options = run, run.plan, run.options
@@ -112,7 +112,10 @@ class Session:
         self.story.caption, self._cut = "", None
 
     def advance(self, seconds: float) -> bool:
-        """Plays pending steps, or waits, for `seconds`. Returns False if it stopped at a caption or a verdict."""
+        """Advances the story by `seconds`, and takes the pending steps on the way.
+
+        Returns False if a caption or a verdict has stopped it.
+        """
         end = self.now + round(seconds * 1e9 / TICK_NS) * TICK_NS
         self._finish_cut_step()
         while self.verdict is None and self.now < end:
@@ -140,7 +143,7 @@ class Session:
             pass
 
     def _finish_cut_step(self) -> None:
-        """Completes a step that going back has cut short. A step cannot be resumed, so this replays the story."""
+        """Completes a step that `go_back` has interrupted. Steps cannot be resumed, so the story is replayed."""
         if self._cut is not None:
             ahead = self.ahead
             self._replay([*(taken for _, taken in self.steps[:-1]), self._cut], self.now)
@@ -203,7 +206,7 @@ class Session:
         self.run.discard()
         self.run = Run(self.run.seed, self._options, plan=replace(self._plan, records_code=stretch))
         self.steps: list[tuple[int, Step]] = []
-        """The steps taken so far, each after the time in ns at which it began."""
+        """The steps taken so far, as pairs of (start time in ns, step)."""
         self.verdict = self._cut = None
         self.story = self._open.enter_context(self.opening.begin(self.run))
         self.reader, self._visible_events = Reader(), 0

@@ -54,10 +54,10 @@ def kind_of(flight: Flight) -> str:
 class Story:
     """Drives `cluster` step by step. Times are in seconds.
 
-    If a test is running on the cluster, it continues until the first step that acts on the cluster.
+    If a test is running on the cluster, the test continues until the first step that interferes with the cluster.
 
     Raises:
-        AssertionError: from any step: the judge has found a violation.
+        AssertionError: the judge has found a violation. Any step may raise this.
         UsageError: there is no such server, or an argument is out of range.
     """
 
@@ -80,13 +80,12 @@ class Story:
     # -------------------------------------------------------------- time
 
     def wait(self, seconds: float) -> None:
-        """Lets time pass."""
         if not 0 <= seconds < math.inf:
             raise UsageError(f"cannot wait {seconds} s; name 0 or more")
         self._run_until(self._clock.now + round(seconds * 1e9 / TICK_NS) * TICK_NS)
 
     def _run_until(self, due: int) -> None:
-        """Runs everything that is due up to and including `due` ns, so that two short waits equal one long wait."""
+        """Runs all events up to and including the time `due`, in ns. So two short waits equal one long wait."""
         self._coordinator.sleep_ns(max(0, due - self._clock.now))
         while self._clock.queue and self._clock.queue[0][0] <= self._clock.now:
             self._coordinator.sleep_ns(0)
@@ -103,7 +102,10 @@ class Story:
             self.cluster.network.set_clock(name, drift=-0.9 if on else 0)
 
     def fire_timer(self, server: Host, *, within: float = 0.01) -> None:
-        """Advances the server's clock from timer to timer, until it sends a request or `within` seconds have passed."""
+        """Fires the server's timers one after another, by moving its clock forward, until the server sends a request.
+
+        Gives up after `within` seconds.
+        """
         if (name := self._running(server, "fire a timer of")) is None:
             return
         self._take_over(upsets_timers=True)
@@ -116,7 +118,10 @@ class Story:
         self._run_until(-(-self._clock.now // TICK_NS) * TICK_NS)
 
     def elect(self, server: Host, *, within: float = 10.0) -> None:
-        """Makes `server` the leader by firing its timer and dropping other servers' Raft requests until it wins."""
+        """Makes `server` the leader.
+
+        Until it wins, fires its timer and drops the Raft requests of all other servers.
+        """
         if (name := self._running(server, "elect")) is None:
             return None
         end, fire_at = self._clock.now + round(within * 1e9), 0
@@ -148,7 +153,7 @@ class Story:
                 self._spawn(handle.start_surely, command)
 
     def put(self, key: str, value: str) -> None:
-        """Makes a clerk get `key`, and then put `value` at the version it read. Does not wait for the result."""
+        """Makes a clerk read the version of `key`, and put `value` at that version. Does not wait for the result."""
         self._operate(lambda clerk: clerk.put(key, value, clerk.get(key)[1]))
 
     def get(self, key: str) -> None:
@@ -203,7 +208,6 @@ class Story:
             self.cluster.network.pause(name)
 
     def resume(self, server: Host) -> None:
-        """Resumes a server that `pause` has frozen."""
         if self._coordinator.is_paused(name := self._name(server)):
             self._take_over()
             self.cluster.network.resume(name)
@@ -216,7 +220,6 @@ class Story:
         self.cluster.network.partition(*filter(None, (*named, rest)))
 
     def heal(self) -> None:
-        """Ends any partition, so that all hosts can reach each other."""
         self._take_over()
         self.cluster.network.heal()
 

@@ -25,7 +25,7 @@ _MOST_FLIGHTS = 60
 
 
 def view_of(session: Session) -> dict[str, Any]:
-    """Returns the session's state as JSON data for the page. The item "run" is for the timeline's `showRun`."""
+    """Returns the session's state as JSON data for the page. The page passes the item "run" to `showRun`."""
     story, verdict, recorder, now = session.story, session.verdict, session.run.code_recorder, session.now
     assert recorder is not None
     cluster, trace = story.cluster, session.reader.so_far(now)
@@ -96,7 +96,7 @@ def _argument(host: str) -> int | str:
 
 
 def _recent(recording: Recording, trace: RunTrace) -> Recording:
-    """Trims `recording` in place to the period that `trace` covers. Each field's last earlier change is kept."""
+    """Trims `recording` in place to the period of `trace`. For each field, the last change before it is kept too."""
     older: dict[tuple[str, str], Change] = {}
     for change in recording.changes:
         if change.origin.at < trace.begin:

@@ -15,7 +15,7 @@ _EXAMPLE = "--break server=2,time=3.2"
 
 
 def parse_break(text: str, *, server: str = "") -> Break:
-    """Parses a breakpoint from the command line. For a clerk, the server is its host: `server=c0`.
+    """Parses a breakpoint from the command line. To stop in a clerk, name its host as the server: `server=c0`.
 
     Args:
         server: the server to use if `text` does not name one.
@@ -46,7 +46,7 @@ def parse_break(text: str, *, server: str = "") -> Break:
 
 
 def parse_time(option: str, text: str) -> int:
-    """Converts virtual seconds to ns.
+    """Parses a time in virtual seconds, and returns it in ns.
 
     Args:
         option: the option that `text` was given to, for the error message.
@@ -64,9 +64,10 @@ def parse_time(option: str, text: str) -> int:
 
 
 def parse_end(option: str, text: str) -> int:
-    """Parses an end time like `parse_time`, but adds half a unit of its last digit if it has 3 to 9 decimals.
+    """Parses an end time like `parse_time`, but allows for rounding: "3.214" means 3.2145 s.
 
-    Timelines round times to 3 or 4 decimals. This way the end includes every event that a timeline shows at `text`.
+    Timelines round times to 3 or 4 decimals, and the end must include every event that a timeline shows at `text`. So a
+    time with 3 to 9 decimals is raised by half a unit of its last digit.
     """
     decimals = len(text.strip().partition(".")[2])
     return parse_time(option, text) + (10 ** (9 - decimals) // 2 if 3 <= decimals <= 9 else 0)

@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 __all__ = ["HARNESS_FAULT", "ReplayRequest"]
 
 HARNESS_FAULT = 3
-"""pytest's exit code for a fault of the harness."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +35,7 @@ class ReplayRequest:
 
     @property
     def world(self) -> str:
-        """Describes the code folder, schedule and shrunk file. A recorded inbox is reused only if this is unchanged."""
+        """Returns a key for the code folder, schedule and shrunk file. A recorded inbox is valid only for its key."""
         solution, schedule = self.options.solution, self.options.schedule
         parts = [
             "the repository's code" if solution is None else f"the code in {solution.resolve()}",

@@ -29,8 +29,6 @@ _STYLES = {"in": "cyan", "out": "green", "own": "bold", "life": "bold yellow", "
 
 
 class Result(NamedTuple):
-    """The result of replaying one server."""
-
     steps: int
     messages: int
     """How many calls and answers the server sent."""
@@ -156,7 +154,7 @@ class _Describer:
 
 
 def both_in_words(host: str, difference: Difference) -> tuple[str, str]:
-    """Describes the server's recorded action and its new action. Adds the full data if the two would read the same."""
+    """Describes what the server did in the recording, and what it does now. If both read alike, adds the full data."""
     was, now = (_in_words(host, action, whole=False) for action in (difference.was, difference.now))
     if was != now:
         return was, now

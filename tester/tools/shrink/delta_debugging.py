@@ -5,11 +5,12 @@
 The items form a hierarchy, and whole groups are tried before their parts. So if only two of a thousand items matter,
 it takes a few dozen tries to find them.
 
-In some runs, such as a race of elections, every change leads to a completely different run. Leaving out one item is
-then no safer than leaving out most of them. So the search also tries random samples, the smallest ones first.
+Some runs are chaotic: when elections race, for example, any change leads to a completely different run. Leaving out one
+item is then as likely to lose the failure as leaving out most items. So the search also tries keeping only random
+samples of the items, the smallest samples first.
 
-The search is deterministic: the same items and the same answers lead to the same result. The result is always a set
-that has failed. If the budget ends the search, it is the smallest such set so far. Items can be any hashable values.
+The search is deterministic: the same items and the same answers lead to the same result. The result is always a set of
+items that has caused the failure. If the budget runs out, it is the smallest such set so far. Items must be hashable.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ _FEW = 16
 """If there are at most this many groups, the search tries keeping each group alone."""
 
 _MANY = 24
-"""The smallest group from which random samples are drawn."""
+"""Random samples are drawn only from groups with at least this many items."""
 
 _SHARES = (16, 8, 4, 2)
 """A sample contains about one item in 16, then one in 8, and so on."""
@@ -87,12 +88,13 @@ class Shrinker(Generic[T]):
 
     Args:
         items: the items that may be left out, in the order in which they happened.
-        is_same_failure: returns whether a run with only the given items fails in the same way. It must for all items.
+        is_same_failure: returns whether a run with only the given items fails in the same way. It must return True for
+            the full set of items.
         levels: functions that group the items, from coarse to fine. Items with the same key are left out together.
-        in_effect: after a try that failed in the same way, returns the items that had an effect. The others are left
-            out without another try. None: all items have an effect.
-        budget: how much the search may cost.
-        expected_tries: how many tries the budget is likely to allow. If they are few, samples get only a tenth of them.
+        in_effect: called after a try that failed in the same way. Returns the items that had an effect in that try;
+            the rest are dropped untested. By default, all items count as having an effect.
+        expected_tries: how many tries the budget is likely to allow. The first round of sampling is sized to use at
+            most a tenth of them.
         on_try: called after each try with the number of tries so far and the number of items that are left.
     """
 
@@ -163,9 +165,9 @@ class Shrinker(Generic[T]):
         return list(groups.values())
 
     def _sample(self, samples: int) -> bool:
-        """Tries keeping only a random sample of the largest top-level group, plus all items outside that group.
+        """Tries replacing the largest top-level group with a random sample of its items. All other items stay.
 
-        Tries up to `samples` samples of each size. Returns whether any of them kept the failure.
+        Tries up to `samples` samples of each size. Returns whether the failure remained with any sample.
         """
         progress = False
         shares = list(_SHARES)

@@ -1,13 +1,14 @@
-"""Shrinks one failing run: records its decisions, and leaves out all that the failure does not need.
+"""Shrinks one failing run: records its decisions, and leaves out every decision that the failure does not need.
 
     the run fails --repeat it, recorded--> its decisions --Shrinker--> the few it needs --repeat--> the shrunk run
 
-A smaller run may replace the failing one only if it breaks the same rule at the same place (see
-`failure_kind`). Its failure must also still be the fault of the code under test. Violations and diagnoses
-always are. But a test's assertion may depend on what the test did before. For example, if the shrunk run
-leaves out the partition, "nothing was applied without a majority" accuses a correct Raft.
+A smaller run may replace the failing one only if it breaks the same rule at the same place (see `failure_kind`). The
+code under test must also still be at fault. That always holds for a violation or a diagnosis. But a test's assertion
+may depend on what the test did before. For example, if the shrunk run leaves out the partition, the assertion "nothing
+was applied without a majority" accuses a correct Raft.
 
-So the kind of failure decides what may be left out. Random disturbances below are those of messages, threads and disks:
+So the kind of failure (left) decides what may be left out (right). "Random disturbances" are those that affect
+messages, threads and disks.
 
     a violation of the judge's rules, or a diagnosis     everything
     any failure of a storm                               everything
@@ -52,7 +53,7 @@ _SLACK = 1.5
 _SLACK_S = 2.0
 """A smaller run is rejected if it lasts longer than `_SLACK` times the failing run, plus `_SLACK_S` seconds."""
 _STORM_SLACK, _STORM_SLACK_S = 1.1, 0.5
-"""The tighter limits for a storm, whose steps happen at the same times whatever is left out."""
+"""The tighter limits for a storm. A storm's schedule is fixed, so leaving out decisions hardly changes its length."""
 
 
 class CannotShrink(Exception):
@@ -126,11 +127,11 @@ def failure_kind(error: BaseException) -> Hashable:
 
 
 class _TooSlow(AssertionError):
-    """A run took more time than it is allowed."""
+    """A try has exceeded its time limit."""
 
 
 class _Search:
-    """Records a failing run's decisions, and tests whether a subset of them makes the test fail in the same way."""
+    """Records a failing run's decisions, and checks whether a subset of them causes the same failure."""
 
     def __init__(self, attempt: Attempt, budget: Budget) -> None:
         assert attempt.error is not None
@@ -146,7 +147,10 @@ class _Search:
         self._wanted = failure_kind(error)
         self._options = dataclasses.replace(run.options, servers="threads")  # the same run, but it can be recorded
         self._reference: Options | None = None
-        """The options for running the reference Raft, which must not fail in the same way. None skips that check."""
+        """The options for the reference Raft. A try counts only if the reference does not share its failure.
+
+        None skips that check.
+        """
         self._decisions: list[Decision] = []
         self._journal_hash = ""
         """`_decisions` and `_journal_hash` belong to the most recent try."""
@@ -185,11 +189,11 @@ class _Search:
         return True
 
     def slice_of(self, key: Key) -> int:
-        """Returns the number of the time slice that contains `key`. The decisions form `_SLICES` equal slices."""
+        """Returns the number of the slice that holds `key`. The decisions are cut into `_SLICES` slices, in order."""
         return self._order[key] * _SLICES // len(self._order)
 
     def in_effect(self) -> list[Key]:
-        """Returns the decisions that differed from a fault-free run in the latest try that failed in the same way."""
+        """Returns the decisions that actually disturbed the run, in the latest try that reproduced the failure."""
         return self._effects
 
     def replay(self, kept: list[Key]) -> BaseException:

@@ -4,11 +4,13 @@
      "test": "test_many_elections", "seed": 2, "of": 312,
      "decisions": [["event/disconnect", 0, 1], ["net/0->1/jitter", 5, 130211]]}
 
-Each decision is a stream, a number in it, and a value, as in `labrpc.base.random_streams`. All other decisions are
-fault-free: they disturb nothing. For an event such as a crash, the value 1 means that it happens. `of` is the number of
-decisions that the run had before it was shrunk, and may be missing. "schedule" may be missing if the run uses the
-default schedule. `"breaches_fail": true` means that a breach of a watched variable ends the run. "revision" is the
-revision of the test, and is missing for revision 1.
+Each decision is [stream, number in that stream, value]; see `labrpc.base.random_streams`. For an event such as a crash,
+the value 1 means that it happens. Decisions that are not listed disturb nothing. These fields are optional:
+
+    of              the number of decisions that the run had before it was shrunk
+    schedule        missing if the run uses the default schedule
+    breaches_fail   true if a breach of a watched variable ends the run
+    revision        the revision of the test; missing for revision 1
 
 `pytest TEST --shrunk FILE` repeats the run.
 """
@@ -41,7 +43,10 @@ _REVISIONS = dict.fromkeys(
     """.split(),  # noqa: SIM905 - a table of words
     2,
 )
-"""The revision of each graded test that has changed since a release. Older decisions may no longer mean the same."""
+"""The revision of each graded test that has changed since a release.
+
+Decisions that were saved under an older revision may mean something else now.
+"""
 
 _Count = Annotated[int, Meta(ge=0)]
 
