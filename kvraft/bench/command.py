@@ -192,7 +192,9 @@ def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: thread
 
 
 def _wait_for_nodes(cluster: Cluster, options: dict[str, Any], stop: threading.Event) -> tuple[int, str]:
-    """Waits until every node of a local cluster answers. In a remote cluster, one node must answer at the first try.
+    """Waits until every node of a local cluster answers.
+
+    A remote cluster is asked only once, and an answer from one node is enough.
 
     Returns:
         The number of members, and a message that names a member that is down ("" if all are up).
@@ -215,7 +217,10 @@ def _wait_for_nodes(cluster: Cluster, options: dict[str, Any], stop: threading.E
 
 
 def _save(result: Result, file: Path) -> None:
-    """Writes `result` to `file`. An incomplete result never replaces a complete one, but goes to FILE.partial."""
+    """Writes `result` to `file`.
+
+    If `result` is incomplete and `file` holds a complete result, writes to FILE.partial instead.
+    """
     if report.shortcomings(result) and _has_content(file) and not report.shortcomings(report.read_result(file)):
         kept, file = file, file.with_name(f"{file.name}.partial")
         print(f"kvraft: {kept} holds a complete result and is kept; this one is in {file}", file=sys.stderr)

@@ -1,4 +1,4 @@
-"""Collects the facts that a benchmark's figures depend on: the machine, its disk speed and its load average."""
+"""Collects facts that affect a benchmark's figures: the machine, its disk speed and its load average."""
 
 from __future__ import annotations
 
@@ -37,7 +37,6 @@ def machine_facts() -> dict[str, Any]:
 
 
 def load_average() -> float | None:
-    """Returns the load average of the last minute, or None if the system does not report one."""
     with contextlib.suppress(OSError):
         return round(os.getloadavg()[0], 2)
     return None

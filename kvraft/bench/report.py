@@ -25,7 +25,6 @@ _SPARK_SECONDS = 30
 
 
 def console(*, is_plain: bool, stderr: bool = False) -> Console:
-    """Returns a console. It has no colours if `is_plain` is true or the variable NO_COLOR is set."""
     return display.console(stderr=stderr, is_plain=is_plain or bool(os.environ.get("NO_COLOR")))
 
 
@@ -34,7 +33,7 @@ def console(*, is_plain: bool, stderr: bool = False) -> Console:
 
 @contextlib.contextmanager
 def progress(load: Load, out: Console) -> Iterator[Any]:
-    """Yields a callback for each `Second`. It updates a progress bar, or prints a line if `out` is no terminal."""
+    """Yields a callback that shows each `Second` of the load: in a progress bar on a terminal, otherwise as a line."""
     if not out.is_terminal:
         yield lambda second: out.print(_line(second), soft_wrap=True)
         return

@@ -25,10 +25,10 @@ from kvraft.service.client import AsyncClient, Refused, Unavailable
 __all__ = ["LoadClients"]
 
 SETUP_SECONDS = 15.0
-"""Timeout of an operation that creates a key."""
+"""The timeout for creating one key before the load begins."""
 
 SETUP_AT_ONCE = 256
-"""How many keys are created at the same time."""
+"""The most keys that a worker creates concurrently."""
 
 REFUSED_SECONDS = 0.01
 """How long a client pauses after a refusal. An immediate retry would be refused again."""
@@ -63,7 +63,7 @@ class Tally:
             self.last_answer = returned
 
     def take_second(self, number: int, late: int) -> SecondPart:
-        """Returns the results since the last call, labelled as second `number`, and adds them to the totals."""
+        """Returns the results gathered since the previous call as second `number`, and adds them to the totals."""
         second, self._second = self._second, {}
         records, self.records = self.records, []
         times = merged(second.values())
@@ -83,7 +83,10 @@ class Tally:
 
 
 class Schedule:
-    """Generates the evenly spaced due times of an open-loop load, and hands each to a free client."""
+    """Decides when the operations of an open loop are due, and hands each due time to a free client.
+
+    The due times are evenly spaced.
+    """
 
     def __init__(self, interval: float, first: float, end: float) -> None:
         self.backlog: deque[float] = deque()
@@ -187,7 +190,10 @@ class LoadClients:
             task.result()
 
     def may_begin(self) -> bool:
-        """Whether clients may still begin operations. An open loop gets one extra timeout to clear its backlog."""
+        """Whether clients may still begin operations.
+
+        An open loop may run for `load.timeout` seconds past its end, to begin the operations that are overdue.
+        """
         if self._is_stopped:
             return False
         now = time.monotonic()
@@ -199,7 +205,11 @@ class LoadClients:
         return 0 if self.schedule is None else len(self.schedule.backlog)
 
     def next_number(self) -> int:
-        """Returns an unused client number, for a client whose last operation may still take effect."""
+        """Returns an unused client number.
+
+        A client takes a new number when an outcome is unknown. That operation may still take effect, and one client's
+        operations must not overlap in the history.
+        """
         return next(self._unused_numbers)
 
     async def stop(self, grace: float = 0.5) -> None:
@@ -265,7 +275,10 @@ class _Client:
             await self._put(key, name, version, due)
 
     def _choose(self, load: Load) -> tuple[int, int | None]:
-        """Chooses the next operation. Returns (key, version) for a put, and (key, None) for a get."""
+        """Chooses the next operation.
+
+        Returns (key number, expected version) for a put, or (key number, None) for a get.
+        """
         if load.read_share and (load.read_share == 1 or self.random.random() < load.read_share):
             return int(self.random.random() * load.key_count), None
         if load.contended:

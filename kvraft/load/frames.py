@@ -35,7 +35,7 @@ class Go(msgspec.Struct, tag=True):
 
 
 class Stop(msgspec.Struct, tag=True):
-    """Sent to a worker so that it begins no more operations."""
+    """Tells a worker to begin no more operations."""
 
 
 class SecondPart(msgspec.Struct, tag=True):

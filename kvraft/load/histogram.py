@@ -1,4 +1,4 @@
-"""Histograms of durations. The buckets grow with the value, so that the relative error is the same everywhere."""
+"""Histograms of durations. Longer durations get wider buckets, so the relative error is the same for all."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ __all__ = ["RELATIVE_ERROR", "Histogram", "merged", "summary"]
 _BUCKETS_AN_OCTAVE = 128
 
 RELATIVE_ERROR = 1 / (2 * _BUCKETS_AN_OCTAVE)
-"""The largest relative difference of a percentile from the recorded value: 0.4 %."""
+"""A reported percentile differs from the true value by at most this fraction: 0.4 %."""
 
 
 @dataclass(slots=True, eq=False)
@@ -25,7 +25,6 @@ class Histogram:
     largest: float = 0.0
 
     def add(self, seconds: float, times: int = 1) -> None:
-        """Records `times` occurrences of a duration."""
         mantissa, exponent = math.frexp(seconds)
         bucket = exponent * _BUCKETS_AN_OCTAVE + int((mantissa - 0.5) * (2 * _BUCKETS_AN_OCTAVE))
         self.counts[bucket] = self.counts.get(bucket, 0) + times
@@ -83,7 +82,7 @@ class Histogram:
         return result
 
     def as_pairs(self) -> list[tuple[int, int]]:
-        """Returns (bucket, count) for each bucket that is not empty, in ascending order."""
+        """Returns (bucket number, count) for each non-empty bucket, in ascending order."""
         return sorted(self.counts.items())
 
     @classmethod

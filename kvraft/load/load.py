@@ -20,19 +20,19 @@ class Load:
     operations are due at fixed times, and any free client takes the next one. An operation's duration then counts from
     the time at which it was due.
 
-    A client reads any key, but writes only its own keys, with the version that it knows. Key k belongs to client k
-    modulo `clients`. With `contended` it writes any key, so some puts are refused with VERSION. If a client does not
-    know the version of the key that it has chosen to write, it reads the key instead, which counts as a get.
+    A client reads any key, but writes only its own: key k belongs to client k modulo `clients`. With `contended`, a
+    client writes any key, so some puts are refused with VERSION. A put carries the key's version as the client last saw
+    it. If the client knows no version yet, it reads the key instead of writing it, and that counts as a get.
 
     Attributes:
         clients: the number of clients. Each has one operation under way at a time.
-        connections: the number of connections that they share; None: one for each. Operations that wait for the same
-            connection are sent together.
+        connections: the number of connections that the clients share; None: one for each client. Operations that wait
+            for the same connection are sent together.
         read_share: the share of gets among the operations, 0..1.
         value_bytes: the length of each value.
         keys: the number of keys; 0: one for each client.
         contended: whether clients write each other's keys.
-        reads: how gets are answered: index, lease or log; None: as the nodes were started.
+        reads: how gets are answered: index, lease or log; None: the nodes' default.
         seconds: how long to measure.
         warm_up: seconds of load before the measurement begins.
         rate: operations per second of an open loop; None: a closed loop.

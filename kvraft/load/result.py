@@ -16,22 +16,24 @@ FORMAT = "kvraft load"
 VERSION = 1
 
 ANSWERS = frozenset({"OK", "NO_KEY", "VERSION", "MAYBE"})
-"""Outcomes that count as answers. The others are UNAVAILABLE (may have taken effect) and REFUSED (had no effect)."""
+"""The outcomes of an operation that was answered.
+
+An unanswered operation ends with UNAVAILABLE (it may have taken effect) or REFUSED (it had no effect).
+"""
 
 
 class Recorded(NamedTuple):
     """One operation, for checks of linearizability.
 
     Attributes:
-        client: the number of the client, which does one operation at a time. If an outcome is unknown, the client goes
-            on under another number, because its operation may still take effect.
+        client: the number of the client, which does one operation at a time. After an unknown outcome, the client goes
+            on under a new number, because the old operation may still take effect.
         kind: "get" or "put".
-        key: the key that it reads or writes.
         arguments: (value, version) of a put; () of a get.
         result: the outcome of a put; (value, version, outcome) of a get.
         called_at, returned_at: times by this machine's time.monotonic(). returned_at is None if the outcome is unknown.
-        due_at: the time from which its duration counts. It is before called_at if the operation waited for a free
-            client. None means the same as called_at.
+        due_at: the time from which the operation's duration is measured. It is before called_at if the operation waited
+            for a free client. None means the same as called_at.
     """
 
     client: int
@@ -49,8 +51,8 @@ class Second:
     """The results of one second of a load or of its warm-up.
 
     Attributes:
-        second: its number. The first measured second is 0, and those of the warm-up are negative. Operations that end
-            after the last measured second go into an extra, shorter one.
+        second: its number. The first measured second is 0, and the seconds of the warm-up are negative. One extra,
+            shorter `Second` collects the operations that end after the last measured second.
         began_at: when it began, by this machine's time.monotonic().
         done: the number of operations that were answered in this second.
         errors: the number of operations that ended in this second without an answer.

@@ -173,7 +173,7 @@ class _Run:
             self._ended[number] = Ended({}, 0.0, 0, 0.0)
 
     def _report_seconds(self) -> None:
-        """Merges and reports each second for which all running workers have sent their results."""
+        """Merges the workers' results for each second, and reports the second once every running worker has sent it."""
         for second in sorted(self._parts):
             parts = self._parts[second]
             if any(number not in parts and number not in self._ended for number in range(len(self._workers))):

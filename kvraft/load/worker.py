@@ -36,7 +36,6 @@ class _Process:
         self._reader, self._writer = reader, writer
 
     async def run(self) -> None:
-        """Reads the `Order`, creates the keys, waits for `Go`, and runs the load."""
         order = await self._read()
         if not isinstance(order, Order):
             return
@@ -63,7 +62,7 @@ class _Process:
             await clients.close()
 
     async def _set_up(self, clients: LoadClients, ended: asyncio.Future[Any]) -> bool:
-        """Creates the clients' keys. Returns whether that worked."""
+        """Creates the clients' keys. Returns False if that failed, or if the worker was stopped meanwhile."""
         setting_up: asyncio.Future[Any] = asyncio.ensure_future(clients.set_up())
         await asyncio.wait([setting_up, ended], return_when=asyncio.FIRST_COMPLETED)
         if not setting_up.done():  # a Stop has arrived, or the input has ended

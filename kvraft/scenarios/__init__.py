@@ -6,11 +6,11 @@
 
     plans.py                       the scenarios, and their plans, which are drawn from a seed
     faults.py                      the faults, and how each is undone
-    member_changes.py              the operator's steps in faults that change the members
+    member_changes.py              removes and adds nodes, for faults that change the membership
     proxy.py, network.py           faulty links between nodes, and from clients to nodes
-    faulty_node.py, clock.py, disk.py   a node with injectable faults of its disk, clock and processor
+    faulty_node.py, clock.py, disk.py   a node whose disk, clock and processor can be impaired
     nodes.py                       the processes of all nodes
-    direct_reads.py                gets that are sent to every node, even one that does not lead
+    direct_reads.py                sends gets to every node, even one that does not lead
     recording.py, verdict.py       what clients saw, and whether it is linearizable
     outcome.py                     which properties held
     driver.py                      runs a scenario

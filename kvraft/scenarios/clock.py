@@ -19,7 +19,10 @@ _wall = time.time
 
 
 class SkewedClock:
-    """A clock that runs like this machine's until it is changed. Any thread may read it, but only one may change it."""
+    """A clock that follows the real one until `run_at` or `jump` changes it.
+
+    Any thread may read the clock, but only one thread may change it.
+    """
 
     def __init__(self) -> None:
         # (since, base, rate): the time is base + (now - since) * rate. One tuple, so that updates are atomic.
@@ -37,7 +40,6 @@ class SkewedClock:
         return base + (_monotonic() - since) * rate
 
     def monotonic_ns(self) -> int:
-        """Replaces `time.monotonic_ns`."""
         return int(self.monotonic() * 1e9)
 
     def wall(self) -> float:

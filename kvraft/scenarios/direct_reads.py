@@ -1,6 +1,6 @@
 """Sends gets to every node directly, including a deposed leader that still thinks it leads.
 
-Normal clients leave a node that is cut off, so they would rarely see its wrong answers. Only answered gets are
+Normal clients turn away from a node that is cut off, so they would rarely see its wrong answers. Only answered gets are
 recorded, since a get that was refused or timed out proves nothing and changes nothing.
 """
 
@@ -46,7 +46,6 @@ class Probes:
         self._thread.start()
 
     def close(self) -> None:
-        """Stops sending gets, and waits for those under way."""
         self._over.set()
         if self._thread.ident is not None:
             self._thread.join()

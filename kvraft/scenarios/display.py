@@ -23,7 +23,7 @@ __all__ = ["View", "print_outcome", "print_plan"]
 REFRESH_SECONDS = 0.25
 PLAIN_SECONDS = 2.0
 REPORT_SECONDS = 0.5
-"""How long the clients may take to report a second of load after it has ended."""
+"""The clients' results for one second of load may arrive this long after that second has ended."""
 
 MOST_STEPS = 20
 """The maximum number of faults listed in the plan and in the final table."""
@@ -49,7 +49,7 @@ def _when(step: Step) -> str:
 
 
 class View:
-    """Displays the progress of a run. Use it in a `with` statement, and pass it to `run.run` as `tick`."""
+    """Displays the progress of a run. Use it in a `with` statement, and pass it to `Run.run` as `tick`."""
 
     def __init__(self, console: Console, run: Run) -> None:
         self._console, self._run = console, run

@@ -290,7 +290,10 @@ class Run:
             thread.join()
 
     def _run_step(self, step: Step) -> None:
-        """Runs one fault from beginning to end. A survivable fault first waits until it is safe to begin."""
+        """Runs one fault from beginning to end.
+
+        A survivable fault first waits until no node is starting, and until `_must_wait` is false.
+        """
         # While another node is still starting, this fault might leave no majority. Delayed faults also wait for each
         # other, unless the plan has them overlap.
         if step.survivable:
@@ -306,7 +309,7 @@ class Run:
                 self._under_way.remove(step)
 
     def _must_wait(self, step: Step) -> bool:
-        """Whether a running fault conflicts with `step`, because the plan does not have the two overlap."""
+        """Whether a fault is still under way that the plan does not intend to overlap with `step`."""
         return any(
             other.at + other.seconds <= step.at or step.at + step.seconds <= other.at for other in self._under_way[:]
         )
@@ -339,7 +342,7 @@ class Run:
                 self.progress.active.remove(happened)
 
     def _settle(self, tick: Callable[[], Any]) -> Promise:
-        """Ends all faults, and checks the property that all nodes then apply all committed entries."""
+        """Ends all faults, and checks that every node then applies all committed entries."""
         self.progress.phase = "waiting until all nodes have caught up"
         began = time.monotonic()
         self.network.heal()
@@ -358,7 +361,7 @@ class Run:
         )
 
     def _read_all(self, tick: Callable[[], Any]) -> Promise:
-        """Reads every written key into the history, and checks the property that no acknowledged write is lost."""
+        """Checks that no acknowledged write is lost, by reading every written key. The gets join the history."""
         lost: list[str] = []
         unread: list[str] = []
         keys = sorted(self.recording.acknowledged)
@@ -511,7 +514,7 @@ class Run:
     def _await(
         self, condition: Callable[[], bool], seconds: float, tick: Callable[[], Any], *, heeds_stop: bool = True
     ) -> bool:
-        """Waits until `condition` is true. Returns whether that was in time."""
+        """Waits up to `seconds` for `condition` to become true, and returns whether it did."""
         deadline = time.monotonic() + seconds
         while not (is_true := condition()) and time.monotonic() < deadline and not (heeds_stop and self.stop.is_set()):
             tick()
@@ -520,7 +523,6 @@ class Run:
 
 
 def _begin(work: Callable[..., T], *arguments: Any, **options: Any) -> Future[T]:
-    """Runs `work` on a thread of its own."""
     pool = ThreadPoolExecutor(1, work.__name__)
     future = pool.submit(work, *arguments, **options)
     pool.shutdown(wait=False)  # a second Ctrl-C must not wait for it

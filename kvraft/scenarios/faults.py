@@ -29,7 +29,7 @@ class Step:
         target: a node's number, or "leader", "follower", "node" (any), "minority" (as many nodes as may fail, including
             the leader) or "all". Which nodes these are is decided when the fault begins.
         strength: how bad the fault is; the unit depends on the fault.
-        draw: the seed of its random choices.
+        draw: the seed of the fault's random choices.
         survivable: whether the cluster must go on answering during the fault, and not only after it.
     """
 
@@ -65,7 +65,7 @@ class Fault:
     Attributes:
         text: its description, with {target}, {strength} and {percent} to fill in.
         run: the generator function that injects the fault into the target nodes.
-        mark: the word by which the display marks these nodes during the fault.
+        mark: the word that the display shows beside the target nodes during the fault.
     """
 
     text: str
@@ -139,9 +139,10 @@ def _leave(world: World, targets: list[int], step: Step, choice: random.Random) 
 
 
 def _of_links(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, incoming: bool = True) -> Harm:
-    """Returns a fault that sets the condition `field` to `value` on the links between the targets and other nodes.
+    """Returns a fault that changes the links between the target nodes and all other nodes.
 
-    With `cut` it also resets existing connections, for conditions that affect only new ones.
+    The fault sets the field `field` of their `Conditions` to `value`. With `cut`, it also resets existing connections,
+    because some conditions affect only new ones.
     """
 
     def run(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
@@ -164,7 +165,10 @@ def _of_links(field: str, value: Any, *, cut: bool = False, outgoing: bool = Tru
 
 
 def _flap(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    """Repeatedly blocks a random share (`strength`) of the links. Some connections are reset after being unblocked."""
+    """Repeatedly blocks a random selection of links, and resets some of their connections after unblocking them.
+
+    `step.strength` is the share of links to block.
+    """
     network = world.network
     left = step.seconds
     try:
@@ -233,7 +237,10 @@ def _empty_disk(nodes: Nodes, node: int) -> None:
 
 
 def _skew(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    """Gives each clock a random rate within `strength` of 1. Two of the clocks get the extreme rates."""
+    """Makes each target's clock run at a random rate between 1 - `step.strength` and 1 + `step.strength`.
+
+    One clock gets exactly the lowest rate, and one the highest.
+    """
     rates = [1 + step.strength, 1 - step.strength]
     rates += [1 + choice.uniform(-step.strength, step.strength) for _ in targets]
     order = choice.sample(targets, len(targets))

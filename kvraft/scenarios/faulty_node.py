@@ -3,7 +3,7 @@
     driver --lines of JSON, stdin--> {"disk_delay": 0.05}, {"clock_rate": 1.2}, …
            <--lines of JSON, stdout-- {"role": "leader", "term": 3}, {"applied": 812, …}
 
-The node is `kvraft.service.process.serve.serve`, unchanged. It ends when its stdin ends: then its driver has died.
+The node runs `kvraft.service.process.serve.serve`, unchanged. It exits when stdin closes, as its driver has then died.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class Surroundings:
                 raise ValueError(f"a node's surroundings have no setting {name!r}")
 
     async def stutter(self) -> None:
-        """Blocks the event loop for the share `busy` of the time, as on an overloaded machine."""
+        """Simulates an overloaded machine: with `busy` at 0.3, it blocks the event loop for 30 % of the time."""
         while True:
             await asyncio.sleep(STUTTER_SECONDS * (1 - self.busy))
             if self.busy:
@@ -87,7 +87,7 @@ class _Reporter(Listener):
 
 
 def main(text: str) -> int:
-    """Runs the node that `text` describes in JSON. Returns its exit code."""
+    """Runs a node, and returns its exit code. `text` holds the node's settings as JSON."""
     config = json.loads(text)
     surroundings = Surroundings()
     surroundings.clock.install()

@@ -1,4 +1,4 @@
-"""The operator's steps in a membership change: removing nodes, adding nodes, and waiting until the new ones vote.
+"""Changes the membership as an operator would: removes nodes, adds nodes, and waits until the new ones vote.
 
 Only one fault at a time changes the members. Losing a second disk before the first is replaced could lose the majority.
 """

@@ -43,10 +43,10 @@ class Network:
     Args:
         addresses: the addresses on which the nodes listen.
         seed: the seed of the random delays.
-        folder: an optional folder that the proxy removes if this process dies.
+        folder: the folder of the run, if the proxy is to remove it should this process die.
 
     Attributes:
-        dial: for each node, the addresses at which it reaches the others.
+        dial: for each node, the proxy addresses through which it reaches its peers.
         fronts: the address at which clients reach each node.
         faults: the conditions of every link that has a fault, by (source, target).
 
@@ -88,7 +88,6 @@ class Network:
         self._ask(cut=list(links))
 
     def heal(self) -> None:
-        """Ends all faults of the network."""
         with self._mu:
             links, self.faults = tuple(self.faults), {}
         self._ask(set=as_json((*link, PLAIN) for link in links))

@@ -81,7 +81,7 @@ class Nodes:
         folder: the folder for their directories and log files.
         listen: the address on which each listens.
         network: the links between the nodes, and from clients to them.
-        on_event: called with (node, its report), on a thread for each node.
+        on_event: called with (node, report) for each report that a node prints. Each node has its own thread for this.
         fronts: whether clients reach the nodes through the proxy.
     """
 
@@ -97,7 +97,7 @@ class Nodes:
     ) -> None:
         self.folder, self.network, self.program = folder, network, program
         self.addresses = list(network.fronts if fronts else listen)
-        """The addresses at which clients reach the nodes, and to which the nodes send clients."""
+        """The addresses at which clients reach the nodes. Nodes also use them to redirect clients to the leader."""
         self._listen = list(listen)
         self._on_event = on_event
         self._mu = threading.RLock()
@@ -184,7 +184,10 @@ class Nodes:
         return self.changing.locked() or any(seen.state == "starting" for seen in self.seen)
 
     def retire(self, number: int) -> int | None:
-        """Allows a node to exit, and keeps it from being restarted. Returns its id in the cluster."""
+        """Empties place `number`, and returns the cluster id of the node that was there.
+
+        The node is then expected to exit, and is not restarted.
+        """
         with self._mu:
             if number in self._processes:
                 self._must_end.add(self._processes[number].pid)
@@ -221,7 +224,10 @@ class Nodes:
         self._signal(number, signal.SIGCONT, "up")
 
     def change(self, number: int, **surroundings: Any) -> None:
-        """Changes a node's disk, clock or processor (see `faulty_node.Surroundings`). The settings survive restarts."""
+        """Changes a node's disk, clock or processor; see `faulty_node.Surroundings`.
+
+        All settings but `clock_jump` survive a restart of the node.
+        """
         with self._mu:
             lasting = {name: value for name, value in surroundings.items() if name != "clock_jump"}
             self.seen[number].surroundings = {**self.seen[number].surroundings, **lasting}
@@ -234,7 +240,7 @@ class Nodes:
                     process.stdin.flush()
 
     def trouble(self, number: int, mark: str, *, over: bool = False) -> None:
-        """Marks a node with the name of a fault for the display, or with `over` removes that mark."""
+        """Shows `mark`, the name of a fault, beside a node in the display. With `over`, removes the mark instead."""
         with self._mu:
             others = tuple(other for other in self.seen[number].trouble if other != mark)
             self.seen[number].trouble = others if over else (*others, mark)

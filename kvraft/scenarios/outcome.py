@@ -44,10 +44,10 @@ class Happened:
         targets: the nodes that it hit.
         began, harmed, ended: when it began, when it took full effect, and when it ended. A kill, for instance, takes
             full effect when the process has ended.
-        gap: the longest time without an answer that overlaps the fault.
-        recovery: seconds from the moment when the cluster was due to serve again until it answered an operation called
-            after that moment. Unless `from_end`, it is at least `gap`. None if no answer came before the run ended.
-        from_end: whether the cluster had to answer only after the end of this fault, and of those that overlapped it.
+        gap: the length of the longest period without an answer that overlaps the fault.
+        recovery: how long the cluster took to answer a newly called operation; `judge_recoveries` defines the starting
+            point. Unless `from_end`, it is at least `gap`. None if no answer came before the run ended.
+        from_end: whether `recovery` is measured from the end of this fault and of all faults that overlap it.
         is_late: whether the recovery took longer than allowed.
     """
 
@@ -75,7 +75,10 @@ class Happened:
 
 @dataclass(frozen=True)
 class Promise:
-    """A checked property of the service. `kept` is whether it held (None if undecided), and `detail` explains why."""
+    """The verdict on one property of the service.
+
+    `kept` is True if the property held, False if it was violated, and None if undecided. `detail` explains why.
+    """
 
     name: str
     kept: bool | None
@@ -102,7 +105,7 @@ class Outcome:
         notes: further remarks.
         history: the file of the history; None: it was not kept.
         folder: the folder with data and logs; None: it was not kept.
-        page: a page with the operations on the key for which the history is not linearizable.
+        page: an HTML page that draws the operations on the key whose history is not linearizable.
         was_stopped: whether the run was ended early.
         whole_times: the durations of all of the load's operations that were answered, faults included.
     """
@@ -127,7 +130,6 @@ class Outcome:
 
     @property
     def held(self) -> bool:
-        """Whether every property held."""
         return all(promise.kept for promise in self.promises)
 
     @property
@@ -137,7 +139,7 @@ class Outcome:
 
     @property
     def election(self) -> float:
-        """The longest election timeout in seconds, which is the unit for recoveries."""
+        """The longest election timeout in seconds. The time allowed for a recovery is a multiple of it."""
         return float(self.settings["election"][1])
 
     def figures(self) -> list[tuple[str, str]]:
@@ -253,7 +255,8 @@ def promise_of_recovery(
     """Judges whether the cluster answered again in time after each fault. Call `judge_recoveries` first.
 
     Args:
-        held_up: the proxy's stalls, as (start, duration). A long stall makes a late recovery undecided.
+        held_up: the proxy's stalls, as (start, duration). If every late recovery coincides with a long stall, the
+            machine may be to blame, and the property is undecided.
         limit: seconds that a recovery may take; `timeouts` is the same in election timeouts.
         answered: how many operations were answered in the whole run.
         was_stopped: whether the run was ended early, so that recoveries from the last faults may be missing.
@@ -284,9 +287,9 @@ def promise_of_recovery(
 
 
 def held_up_for(happened: Happened, held_up: Sequence[tuple[float, float]], limit: float) -> float:
-    """Returns how many seconds the proxy was stalled between the beginning of a fault and its recovery deadline.
+    """Returns how many seconds the proxy was stalled between the beginning of a fault and the deadline for recovery.
 
-    If the recovery was late, the period extends to the recovery.
+    If the cluster recovered late, stalls up to the actual recovery count too.
     """
     end = happened.ended + max(limit, happened.recovery or 0.0)
     return sum(max(min(at + seconds, end) - max(at, happened.began), 0.0) for at, seconds in held_up)

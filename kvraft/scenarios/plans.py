@@ -22,15 +22,18 @@ CALM_SECONDS = 3.0
 """Time after the last fault, while the load goes on."""
 
 LEASE_SKEW = 0.02
-"""How much faster or slower clocks run with lease reads. Two clocks then differ by 4 %, and leases allow 5 %."""
+"""How far a clock's rate may differ from real time, as a fraction, when reads use the lease.
+
+Two clocks then differ by up to 4 %, and leases allow 5 %.
+"""
 
 SKEW = 0.2
-"""How much faster or slower clocks run without lease reads."""
+"""How far a clock's rate may differ from real time, as a fraction, when reads do not use the lease."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Draw:
-    """The inputs for drawing a plan. `pace` is the factor by which the pauses between faults are stretched."""
+    """The inputs from which a random plan is made. `pace` multiplies the pauses between faults."""
 
     choice: random.Random
     end: float
@@ -39,7 +42,10 @@ class Draw:
     reads: str
 
     def rhythm(self, pause: tuple[float, float], lasts: tuple[float, float]) -> Iterator[tuple[float, float]]:
-        """Yields (start, duration) of consecutive faults until `end`. `pause` and `lasts` are ranges to draw from."""
+        """Yields (start, duration) of consecutive faults until `end`.
+
+        `pause` and `lasts` are (min, max) seconds: for the pause after a fault, and for the fault itself.
+        """
         at = WARM_SECONDS
         while True:
             seconds = round(self.choice.uniform(*lasts), 2)
@@ -58,10 +64,10 @@ class Scenario:
 
     Attributes:
         shows: what the scenario demonstrates, in one sentence.
-        plan: draws the steps.
+        plan: generates the random steps.
         snapshot_bytes: the size of the log at which nodes take a snapshot.
-        needs_fronts: whether it has faults of the clients' links, which must then go through the proxy.
-        must_install: whether it is only meaningful if a node has installed a snapshot.
+        needs_fronts: whether clients must connect through the proxy, because the scenario disturbs their links.
+        must_install: whether a run is meaningful only if some node has installed a snapshot.
     """
 
     name: str
@@ -78,7 +84,8 @@ def make_plan(
     """Draws the steps of a run, in order.
 
     Args:
-        timeout: the longest election timeout. Above one second it stretches the pauses, since recoveries take longer.
+        timeout: the longest election timeout. If it exceeds one second, the pauses between faults are stretched,
+            because recoveries take longer.
 
     Raises:
         UsageError: `seconds` is too short for a single fault.
@@ -119,7 +126,10 @@ def _rolling_restart(draw: Draw) -> Iterator[Step]:
 
 
 def _rolling_upgrade(draw: Draw) -> Iterator[Step]:
-    """Upgrades each node once, and then replaces nodes. The first replacement migrates the other nodes' data."""
+    """Upgrades each node once, and then replaces nodes one by one.
+
+    The first replacement makes the remaining nodes migrate their data directories to the new format.
+    """
     for number, step in enumerate(_rolling_restart(draw)):
         yield replace(step, fault="upgrade" if number < draw.nodes else "replace")
 
@@ -151,7 +161,7 @@ def _clock_skew(draw: Draw) -> Iterator[Step]:
 
 
 def _mixed(draw: Draw) -> Iterator[Step]:
-    """Draws node faults and link faults independently, so that they overlap in all combinations."""
+    """Plans node faults and link faults independently of each other, so that they overlap in all combinations."""
     for at, seconds in draw.rhythm(pause=(2.0, 4.0), lasts=(1.0, 4.0)):
         fault, target, bounds = draw.choice.choice(_OF_NODES)
         jumps = fault in ("skew", "jump") and draw.reads == "lease"

@@ -8,8 +8,8 @@ a connection bytes keep their order, and none is lost, as TCP guarantees. When a
 back come through, unless the connection was closed meanwhile.
 
 `Proxy` runs on an event loop. `python -m kvraft.scenarios.proxy` runs one as a process, which reads commands as lines
-of JSON from its stdin (`Network` writes them), and exits when stdin closes. If it got no "bye" command before that, its
-parent has died, and it removes the folder of the run.
+of JSON from its stdin (`Network` writes them), and exits when stdin closes. If stdin closes without a "bye" command,
+the parent process has died, and the proxy removes the folder of the run.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from typing import Any
 __all__ = ["PLAIN", "Conditions", "Proxy"]
 
 MOST_HELD = 1 << 20
-"""The proxy stops reading from a socket while it buffers more than this many bytes from it."""
+"""The proxy stops reading from a socket while more than this many of the socket's bytes wait to be forwarded."""
 
 BACKLOG = 64
 """The listen backlog. It is small, so that a stalled proxy does not wake up to thousands of abandoned connections."""
@@ -50,7 +50,7 @@ class Conditions:
         hold: a black hole: bytes are held back, and neither side gets an error.
         refuse: new connections are reset.
         garbage: new connections begin with random bytes.
-        half_open: the far end of each connection is closed, while the near end stays open.
+        half_open: the proxy resets each connection at the accepting node, but the side that opened it is not notified.
     """
 
     delay: float = 0.0
@@ -90,7 +90,10 @@ class Link:
         return self.conditions is PLAIN
 
     def due(self, now: float, free_at: float, size: int) -> float:
-        """Returns the time at which to forward `size` bytes that arrive now, given earlier bytes due at `free_at`."""
+        """Returns the time at which to forward `size` bytes that arrive `now`.
+
+        `free_at` is when the connection's previous bytes are forwarded. The new bytes never overtake them.
+        """
         conditions = self.conditions
         due = now + conditions.delay + conditions.jitter * self.choice.random()
         if conditions.rate:
@@ -181,7 +184,6 @@ class _End(asyncio.Protocol):
             self.flush()  # the other end is closed once it has got the rest
 
     def reset(self) -> None:
-        """Aborts the connection with a TCP reset."""
         if self.transport is not None and not self.transport.is_closing():
             self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET)
             self.transport.abort()
@@ -203,7 +205,7 @@ class Proxy:
         """The proxy's stalls, as (start in time.monotonic() seconds, duration)."""
 
     async def watch_itself(self) -> None:
-        """Records delays of the event loop in `late`, as long as the proxy runs."""
+        """Records each stall of the proxy's own event loop in `late`. Runs as long as the proxy does."""
         loop = asyncio.get_running_loop()
         while True:
             due = loop.time() + LATE_SECONDS / 2
@@ -218,7 +220,10 @@ class Proxy:
         return self._links[name]
 
     async def listen(self, source: str, target: str, address: str, port: int = 0) -> str:
-        """Opens a port through which `source` reaches `target` at `address`, and returns the port's address."""
+        """Opens a port that forwards connections from `source` to `target`, and returns the port's address.
+
+        `address` is where `target` really listens.
+        """
         host, _, target_port = address.rpartition(":")
         forth, back = self.link(source, target), self.link(target, source)
 

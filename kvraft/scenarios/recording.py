@@ -41,11 +41,11 @@ class Acknowledged(NamedTuple):
 
 @dataclass
 class Second:
-    """The operations that ended in one second of the run.
+    """The statistics of one second of the run.
 
     Attributes:
-        done: how many were answered.
-        failed: how many ended without an answer.
+        done: how many operations were answered in this second.
+        failed: how many operations were called in this second and never answered.
         times: the durations of the answered operations, measured from when each was due to start.
     """
 
@@ -177,7 +177,10 @@ class Recording:
         return max(longest, end - before)
 
     def next_answer(self, at: float) -> float | None:
-        """Returns the seconds from `at` to the first answer to an operation called after `at`, or None if none came."""
+        """Returns how many seconds after `at` the cluster first answered a new operation, or None if it never did.
+
+        An operation is new if it was called after `at`.
+        """
         earliest = self._earliest
         least = inf
         for slot in range(int(at / SLOT_SECONDS) + 1, len(earliest)):

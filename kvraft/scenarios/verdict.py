@@ -2,8 +2,8 @@
 
     history.jsonl --by key--> slices of some megabytes --one by one--> tester.porcupine --> linearizable, or the culprit
 
-Keys are independent of each other, so a history is linearizable if the operations on each key are. For keys with
-versions the checker needs no search. So it always decides, and has no time limit.
+Keys are independent of each other, so a history is linearizable if the operations on each key are. Because each key has
+a version, the checker needs no search. So it always decides, and has no time limit.
 """
 
 from __future__ import annotations
@@ -82,10 +82,12 @@ _decode_key = msgspec.json.Decoder(_LineOfKey).decode
 def check(
     history: Path, *, slice_bytes: int = SLICE_BYTES, on_slice: Callable[[int, int], Any] | None = None
 ) -> Checked:
-    """Checks a history file. If the operations on a key are not linearizable, writes them to culprit.jsonl beside it.
+    """Checks whether the history in a file is linearizable.
+
+    If the operations on some key are not, writes them to culprit.jsonl in the same folder.
 
     Args:
-        on_slice: called with the number of slices that have been checked, and the number of all.
+        on_slice: called after each slice with (slices checked, total number of slices).
     """
     began = time.monotonic()
     operations = keys = 0

@@ -68,13 +68,15 @@ class ClientMetrics:
     # -------------------------------------------------------------- called by clients, on their event loop
 
     def begun(self, is_put: bool, at: float, done: Any, version: int = 0) -> None:
-        """Counts an operation that began at time `at`. `done` is its future, and `version` the one a put expects."""
+        """Counts an operation that began at time `at`.
+
+        `done` is the operation's future. For a put, `version` is the expected version.
+        """
         self._requests[is_put].value += 1
         self._in_flight.value += 1
         done.add_done_callback(functools.partial(self._ended, is_put, at, version))
 
     def retried(self, is_put: bool) -> None:
-        """Counts one retry of an operation."""
         self._retries[is_put].value += 1
 
     def failed_over(self, seconds: float) -> None:

@@ -34,7 +34,6 @@ class Member(NamedTuple):
 
 
 def members_in(message: Any) -> list[Member]:
-    """Converts a protobuf `Members` message to a list of `Member`."""
     return [Member(member.id, member.address, member.is_voter) for member in message.members]
 
 
@@ -60,11 +59,13 @@ class Administration:
         return members
 
     async def backup(self, file: Path, timeout: float) -> int:
-        """Writes a backup to `file`, and returns the number of keys."""
         return await self._fetch(functools.partial(writing_backup, file), timeout)
 
     async def _fetch(self, sink: Callable[[], contextlib.AbstractContextManager[Add]], timeout: float) -> int:
-        """Streams all keys from the leader to a sink, and returns their number. Each attempt calls `sink` again."""
+        """Streams all keys from the leader, and returns how many there are.
+
+        Each attempt calls `sink` for a fresh context manager, which yields the function that receives the keys.
+        """
         count = 0
 
         async def fetch(stub: Any, seconds: float) -> Any:
@@ -105,7 +106,7 @@ class Administration:
         return count
 
     async def _holds(self, file: Path, timeout: float) -> bool:
-        """Whether the store is known to hold the keys in `file`, and no others."""
+        """Whether the cluster holds exactly the keys of the backup `file`. False if the cluster cannot be read."""
         sums: list[int] = []
 
         @contextlib.contextmanager

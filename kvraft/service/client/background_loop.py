@@ -30,14 +30,14 @@ LONGEST_SLEEP_SECONDS = 0.5
 
 
 GRACE_SECONDS = 1.0
-"""A thread waits this long past its timeout, so that the loop can report the timeout first, with its reason."""
+"""A thread waits this long past its own timeout, so that the loop's more detailed timeout error arrives first."""
 
 
 class Outcome(Generic[T]):
-    """Passes a result from the event loop to a waiting thread, which Ctrl-C may interrupt at any point.
+    """Passes a result from the event loop to a waiting thread. Ctrl-C may interrupt that thread at any point.
 
-    With a future, an interrupted thread could keep a lock that the loop needs. This class has no such lock. The thread
-    also wakes up periodically, because it would otherwise miss a signal that arrives just before it blocks.
+    A future would not do, because the interrupted thread could be left holding a lock that the loop needs. The thread
+    also wakes up periodically. Otherwise it would miss a signal that arrives just before it blocks.
     """
 
     def __init__(self) -> None:
@@ -95,11 +95,14 @@ class BackgroundLoop:
 
     @property
     def is_calling(self) -> bool:
-        """Whether the caller runs on the loop's thread, as the callback of a future does."""
+        """Whether the current thread is the loop's own thread, as it is in the callback of a future."""
         return threading.get_ident() == self._thread.ident
 
     def check_usable(self, *, will_wait: bool = True) -> None:
-        """Raises UsageError if the loop could never run the caller's work."""
+        """Raises UsageError if the loop cannot serve the caller.
+
+        That is so in a forked child, after the loop has stopped, and if the caller would block the loop's own thread.
+        """
         if self.process != os.getpid():
             raise forked_error(f"this client was created before the fork, in process {self.process}")
         if self._has_ended:
@@ -117,8 +120,8 @@ class BackgroundLoop:
     def run(self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float | None = None) -> T:
         """Runs `work` on the loop, and returns its result. Any thread but the loop's may call this.
 
-        Work that the thread has scheduled with `later` starts first, so closing a client also ends those operations.
-        `timeout` is passed to `Outcome.wait`.
+        Anything that this thread has scheduled with `later` starts before `work`. So closing a client also ends the
+        operations from `put_later` and `get_later`. `timeout` is passed to `Outcome.wait`.
         """
         self.check_usable()
         outcome = Outcome[T]()
@@ -153,7 +156,7 @@ _locks: dict[int, threading.Lock] = {}
 
 
 def background_loop() -> BackgroundLoop:
-    """Returns this process's loop, which the first call starts. Raises UsageError as `check_not_forked` does."""
+    """Returns this process's loop, and starts it on first use. Raises UsageError as `check_not_forked` does."""
     check_not_forked()
     process = os.getpid()
     with _locks.setdefault(process, threading.Lock()):

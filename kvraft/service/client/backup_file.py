@@ -35,8 +35,8 @@ def writing_backup(path: Path) -> Iterator[Add]:
     """Yields a function that adds keys to a new backup. If the block succeeds, the backup durably replaces `path`.
 
     Raises:
-        UsageError: `path` exists but is not a backup, it holds a write that the new backup lacks, or its folder is
-            missing.
+        UsageError: `path` exists but is not a backup; the backup at `path` holds a write that the new one lacks; or the
+            folder is missing.
         OSError: the file could not be written.
     """
     if not path.parent.is_dir():

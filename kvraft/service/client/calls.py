@@ -29,7 +29,10 @@ class NoRoom(Refused, Unavailable):
 
 
 class Watched(NamedTuple):
-    """A value of a watched key. `is_change` is true for a new write, and false for a value that the key already had."""
+    """A value of a watched key.
+
+    `is_change` is true if the value was just written, and false if the watch is reporting the key's existing value.
+    """
 
     key: str
     value: str
@@ -81,7 +84,10 @@ class Call:
         self.size = _bytes_in(key) + (0 if value is None else _bytes_in(value)) + MESSAGE_OVERHEAD
 
     def refuse(self, detail: str, kind: type[Refused] = Refused) -> None:
-        """Fails the call with `kind`, or with `Unavailable` if it is a put whose earlier attempt may have succeeded."""
+        """Fails the call with an error of class `kind`.
+
+        A put fails with `Unavailable` instead if an earlier attempt may have succeeded.
+        """
         is_not_done = self.value is None or not self.attempts
         self.done.set_exception(kind(detail) if is_not_done else Unavailable(f"refused when sent again: {detail}"))
 

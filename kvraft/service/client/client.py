@@ -120,7 +120,7 @@ class Client:
         self.close()
 
     def _clean_up(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Runs the cleanup `work` on the loop, unless a fork or the end of the loop has left nothing to close."""
+        """Runs the cleanup `work` on the loop. Does nothing in a forked child, or if the loop has stopped."""
         if self._loop.is_running and self._loop.is_calling:
             self._loop.later(work())
         elif self._loop.is_running:

@@ -54,7 +54,6 @@ class Connections:
         return "; ".join(filter(None, (detail, advice, proxy_advice(self.address_of(node)))))
 
     def take(self, node: str) -> grpc.aio.Channel:
-        """Returns an idle connection to `node`, or opens a new one."""
         return self._idle.pop(node, None) or self.open(node)
 
     async def give_back(self, node: str, channel: grpc.aio.Channel, *, is_sound: bool) -> None:
@@ -65,7 +64,6 @@ class Connections:
             await channel.close()
 
     async def close(self) -> None:
-        """Closes the idle connections."""
         while self._idle:
             await self._idle.popitem()[1].close()
         record_close(self)
@@ -94,7 +92,7 @@ def is_over_limit(error: BaseException) -> bool:
 
 
 def is_final(error: grpc.aio.AioRpcError) -> bool:
-    """Whether the call would fail again, at this node and at every other."""
+    """Whether a retry is pointless, because every node would fail the call with the same `error`."""
     return error.code() in (
         grpc.StatusCode.UNAUTHENTICATED,
         grpc.StatusCode.PERMISSION_DENIED,
@@ -104,7 +102,6 @@ def is_final(error: grpc.aio.AioRpcError) -> bool:
 
 
 def raise_if_final(error: grpc.aio.AioRpcError) -> None:
-    """Raises Refused if a retry of the failed call cannot succeed at any node."""
     if error.code() is grpc.StatusCode.UNIMPLEMENTED:
         raise Refused("this is not a kvraft node, or its version is too old for this call; upgrade all nodes") from None
     if is_final(error):

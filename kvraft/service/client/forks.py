@@ -1,4 +1,4 @@
-"""Refuses clients in a process that was forked while gRPC was running.
+"""Prevents the use of clients in a process that was forked while gRPC was running.
 
 gRPC's threads do not survive a fork, and a call in such a child hangs or crashes the process. gRPC runs from the first
 connection until all clients are closed and their event loops have ended. The loop of `Client` never ends.
@@ -17,7 +17,7 @@ __all__ = ["check_not_forked", "forked_error", "record_close", "record_use"]
 
 @dataclass
 class _Use:
-    """The process that opened connections on an event loop, and the ids of that loop's open clients."""
+    """The use of gRPC on one event loop: the id of the process, and the ids of the clients that are still open."""
 
     process: int
     clients: set[int] = field(default_factory=set)

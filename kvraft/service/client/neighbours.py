@@ -20,16 +20,22 @@ __all__ = ["Neighbours", "neighbours"]
 TICK_SECONDS = 0.05
 
 STANDSTILL_SECONDS = 0.2
-"""If this process stalls for this long, a node's silence is not held against it: its answers may be unread."""
+"""A pause of this process counts as a stall from this length on.
+
+After a stall, timeouts for silent nodes start again, because their answers may just not have been read yet.
+"""
 
 MOST_CONNECTING = 16
 """The maximum number of clients that may be connecting to one address at once."""
 
 DOWN_SECONDS = 0.2
-"""How long an unreachable address is skipped, if more than `MOST_CONNECTING` clients share the event loop."""
+"""How long clients skip an address after a failed connection.
+
+This applies only if more than `MOST_CONNECTING` clients share the event loop.
+"""
 
 SECONDS_A_CLIENT = 0.002
-"""About the time that a slow machine needs for one attempt of one client."""
+"""The approximate CPU time that one attempt of one client takes on a slow machine."""
 
 Callback = Callable[[float, float], None]
 """A timer callback. It gets the current time, and the time at which this process's last stall ended."""
@@ -38,7 +44,7 @@ _of_loop: dict[asyncio.AbstractEventLoop, Neighbours] = {}
 
 
 def neighbours() -> Neighbours:
-    """Returns the `Neighbours` of the running event loop, which the first call creates."""
+    """Returns the `Neighbours` of the running event loop, and creates it on first use."""
     for other in list(_of_loop):
         if other.is_closed():
             _of_loop.pop(other, None)
@@ -58,7 +64,7 @@ class Neighbours:
 
     @property
     def queueing_seconds(self) -> float:
-        """How long an answer may wait behind those of the other clients."""
+        """How long an answer may wait on the event loop while the answers of other clients are handled."""
         return len(self._callbacks) * SECONDS_A_CLIENT
 
     @property

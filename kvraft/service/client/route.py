@@ -1,4 +1,4 @@
-"""Which node a client asks, how long it waits for the answer, and how long it pauses while no node leads."""
+"""Decides which node a client asks, how long it waits for an answer, and how long it pauses while no node leads."""
 
 from __future__ import annotations
 
@@ -42,7 +42,10 @@ class Route:
         return self.patience > ATTEMPT_SECONDS
 
     def learn(self, members: Any) -> None:
-        """Updates `nodes` from a `Members` message, if it is the newest yet. Keeps addresses unknown to the cluster."""
+        """Replaces the list of nodes with the members in a `Members` message, unless a newer message was seen.
+
+        An address that never belonged to a member, such as an alias given by the user, stays in the list.
+        """
         if members.index > self._learnt_at:
             self._learnt_at = members.index
             others = [node for node in self.nodes if node not in members.addresses]
@@ -62,11 +65,9 @@ class Route:
         self.patience = ATTEMPT_SECONDS
 
     def be_impatient(self) -> None:
-        """Resets the timeout to its initial value."""
         self.patience = ATTEMPT_SECONDS
 
     def be_more_patient(self) -> None:
-        """Doubles the timeout, up to its limit."""
         self.patience = min(2 * self.patience, MOST_PATIENCE_SECONDS)
 
     async def pause(self, longest: float = PAUSE_SECONDS[1]) -> None:

@@ -30,7 +30,8 @@ class Stream:
 
     Args:
         on_results: called with (this stream, a `ResultBatch`) when answers come.
-        on_lost: called with (this stream, the reason) when the stream has ended. `abandon` returns its pending calls.
+        on_lost: called with (this stream, the reason) when the stream has ended. The callback can get the unanswered
+            calls from `abandon`.
 
     Attributes:
         calls: the calls that were sent and not yet answered, by operation id.
@@ -67,7 +68,6 @@ class Stream:
         self._reader = asyncio.get_running_loop().create_task(self._read())
 
     async def send(self, calls: list[Call]) -> None:
-        """Sends `calls` in one message."""
         batch = pb.OperationBatch()
         add = batch.operations.add  # in place: a message that is given to a constructor is copied
         gets: dict[int, tuple[list[int], list[str]]] = {}
@@ -95,7 +95,7 @@ class Stream:
             self._on_lost(self, "it does not read requests")
 
     def abandon(self, *, is_sound: bool) -> list[Call]:
-        """Stops taking operations, and returns the unanswered ones. `is_sound` allows reuse of the connection."""
+        """Stops taking operations, and returns the unanswered ones. With `is_sound`, the connection may be reused."""
         self.is_over, self._is_sound = True, is_sound
         calls, self.calls = list(self.calls.values()), {}
         return [call for call in calls if not call.done.done()]

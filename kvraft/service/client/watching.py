@@ -38,7 +38,7 @@ class _Client(Protocol):
 async def watch(
     request: Any, client: _Client, route: Route, timeout: float | None
 ) -> AsyncGenerator[list[Watched], None]:
-    """Yields a list of the new values in each message from a node. See `AsyncClient.watch`."""
+    """Yields one list for each message from a node, with the values not yielded before. See `AsyncClient.watch`."""
     seen = _Seen()
     node, failures, lost_at = route.target, 0, time.monotonic()
     # Why each node has failed since the watch was last served.
@@ -93,7 +93,7 @@ class _Seen:
     """Remembers the latest version of each key that a watch has yielded.
 
     Attributes:
-        missing: the keys for which the current node has not yet sent that version or a later one.
+        missing: the keys for which the watched node has not yet sent a version as new as the yielded one.
     """
 
     def __init__(self) -> None:
@@ -120,9 +120,10 @@ class _Seen:
         return news
 
     async def explain_missing(self, client: _Client) -> str:
-        """Asks the leader for a missing key, and returns the reason why the watched node did not send it.
+        """Finds out why the watched node has not sent one of the `missing` keys, and returns the reason.
 
-        If the leader's version is too old as well, the store was replaced, and the missing keys are forgotten.
+        It reads the key from the leader. If the leader's version is also older than the yielded one, the store was
+        replaced by an older store, and the watch forgets the missing keys. Otherwise the watched node is just lagging.
 
         Raises:
             Unavailable: no leader answers.

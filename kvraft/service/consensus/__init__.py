@@ -3,7 +3,7 @@
 event_raft.py     EventRaft: saves Raft's state, and sends its requests to the peers
 progress.py       the requests in flight to one peer, and how many more may be sent
 elections.py      the election timer, and the record of who leads
-read_rounds.py    reads that a round of messages or the lease confirms
+read_rounds.py    confirms leadership for reads, by a round of messages or by the lease
 catch_up.py       lets the successor catch up before a transfer of leadership
 timing.py         how long nodes wait for each other
 transport.py      Sender: the interface through which Raft sends requests

@@ -19,7 +19,10 @@ CATCH_UP_SECONDS = 5.0
 
 @dataclass
 class CatchUp:
-    """One round, in which `target` (any voter, if None) must reach index `goal` before `deadline`."""
+    """One round of catching up: the peer `target` must have the log up to index `goal` before `deadline`.
+
+    If `target` is None, any voter will do.
+    """
 
     target: int | None
     goal: int
@@ -27,7 +30,7 @@ class CatchUp:
     committed_at: float | None = None
 
     def committed(self, index: int, now: float) -> None:
-        """Records the time at which the leader's commit `index` first reaches the goal."""
+        """Takes the leader's commit index. The first time that it reaches `goal`, records `now` as `committed_at`."""
         if self.committed_at is None and index >= self.goal:
             self.committed_at = now
 
@@ -35,5 +38,8 @@ class CatchUp:
         return self.target in (None, peer) and match_index >= self.goal
 
     def lag(self, now: float) -> float:
-        """Returns the seconds since the goal was committed: the lag of a peer that reaches it only `now`."""
+        """Returns the seconds since `goal` was committed, or 0.0 if it is not committed yet.
+
+        A peer that reaches `goal` at the time `now` is this far behind the majority.
+        """
         return 0.0 if self.committed_at is None else now - self.committed_at

@@ -50,9 +50,10 @@ class ElectionTimer:
 
 
 class VoteDelay:
-    """Extra time for a candidate to wait for votes when disks are slow, since each voter saves its vote first.
+    """Gives a candidate extra time to collect votes when disks are slow, since a voter saves its vote before replying.
 
-    The estimate is the faster of this server's last two saves of a term or vote, so a single stall has no effect.
+    The disk's speed is estimated from the faster of this server's last two saves of a term or vote, so a single stall
+    has no effect.
     """
 
     def __init__(self, least: float, most: float) -> None:
@@ -63,7 +64,10 @@ class VoteDelay:
         self._usual, self._latest = min(self._latest, seconds, self._most), seconds
 
     def draw(self) -> float:
-        """Returns a random delay, so that candidates start over a save apart and do not split the vote again (§5.2)."""
+        """Returns a random extra delay of 2 to 6 times the duration of a save, or 0.0 if saves are fast.
+
+        Candidates then tend to retry more than one save apart, and do not split the vote again (§5.2).
+        """
         return self._usual * random.uniform(2, 6) if self._usual > self._least else 0.0
 
 

@@ -1,6 +1,7 @@
-"""Log entries that hold a membership or a part of a backup. They need format 2 of the data directory.
+"""Administrative log entries, which hold a membership or a part of a backup.
 
-A command with operations is a MessagePack array. The others begin with a byte that MessagePack never uses.
+They require format 2 of the data directory. A command with client operations is a MessagePack array. An administrative
+command begins with a byte that MessagePack never uses.
 """
 
 from __future__ import annotations

@@ -18,7 +18,8 @@ Three things differ from `Raft`. All follow the thesis:
   is durable (§10.2.1).
 * While appends are in flight, next_index is ahead of what is known to match. A refusal, a lost stream or silence sets
   it back (§10.2.2, pipelining).
-* A heartbeat asks about the last entry known to match, so that the follower can answer without waiting for its disk.
+* A heartbeat's prev_log_index is the last entry known to match, so the follower can answer without waiting for its
+  disk.
 
 All methods are called on the loop's thread. `mu` is held as in the lab, so that other threads may read under it.
 """
@@ -61,7 +62,10 @@ MOST_APPEND_BYTES = 1 << 17
 """The most bytes of entries in one append, unless one entry is larger. It keeps replies frequent on a slow link."""
 
 SICK = -2
-"""The conflict_index in a successful reply that reports a sick disk. Older nodes read that field only in a refusal."""
+"""A follower whose disk is sick (see node/health.py) puts this value into conflict_index of a successful reply.
+
+That is safe with nodes of older releases, which read the field only in a refusal.
+"""
 
 
 class Service(Protocol):
@@ -77,7 +81,7 @@ class Service(Protocol):
         """A new membership has taken effect. It is not necessarily committed yet."""
 
     def needs_format_2(self) -> None:
-        """The next save cannot be read by a program that knows only format 1 of the data directory."""
+        """The next save needs format 2 of the data directory. Programs that know only format 1 cannot read it."""
 
     def fail(self, error: BaseException) -> None:
         """A rule of Raft is broken: the node must not go on."""
@@ -244,7 +248,10 @@ class EventRaft(ProductionRaft):
         save.then(partial(self._on_durable, log.last_index, log.cuts))
 
     def _on_hard_state_durable(self, save: Save) -> None:
-        """Restarts the election timer once a vote is durable, because votes and vote requests are sent only then."""
+        """Restarts the election timer once a vote is durable.
+
+        A vote or a request for votes is sent only after that save, so the wait for the election begins here.
+        """
         with self.mu:
             if save is self.hard_state_save:
                 self._vote_delay.saved(time.monotonic() - save.handed_at)
@@ -350,7 +357,11 @@ class EventRaft(ProductionRaft):
             self.catch_up = CatchUp(target, self.log.last_index, deadline)
 
     def _check_catch_up_locked(self, catch_up: CatchUp, peer: int, now: float) -> None:
-        """Advances the catch-up after a reply from `peer`. If it is the successor and keeps up, hands over to it."""
+        """Advances the catch-up after a reply from `peer`.
+
+        If `peer` is the successor and has reached the goal promptly, hands over to it. If it was slow, begins another
+        round.
+        """
         catch_up.committed(self.commit_index, now)
         if now > catch_up.deadline:
             self.catch_up = None
@@ -364,7 +375,10 @@ class EventRaft(ProductionRaft):
     # -------------------------------------------------------------- interface to the service
 
     def propose(self, command: bytes | None) -> tuple[int, int] | None:
-        """Appends `command` and returns its (index, term). Returns None if not the leader, or while handing over."""
+        """Appends `command`, and returns its (index, term).
+
+        Returns None if this server does not lead, or is handing leadership over.
+        """
         with self.mu:
             if self.role is not Role.LEADER or self.killed or self.transfer_target is not None:
                 return None
@@ -395,7 +409,7 @@ class EventRaft(ProductionRaft):
         return super().lease_read() if may_trust else None
 
     def replace_snapshot(self, index: int, file: SnapshotFile) -> None:
-        """Like `snapshot`, but `file` also replaces an existing snapshot with the same index."""
+        """Like `snapshot`, but also takes effect if the current snapshot has the same `index`: `file` replaces it."""
         self.snapshot(index, file)  # type: ignore[arg-type]
         with self.mu:
             if index == self.log.last_included_index and self.snapshot_data is not file:
@@ -423,7 +437,7 @@ class EventRaft(ProductionRaft):
     # -------------------------------------------------------------- requests of other servers
 
     def on_request(self, peer: int, payload: bytes, reply_to: Callable[[bytes], object]) -> None:
-        """Handles an encoded request from `peer`. Calls `reply_to` with the reply, once what it promises is durable.
+        """Handles an encoded request from `peer`. Calls `reply_to` with the reply, once the state behind it is durable.
 
         Raises:
             CodecError, KeyError: the payload is not a Raft request.
@@ -442,7 +456,7 @@ class EventRaft(ProductionRaft):
             self.service.fail(error)
 
     def receive(self, args: Any, reply_to: Callable[[bytes], object]) -> None:
-        """Passes a decoded request to its RPC handler. Calls `reply_to` once what the reply promises is durable.
+        """Passes a decoded request to its RPC handler. Calls `reply_to` once the state behind the reply is durable.
 
         Raises:
             KeyError: `args` is not a Raft request.
@@ -518,7 +532,10 @@ class EventRaft(ProductionRaft):
         return self._append_request_locked(known if known >= self.log.last_included_index else 0, [])
 
     def _fits_window(self, progress: Progress, first: int) -> bool:
-        """Whether an append from index `first` fits the peer's share of `window_bytes`. A lone append always fits."""
+        """Whether an append that starts at index `first` fits into this peer's share of `window_bytes`.
+
+        It always fits if no entries are in flight to the peer.
+        """
         if not progress.flights or first <= self.log.last_included_index or not (taken := progress.bytes_in_flight):
             return True
         size = size_of(self.log.entries_up_to(first, MAX_BATCH, MOST_APPEND_BYTES))
@@ -549,7 +566,6 @@ class EventRaft(ProductionRaft):
         self.transport.send(peer, sequence, payload)
 
     def on_reply(self, peer: int, sequence: int, payload: bytes) -> None:
-        """Handles the reply of `peer` to the request with the number `sequence`."""
         self.listeners.tell("reply_received", peer, len(payload))
         progress, now = self.progress_of[peer], time.monotonic()
         flight = progress.answered(sequence, now)
@@ -582,10 +598,10 @@ class EventRaft(ProductionRaft):
                 self._send_now_locked(peer)  # its log may be complete now, and writes wait
 
     def _has_lost_its_log_locked(self, peer: int, request: AppendEntriesArgs) -> bool:
-        """Whether `peer` refuses entries that it acknowledged in this term, because its disk was emptied or rolled
-        back.
+        """Whether a refusal from `peer` shows that it has lost entries that it acknowledged in this term.
 
-        No message can repair that, and immediate retries would go on for ever.
+        That happens if its disk was emptied or rolled back. No message can repair it, and immediate retries would go on
+        for ever. A learner is exempt: its replication starts again from the beginning.
         """
         if self.role is not Role.LEADER or request.prev_log_index > self.match_index[peer]:
             return False
@@ -615,7 +631,6 @@ class EventRaft(ProductionRaft):
             self.next_index[peer] = min(self.next_index[peer], self.match_index[peer] + 1)
 
     def on_connected(self, peer: int) -> None:
-        """Handles a new stream to `peer`, by sending it what is due."""
         self.listeners.tell("peer_connected", peer, True)
         with self.mu:
             self._send_now_locked(peer)

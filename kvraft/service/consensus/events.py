@@ -23,7 +23,7 @@ class SaveTimes(NamedTuple):
     Attributes:
         handed: when each save was handed to the writer thread.
         taken: when that thread began to write them.
-        acknowledged: when the callbacks that waited for them had been called.
+        acknowledged: when the callbacks of these saves had been called.
     """
 
     handed: Sequence[float]
@@ -62,7 +62,7 @@ class Listener:
         """This leader has appended entry `index` to its log. `operations` is the number of operations in it."""
 
     def saved(self, saves: int, size: int, seconds: float) -> None:
-        """One fsync has made `saves` saves durable, `size` bytes in all."""
+        """One fsync has made a group of saves durable. `saves` is their number, and `size` their total bytes."""
 
     def save_timed(self, times: SaveTimes) -> None:
         """Follows each `saved` event, with the detailed timing of the same saves."""
@@ -80,7 +80,10 @@ class Listener:
         """
 
     def request_received(self, peer: int, request: Any, size: int) -> None:
-        """A request of Raft has come from `peer`, with `size` bytes. For a snapshot that is 0; see `snapshot_ended`."""
+        """A request of Raft has come from `peer`. It has `size` bytes.
+
+        For a snapshot, `size` is 0; `snapshot_ended` reports the real size.
+        """
 
     def request_handled(self, peer: int, request: Any, size: int, seconds: float) -> None:
         """The reply to a request from `peer` is ready to send. It has `size` bytes, and took `seconds` to produce."""
@@ -92,10 +95,16 @@ class Listener:
         """`count` operations of `kind` "get" or "put" were answered with `err`. Each spent `seconds` in this node."""
 
     def reads_confirmed(self, mode: str, gets: int, seconds: float) -> None:
-        """Leadership was confirmed for a number of `gets`, by a majority (`mode` "index") or the lease ("lease")."""
+        """Leadership was confirmed for a group of gets. `gets` is their number.
+
+        `mode` is "index" if a majority confirmed it, and "lease" if the lease did.
+        """
 
     def snapshot_began(self, kind: str, peer: int | None) -> None:
-        """The node begins to take a snapshot ("take"), to send one to `peer`, or to receive one from it ("install")."""
+        """The node begins work on a snapshot.
+
+        `kind` is "take" (of its own store), "send" (to `peer`) or "install" (from `peer`).
+        """
 
     def snapshot_ended(self, kind: str, peer: int | None, size: int, seconds: float) -> None:
         """The work that `snapshot_began` announced has ended, successfully or not. `size` is 0 if it is not known."""
@@ -120,7 +129,7 @@ class Listener:
 
 
 class Listeners:
-    """The listeners of one node. An event skips the listeners that do not override its method, at no cost."""
+    """The listeners of one node. An event costs nothing for a listener that does not override that event's method."""
 
     def __init__(self, listeners: Iterable[Listener] = ()) -> None:
         self._listeners = list(listeners)
@@ -142,7 +151,10 @@ class Listeners:
         return len(self._listeners)
 
     def hear(self, event: str) -> list[Callable[..., None]]:
-        """Returns the listeners' methods for `event`. If there are none, the caller need not compute the arguments."""
+        """Returns the listeners' methods for `event`.
+
+        If the list is empty, the caller can skip computing the event's arguments.
+        """
         methods = self._methods.get(event)
         if methods is None:
             methods = self._methods[event] = self._find_methods(event)

@@ -5,8 +5,8 @@
     save(change) ─┘
 
 The directory holds a `labrpc.storage.durable_log`. The lab's `DiskPersister` writes the whole raft state with each
-save; here a save writes only its changes. When the log has grown past its limit, a save with a snapshot replaces it
-with a new log that holds the snapshot's index and term, and the entries after it.
+save; here a save writes only its changes. Once the log file has grown past its limit, the next save with a snapshot
+begins a new file. That file holds the snapshot's index and term, and the entries after the snapshot.
 """
 
 # Annotations are evaluated here: msgspec would look up their names in sys.modules, which is not a simulated host's.
@@ -39,14 +39,14 @@ FORMAT_TEXT = b"kvraft node, format 1\n"
 _PIECE = 1 << 20
 _ENTRIES_A_RECORD = 20_000
 _MOST_UNSYNCED = 32 << 20
-"""A snapshot is synced after this many bytes, so that one long fsync does not look like a hung disk."""
+"""While a snapshot is written, it is synced after every so many bytes. One long fsync would look like a hung disk."""
 
 
 class Change(NamedTuple):
     """The changes that one save makes durable: the hard state, and how the log differs from the last save.
 
-    The old entries after `last_included_index` and before `first_index` stay. `entries` follow them.
-    `membership` is set only with a new snapshot, and only if it differs from the one that the cluster began with.
+    The saved entries between `last_included_index` and `first_index`, both exclusive, stay. `entries` follow them.
+    `membership` is set only with a new snapshot, and only if it differs from the cluster's initial membership.
     """
 
     term: int
@@ -59,7 +59,10 @@ class Change(NamedTuple):
 
 
 class SnapshotFile(NamedTuple):
-    """A complete, durable snapshot file. It is in force, as the node's current snapshot, once a save refers to it."""
+    """A complete, durable snapshot file.
+
+    Once a save refers to the file, it is "in force": it is the node's current snapshot.
+    """
 
     path: str
     ref: wal.SnapshotRef
@@ -175,7 +178,7 @@ class LogStore(Contents):
         on_commit: called on the writer thread after each fsync with (saves, bytes, seconds, times). `times` lacks the
             time of the acknowledgement.
         files: replaces the directory, for tests.
-        least_records: how many records the log is known to have had.
+        least_records: the log is known to have had this many records. A shorter log has lost data.
         calls: tracks the store's file system calls while they are under way.
 
     While the directory or the log is moved or deleted, saves wait; see `WatchedFiles`.
@@ -262,13 +265,17 @@ class LogStore(Contents):
         return save
 
     def write_first(self, name: str, write: Callable[[], object]) -> None:
-        """Has the writer thread call `write` for the file `name`, before any later save. An error fails the store."""
+        """Schedules `write` on the writer thread, ahead of any later save. If `write` raises, the store fails.
+
+        `name` is the file that `write` writes, for messages.
+        """
         self._add_chore(lambda: self._files.in_folder(f"writing {name}", write))
 
     def probe(self, on_missing: Callable[[SnapshotFile, Exception], object]) -> None:
-        """Has the writer check the directory, and write to the disk unless there was a save since the last probe.
+        """Schedules a check on the writer thread that the disk and the directory still work.
 
-        `on_missing` is called on the store's thread if the snapshot in force is gone.
+        If nothing was saved since the last probe, the check writes and syncs the log. If the current snapshot's file is
+        gone, `on_missing` is called on the store's thread.
         """
         if not self._is_probing:
             is_idle, self._probed_saves = self._probed_saves == self._saves, self._saves
@@ -400,7 +407,10 @@ class LogStore(Contents):
         return self._log.append(payload)
 
     def _settle(self, has_old_snapshots: bool) -> None:
-        """Does the work that no save waits for: writes the last record's confirmation, and removes older snapshots."""
+        """Cleans up after an fsync: writes the confirmation of the last record, and removes older snapshots.
+
+        No save waits for this.
+        """
         self._log.confirm()
         if has_old_snapshots:
             self._log.remove_other_snapshots(below=self._log.snapshot.number)  # a higher one may be being written

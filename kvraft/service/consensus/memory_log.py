@@ -62,7 +62,7 @@ class RecordedLog(Log):
         self._unsaved_from = max(self._unsaved_from, self.first_index)
 
     def entries_up_to(self, first: int, limit: int, most_bytes: int) -> list[LogEntry]:
-        """See `entries`. Returns only as many as fit into `most_bytes`, but at least one."""
+        """Like `entries`, but returns only as many entries as fit into `most_bytes`. The first one always fits."""
         found = self.entries(first, limit)
         total = 0
         for count, entry in enumerate(found):

@@ -3,8 +3,8 @@
     PROBE --an append with entries succeeds--> REPLICATE --a refusal, a lost stream, a new term--> PROBE
     either --the next entry is in the snapshot--> SNAPSHOT --it has arrived, or is lost--> PROBE
 
-The states are those of etcd's tracker/progress.go. Deviation: next_index, match_index and the timestamps that the code
-in `raft/` reads stay in that code's lists.
+The states are those of etcd's tracker/progress.go. Deviation: next_index, match_index and some timestamps are not kept
+here. They stay in the per-peer lists of `raft/`, because the code there reads them.
 """
 
 from __future__ import annotations
@@ -23,7 +23,6 @@ WINDOW = 16
 
 
 def size_of(entries: Iterable[LogEntry]) -> int:
-    """Returns the total size of the commands in `entries`, in bytes."""
     return sum([len(entry.command or b"") for entry in entries])
 
 
@@ -54,7 +53,7 @@ class Progress:
         self.begin_term(now)
 
     def begin_term(self, now: float) -> None:
-        """Resets the state that a newly elected leader cannot rely on."""
+        """Forgets what is known about the peer, because this server has just been elected."""
         self.state = State.PROBE
         # The requests in flight, by sequence number.
         self.flights: dict[int, Flight] = {}
@@ -103,12 +102,15 @@ class Progress:
             self.state = State.REPLICATE
 
     def doubted(self) -> None:
-        """Goes back to probing, after a refusal or lost appends. A snapshot goes on, since it has its own stream."""
+        """Goes back to probing, after a refusal or lost appends.
+
+        The state SNAPSHOT is kept, since a snapshot travels on a stream of its own.
+        """
         if self.state is State.REPLICATE:
             self.state = State.PROBE
 
     def gives_up(self, now: float) -> bool:
-        """Returns whether the peer's replies have timed out. If so, restarts the timeout at twice its length."""
+        """Returns whether the peer has owed a reply for too long. If so, doubles the timeout and restarts it."""
         if not self.flights or now - self.answered_at <= self._timeout:
             return False
         self.answered_at, self._timeout = now, min(2 * self._timeout, LONGEST_SILENCE)

@@ -1,4 +1,4 @@
-"""Reads that bypass the log (thesis §6.4). One round of messages confirms the leadership for many reads.
+"""Serves reads without a log entry (thesis §6.4). One round of messages confirms the leadership for many reads.
 
     read, read, read --> one message to a majority --> its answers --> all three get the index that was committed
 
@@ -21,16 +21,22 @@ from raft.rules import majority
 __all__ = ["Callback", "ReadRounds"]
 
 SHORTEST_SLEEP = 0.005
-"""A shorter suspension, in seconds, is ignored: the two clocks that measure it can differ this much without one."""
+"""A suspension of the machine is ignored if it is shorter than this many seconds.
+
+It is measured as the difference between two clocks, and these can differ this much without any suspension.
+"""
 
 ROUND_PATIENCE = 0.01
-"""A round first asks only enough servers for a majority. After this many seconds, it also asks the others."""
+"""A round first asks only enough servers for a majority. After this many seconds, it asks the remaining ones too."""
 
 Callback = Callable[[int | None], object]
 
 
 class Round(NamedTuple):
-    """Reads that wait for a majority to answer a message sent after `asked_at`, in the leader's `term`."""
+    """A group of waiting reads.
+
+    They are confirmed once a majority has answered messages that this leader sent after `asked_at`, in `term`.
+    """
 
     asked_at: float
     term: int
@@ -40,7 +46,10 @@ class Round(NamedTuple):
 
 
 class ReadRounds:
-    """Runs the read rounds of `raft`. It reads Raft's fields, but acts only through the callbacks that it is given."""
+    """Confirms the leadership of `raft` for waiting reads, one round of messages at a time.
+
+    It inspects the fields of `raft`, but changes them only through the callbacks that it is given.
+    """
 
     def __init__(
         self,
@@ -60,14 +69,17 @@ class ReadRounds:
         self._slept, self._awake_since = _seconds_asleep(), 0.0
 
     def may_trust_lease_locked(self) -> bool:
-        """Whether a majority has answered since the machine was last suspended, which stops only this node's clock."""
+        """Whether a majority has answered since this machine was last suspended.
+
+        A suspension stops this node's clock but not those of its peers, so an older lease may have expired unnoticed.
+        """
         asleep = _seconds_asleep()
         if asleep > self._slept + SHORTEST_SLEEP:
             self._slept, self._awake_since = asleep, time.monotonic()
         return self._quorum_heard_at() >= self._awake_since
 
     def begin_locked(self) -> None:
-        """Begins a round for the reads that wait, unless one is under way."""
+        """Begins a round for the waiting reads, unless a round is already under way."""
         raft = self._raft
         if self.round is not None or not self.waiting:
             return

@@ -33,7 +33,7 @@ class Timing:
 
     @property
     def text(self) -> str:
-        """The election timeout as text, which nodes send each other to check that their settings agree."""
+        """The election timeout as text, such as "0.3-0.6". Nodes exchange it to check that their settings agree."""
         return f"{self.election[0]:g}-{self.election[1]:g}"
 
     def __post_init__(self) -> None:

@@ -1,7 +1,8 @@
-"""Watches the log's directory: tracks the file system calls under way, and detects that it was moved or deleted.
+"""Tracks the log's pending file system calls, and detects that the log or its directory was moved or deleted.
 
-An open file accepts writes and fsyncs after it has been deleted, but a restart would not find them. So a thread waits
-here while the path does not lead to the directory or log that was opened, and goes on if the original is put back.
+An open file accepts writes and fsyncs after it has been deleted, but a restart would not find the data. So a thread
+waits here while the directory or the log is missing from its path, or has been replaced. The thread goes on if the
+original is put back.
 """
 
 from __future__ import annotations
@@ -28,7 +29,10 @@ _LOG = "log"
 
 @dataclass(eq=False, slots=True)
 class Call:
-    """A file system call under way, described by `text`. With `is_loss`, it is a wait for a lost file to come back."""
+    """A pending file system call, described by `text`.
+
+    If `is_loss` is true, the thread is instead waiting for a moved or deleted file to come back.
+    """
 
     text: str
     is_loss: bool = False
@@ -76,11 +80,19 @@ class WatchedFiles:
         self._opened = {self._folder: self._stat(self._folder)} if isinstance(files, RealFiles) else {}
 
     def wait_for_log(self, size: int) -> None:
-        """Waits until the open log is at its path, with at least `size` bytes. Raises: OSError: after `give_up`."""
+        """Blocks while the open log file is missing from its path, or is shorter than `size` bytes.
+
+        Raises:
+            OSError: the file is lost, and `give_up` has been called.
+        """
         self._wait_for(self._log, size)
 
     def in_folder(self, text: str, function: Callable[..., T], *arguments: Any) -> T:
-        """Calls `function`, which uses paths, once the directory is in its place. Raises: OSError."""
+        """Waits until the directory is at its path, and then calls `function`, which may access files there by name.
+
+        Raises:
+            OSError: `function` failed, or the directory is lost and `give_up` has been called.
+        """
         while True:
             self._wait_for(self._folder)
             try:

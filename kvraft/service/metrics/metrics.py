@@ -56,7 +56,7 @@ OUTCOMES: dict[tuple[str, str], tuple[str, str]] = {
 """The labels `status` and `reason` of an operation, by its method and its answer."""
 
 BATCHES = ("propose", "append", "persist", "apply")
-"""The values of the label `type` of `raft_batch_size`, whose help text explains them."""
+"""The values of the label `type` of `raft_batch_size`. That metric's help text explains them."""
 
 SNAPSHOTS = ("take", "send", "install")
 """The values of label `kind` of snapshots."""
@@ -72,7 +72,7 @@ _ELECTION_SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.3, 0.5, 0.75, 1.0, 2.
 
 
 class NodeMetrics(Listener):
-    """Collects the metrics of one node, its process and the garbage collector in its own `registry`.
+    """Collects metrics of one node, its process and the garbage collector. `registry` holds them.
 
     Args:
         server: the node's server, if it has one. Its open streams are counted.

@@ -1,4 +1,4 @@
-"""The metrics that show a node's state, which is read on its event loop at each scrape."""
+"""Gauges for a node's state. At each scrape, the state is read on the node's event loop."""
 
 from __future__ import annotations
 
@@ -27,7 +27,9 @@ class NotReadable(Exception):
 
 
 class NodeGauges(Collector):
-    """Collects the gauges of one node. It reports none before the node has read its log or after its loop has ended.
+    """Collects the gauges of one node.
+
+    It reports nothing until the node has read its log, and nothing after the node's event loop has ended.
 
     Attributes:
         last_snapshot_bytes: the size of the latest snapshot that this process has taken or installed; 0: none.

@@ -108,8 +108,8 @@ class Histograms(_Series[Spread]):
     """A histogram for each combination of label values.
 
     Args:
-        shows_empty: whether a scrape includes empty histograms. If few of many children are used, the empty ones would
-            be most of its output.
+        shows_empty: whether a scrape includes histograms without observations. Switch it off if most label combinations
+            are unused, since their empty histograms would dominate the output.
     """
 
     def __init__(
@@ -133,7 +133,10 @@ class Histograms(_Series[Spread]):
 
 
 class CountsOf:
-    """Counts the observations of each child of `histograms`, empty children included. `name` ends in _total."""
+    """A counter of the observations in `histograms`, for each combination of label values.
+
+    Empty histograms appear with the count 0. `name` ends in _total.
+    """
 
     def __init__(self, histograms: Histograms, name: str, text: str) -> None:
         self._histograms, self.name, self.text = histograms, name, text

@@ -4,7 +4,7 @@ links.py            streams to the peers: the `Transport` of a node on a network
 server.py           Server: the port, TLS, health, reflection
 peers.py            service Raft: requests and snapshots of the peers
 clients.py          service KV: gets, puts, watches, status
-callers.py          each call's account in the budget; disconnects a caller that does not read
+callers.py          charges each call to the memory budget; disconnects a caller that does not read
 pauses.py           the longest pause of the event loop
 readiness.py        whether the node serves: for health checks, watches and status
 administration.py   changes of members, backup, restore

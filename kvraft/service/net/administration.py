@@ -1,4 +1,4 @@
-"""The calls of service KV that operators make: changes of members, backup and restore. The leader answers them."""
+"""Serves the operators' calls of service KV: membership changes, backup and restore. The leader answers them."""
 
 from __future__ import annotations
 

@@ -40,7 +40,10 @@ class Admission:
         await self._check("client", self._client_refusal(context), context)
 
     async def admit_operator(self, context: Any) -> None:
-        """Aborts the call unless the caller has a node's credentials, since whoever adds a node can obtain the log."""
+        """Aborts the call unless the caller has the credentials of a node.
+
+        Operators need these credentials because whoever can add a node can obtain the whole log.
+        """
         await self._check("client", self._client_refusal(context) or self._certificate_refusal(context), context)
 
     async def admit_peer(self, context: Any) -> int:

@@ -20,8 +20,8 @@ __all__ = ["Callers"]
 class Callers:
     """Opens budget accounts for the client calls of one server, and disconnects clients that have stalled.
 
-    gRPC's asyncio server cannot cancel a call: its status waits behind the message that the caller does not read, and
-    that message stays in memory. Only closing the TCP connection frees it.
+    gRPC's asyncio server cannot cancel such a call. The final status would queue behind the unread message, and that
+    message would stay in memory. Only closing the TCP connection frees it.
     """
 
     def __init__(self, budget: Budget) -> None:

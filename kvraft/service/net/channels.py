@@ -12,7 +12,7 @@ MESSAGE_BYTES = 16 << 20
 """The longest message between nodes."""
 
 REMOVED = "node {} was removed from the cluster"
-"""The details of the NOT_FOUND status that makes a removed node stop. Nodes compare this text: never reword it."""
+"""The text of the NOT_FOUND status that tells a removed node to stop. Nodes compare this text: never reword it."""
 
 PINGS = [
     ("grpc.keepalive_time_ms", 8_000),
@@ -21,7 +21,7 @@ PINGS = [
     ("grpc.http2.max_pings_without_data", 0),  # no limit: a watcher sends no data
     ("grpc.keepalive_permit_without_calls", 1),
 ]
-"""gRPC options with which either end notices within 13 s that the other hangs."""
+"""gRPC keepalive options. With them, each end of a connection notices within 13 s if the other end hangs."""
 
 _TLS_ADVICE = {
     "WRONG_VERSION_NUMBER": "that node has no TLS: leave out --tls-ca, or start it with --tls-cert and --tls-key",

@@ -29,7 +29,7 @@ from labrpc.errors import UsageError
 __all__ = ["Clients"]
 
 CALL_BYTES = 16 << 10
-"""The approximate memory that gRPC uses for a call while it waits."""
+"""The approximate memory that gRPC uses for one pending call."""
 
 
 class Clients(Administration, Listener):
@@ -48,8 +48,8 @@ class Clients(Administration, Listener):
     def on_client_port(self) -> Clients:
         """Returns the servicer for --client-listen, which shares all state with this one.
 
-        It redirects clients to the client ports of the other nodes. Otherwise they would end up on the leader's port
-        for peers, and use up its connections.
+        This servicer redirects clients to the client ports of the other nodes. Otherwise redirected clients would end
+        up on the leader's port for peers, and use up that port's connections.
         """
         servicer = copy.copy(self)
         if isinstance(links := self.node.transport, Links):
@@ -70,7 +70,10 @@ class Clients(Administration, Listener):
 
     @contextlib.contextmanager
     def _sending_members(self, callback: Callable[[Any], None]) -> Iterator[None]:
-        """Passes the `Members` to `callback`, now and after each change, unless they are the original members."""
+        """Calls `callback` with the `Members` after each membership change, while the block runs.
+
+        It is also called at once, if the membership already differs from the initial one.
+        """
 
         def send(members: Any) -> None:
             if self._translate is not None:
@@ -107,7 +110,10 @@ class Clients(Administration, Listener):
         return pb.PutResponse(err=result.err, leader=result.leader, detail=result.detail, started=result.started)
 
     async def _submit(self, key: str, value: str | None, version: int, reads: str | None) -> Any:
-        """Submits one operation, and returns its `Result`, or None for a deferred get of a long value."""
+        """Submits one operation, and returns its `Result`.
+
+        Returns None if a get finds a long value. The caller must then fetch it with `_long_value`.
+        """
         done: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
         def finish(result: Any = None) -> None:
@@ -121,7 +127,10 @@ class Clients(Administration, Listener):
         return result
 
     async def _long_value(self, key: str, context: Any) -> Any:
-        """Returns the `GetResponse` of a deferred get. Its bytes stay charged to the budget until gRPC has sent it."""
+        """Reads a long value from the store once the budget has room for it, and returns the `GetResponse`.
+
+        The value stays charged to the budget until gRPC has sent it.
+        """
 
         def peek(most: int) -> tuple[tuple[str, int], int]:
             entry = self.node.store.entry(key)

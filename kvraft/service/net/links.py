@@ -1,4 +1,4 @@
-"""gRPC streams from a node to its peers: one to each for Raft's messages, and a second one while a snapshot is sent.
+"""gRPC streams from a node to its peers: one per peer for Raft's messages, and another while a snapshot is sent.
 
     send(peer, sequence, payload) --> outbox --writer--> Exchange stream --> the peer
     EventRaft.on_reply            <------------reader---                <--
@@ -36,8 +36,10 @@ if TYPE_CHECKING:
 __all__ = ["Links"]
 
 CONNECT_SECONDS = 0.5, 4.0
-"""The initial and the largest timeout for opening a stream. It starts short, to retry soon when packets are dropped.
-It doubles after each timeout, for a machine that is so busy that no stream opens in time.
+"""The initial and the largest timeout for opening a stream.
+
+The timeout starts short, so that a link retries soon when packets are dropped. It doubles each time it expires, because
+on a very busy machine no stream may open that fast.
 """
 
 PAUSE_SECONDS = (0.02, 0.3)
@@ -96,14 +98,18 @@ class Links(Listener):
         return peer in self._links and self._links[peer].is_connected
 
     def is_twin(self, peer: int, run: str | None) -> bool:
-        """Whether a caller that claims to be `peer` is another process than the one at the address of `peer`.
+        """Whether a caller that claims to be `peer` is a twin: a second process that uses the same node id.
 
-        `run` is the id of the calling process. Old versions send none, and never count as twins.
+        The real peer is the process at the address of `peer`. `run` is the random id of the calling process. Old
+        versions send none, and never count as twins.
         """
         return run is not None and self.is_connected(peer) and self._links[peer].run not in (None, run)
 
     def address_for_clients(self, listed: str) -> str:
-        """Returns the --client-listen address of the member at `listed`. Falls back to `listed` if none is usable."""
+        """Translates a member's address, `listed`, into that member's --client-listen address.
+
+        Returns `listed` itself if the member has no usable address for clients.
+        """
         ports = {peer: link.client_listen for peer, link in self._links.items()}
         ports[self.settings.id] = self.settings.client_listen
         address = next((ports[node] for node in ports if self.node.members.address_of(node) == listed), None) or ""
@@ -174,7 +180,6 @@ class Link:
             self._wake.set()
 
     def reset(self) -> None:
-        """Closes the stream, after which a new one is opened."""
         if self._call is not None:
             self._call.cancel()
 
@@ -312,7 +317,10 @@ class Link:
             pass  # the reader gets the error too
 
     def _failed(self, error: BaseException) -> None:
-        """Records why a stream ended or did not open. Acts on a report that this node was removed or lost its log."""
+        """Records why a stream ended or did not open.
+
+        If the peer's error says that this node was removed or has lost its log, passes that on to the node.
+        """
         node = self.links.node
         if isinstance(error, grpc.aio.AioRpcError):
             trailers = dict(iter(error.trailing_metadata() or ()))
@@ -325,7 +333,11 @@ class Link:
         self._outage.failed(cause, f"cannot reach node {self.peer} at {self.address}: {reason}")
 
     def _describe(self, error: BaseException) -> tuple[str, str]:
-        """Returns a name for the cause of `error` that is the same at each attempt, and the full reason."""
+        """Returns (cause, reason) for `error`.
+
+        The reason is the full text for the log. The cause identifies the kind of failure, and stays the same from one
+        attempt to the next.
+        """
         if isinstance(error, TimeoutError | asyncio.CancelledError):
             return "silence", "it does not answer: it hangs, a firewall drops packets, or its name resolves slowly"
         if not isinstance(error, grpc.aio.AioRpcError):

@@ -29,7 +29,10 @@ def is_passing(error: BaseException, host: str, port: int) -> bool:
 
 
 def why_not(address: str) -> UsageError:
-    """Returns the error for an `address` that gRPC could not listen on. Binds to it again to learn the reason."""
+    """Returns an error that explains why gRPC could not listen on `address`.
+
+    It finds the reason by trying to bind to the address itself.
+    """
     host, _, port = address.rpartition(":")
     host, start = host.strip("[]"), f"cannot listen on {address}"
     if not port.isdigit():

@@ -11,7 +11,7 @@ __all__ = ["Outage"]
 log = logging.getLogger("kvraft")
 
 LASTING_SECONDS = 3.0
-"""A failure is logged when it recurs after this long. A peer that restarts promptly causes no warning."""
+"""A failure is logged only once it has persisted this long, so a peer that restarts promptly causes no warning."""
 
 MOST_CAUSES = 10
 
@@ -39,7 +39,7 @@ class Outage:
             self._log(cause, message)
 
     def failed_for_good(self, message: str, *, with_traceback: bool = False) -> None:
-        """Logs a failure at once, because another attempt will not end it."""
+        """Logs `message` at once, for a failure that no retry can fix."""
         self._log(message, message, with_traceback)
 
     def end(self) -> None:

@@ -22,11 +22,9 @@ class Pauses:
 
     @property
     def longest(self) -> float:
-        """The longest pause of the last minute, in seconds."""
         return self._pauses[0][1] if self._pauses else 0.0
 
     async def run(self) -> None:
-        """Measures pauses until the task is cancelled."""
         clock, pauses = asyncio.get_running_loop().time, self._pauses
         while True:
             due = clock() + TICK_SECONDS

@@ -1,6 +1,6 @@
 """The gRPC service Raft, which receives the requests and the snapshots that other nodes send to this one.
 
-Exchange         requests --> EventRaft.on_request --> replies, each once what it promises is durable
+Exchange         requests --> EventRaft.on_request --> replies, each sent once the state behind it is durable
 InstallSnapshot  pieces --> a thread that writes them to the disk --> Raft
 """
 
@@ -51,7 +51,10 @@ class Peers(Listener):
             node.raft.loop.call_later(node.settings.timing.election[1], self._streams_of.pop(key).end)
 
     def peer_connected(self, peer: int, is_connected: bool) -> None:
-        """Ends the streams of any copy of a peer, which could connect while the original was down."""
+        """Ends the streams from twins of peers (see `Links.is_twin`).
+
+        A twin can connect while the real peer is down.
+        """
         for key in [key for key in self._streams_of if self.admission.is_twin(*key)]:
             self._streams_of.pop(key).end()
 
@@ -127,7 +130,11 @@ def _reply(outbox: Outbox, sequence: int, payload: bytes) -> None:
 
 
 def _until_none(pieces: queue.Queue[bytes | None]) -> Iterator[bytes]:
-    """Yields pieces from the queue until None. Raises ConnectionError at an empty piece, which means a lost sender."""
+    """Yields pieces from the queue until it gets None.
+
+    Raises:
+        ConnectionError: the queue holds an empty piece, which signals that the sender is gone.
+    """
     while (piece := pieces.get()) is not None:
         if not piece:
             raise ConnectionError("the sender of the snapshot is gone")

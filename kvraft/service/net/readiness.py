@@ -2,8 +2,8 @@
 
     the leader says: committed up to N --> the store has applied N --> the next N is taken, and so on
 
-A node is stale if one such step takes too long: it is cut off, cannot keep up, or holds half of a backup. Whether it is
-sick is decided in kvraft/service/node/health.py.
+A node is stale if one such step takes too long: the node is cut off, cannot keep up, or holds a partly restored backup.
+A sick node, whose writes do not become durable, is not ready either; kvraft/service/node/health.py detects that.
 """
 
 from __future__ import annotations
@@ -20,7 +20,10 @@ from raft.messages import AppendEntriesArgs
 __all__ = ["Readiness"]
 
 STALE_SECONDS = 2.0
-"""How long a node may lag before it is stale. At least two election timeouts are allowed, to outlast an election."""
+"""How long a node may lag before it is stale.
+
+The limit is raised to two election timeouts if that is longer, so that an election does not make nodes stale.
+"""
 
 
 class Readiness(Listener):

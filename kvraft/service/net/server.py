@@ -1,6 +1,6 @@
 """The gRPC servers of a node, with its services for clients and peers, health and reflection.
 
-KV        for clients, and for anyone with grpcurl, to which reflection describes the methods (clients.py)
+KV        for clients, including grpcurl, which learns the methods through reflection (clients.py)
 Raft      for the other nodes (peers.py)
 grpc.health.v1.Health   "" is SERVING until the node begins to stop, "kvraft.KV" while it is ready (readiness.py)
 

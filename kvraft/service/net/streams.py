@@ -17,7 +17,10 @@ GONE = grpc.RpcError, asyncio.InvalidStateError, grpc.aio.UsageError, grpc.aio.I
 
 
 async def greet(context: Any, *metadata: tuple[str, str]) -> None:
-    """Sends the initial metadata, shielded from cancellation. If interrupted, gRPC would send it again, and fail."""
+    """Sends the initial metadata, shielded from cancellation.
+
+    If the send were interrupted, gRPC would later send the metadata again, and fail.
+    """
     sending = asyncio.ensure_future(context.send_initial_metadata(metadata))
     try:
         await asyncio.shield(sending)
@@ -26,7 +29,7 @@ async def greet(context: Any, *metadata: tuple[str, str]) -> None:
 
 
 class Streams:
-    """Tracks the handler tasks of open streams. Each runs until the other side ends its stream, or `end` is called."""
+    """Tracks the handler tasks of open streams. A task runs until the caller ends its stream, or `end` is called."""
 
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[Any]] = set()
@@ -43,7 +46,7 @@ class Streams:
 
     @contextlib.contextmanager
     def one(self) -> Iterator[None]:
-        """Counts the calling handler as open, as long as the `with` block runs."""
+        """Registers the current task as the handler of an open stream, while the `with` block runs."""
         task = asyncio.current_task()
         assert task is not None
         self._tasks.add(task)

@@ -7,7 +7,7 @@ budget.py              the memory budget for waiting data, and what happens at i
 pipeline.py            one client's stream of operations
 watches.py             watches and backups, a slice at a time
 batch_delay.py         how long the next log entry waits for more operations
-reads.py               gets that do not go through the log
+reads.py               answers gets without a log entry
 snapshots.py           takes, receives and installs snapshots
 service_store.py       the lab's store, with watchers and snapshots in pieces
 health.py              checks that writes become durable, and reacts if they do not

@@ -66,17 +66,15 @@ class Intake:
 
     @property
     def excess(self) -> int:
-        """How many more operations are under way than the limit allows. Within the limit, it is 0 or negative."""
+        """The number of operations under way, minus the limit. It is positive only if the limit is exceeded."""
         return self.under_way - self.settings.limits.operations
 
     @property
     def busy(self) -> str:
-        """The error message for an operation that exceeds the limit on operations under way."""
         return f"{self.settings.limits.operations} operations are under way; try again later"
 
     @property
     def no_room(self) -> str:
-        """The error message for an operation that does not fit into the budget."""
         return f"the node's budget of {self.budget.limit} bytes (--max-waiting) has no room for it; try again later"
 
     def reserve(self, operation: Operation, size: int) -> bool:

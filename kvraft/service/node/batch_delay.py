@@ -2,9 +2,9 @@
 
     answered ("a", "b", "c")  ...  asked "a"  asked "x"  asked "b"  asked "c"  -> the entry begins, with four operations
 
-Clients often ask again as soon as they have an answer. If the next entry began with the first of them, the others would
-form a second group, and both groups would wait for each other's entries. That would double the entries, and each costs
-all nodes about the same, whatever it holds.
+Clients often ask again as soon as they have an answer. If the next entry were proposed as soon as the first client
+asked, the other clients would form a second group, and the two groups would keep waiting for each other's entries. That
+would double the number of entries, and an entry costs the nodes about the same however few operations it holds.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _OFTEN = 0.5
 """Entries are delayed only if more than this share of the answered clients usually asks again at once."""
 
 _WEIGHT = 0.2
-"""The weight of the latest batch in the moving average of the share of clients that ask again at once."""
+"""The share of clients that ask again at once is a moving average. The latest batch has this weight in it."""
 
 
 class BatchDelay:
@@ -56,5 +56,5 @@ class BatchDelay:
 
     @property
     def is_expected(self) -> bool:
-        """Whether the next entry should wait, because clients that will probably ask again have not yet done so."""
+        """Whether the next entry should wait, because more of the clients just answered are likely to ask again."""
         return self._share > _OFTEN and self._returned < _ENOUGH * self._share * self._answered

@@ -6,8 +6,9 @@
     peers      appends in flight, pieces of snapshots      the next one is not sent, or not read
     backlog    old values for watches and backups          the reader that is furthest behind is dropped
 
-Each of the first three pools has a fixed share, so that none can block another. The backlog may use what requests and
-replies leave free. A client that holds bytes and does not read is disconnected when somebody else needs them.
+Each of the first three pools has a fixed share, so that none can block another. The backlog may use any room that is
+free in the pools for requests and replies. If a client holds bytes and does not read its replies, it is disconnected
+when another client needs the room.
 """
 
 from __future__ import annotations
@@ -26,19 +27,22 @@ KEY_BYTES = 128
 """The approximate overhead of one key in a backlog or a message, in addition to its text and its value."""
 
 COPIES = 3
-"""A message that is being sent exists as an object, as bytes, and in gRPC's buffer."""
+"""An outgoing message is counted this many times: it exists as an object, as bytes, and in gRPC's buffer."""
 
 SHARED_LENGTH = 256
 """A value at least this long is counted once, however many backlogs hold it. Shorter values are not worth tracking."""
 
 STALL_SECONDS, SLOWEST_RATE = 1.0, 1 << 20
-"""A write counts as stalled after STALL_SECONDS, plus the time its message takes at SLOWEST_RATE bytes a second."""
+"""A write counts as stalled after STALL_SECONDS, plus the time to send its message at SLOWEST_RATE bytes a second."""
 
 PIECE_BYTES = 4 << 10, 1 << 20
 """The smallest and the largest size of the pieces in which a snapshot is sent."""
 
 SPARED_SECONDS = 60.0
-"""The oldest of several writes gets this much extra time. Otherwise slow readers could keep displacing each other."""
+"""When several writes are stalled, the oldest gets this much extra time before its client is disconnected.
+
+Otherwise slow readers could keep displacing each other, and none would finish.
+"""
 
 
 def bytes_of(text: str) -> int:
@@ -52,7 +56,10 @@ class _Claim(NamedTuple):
 
 
 class Pool:
-    """One share of the budget. A quarter of it is reserved for small amounts, which never queue behind large ones."""
+    """One share of the budget.
+
+    A quarter of the pool is reserved for small allocations, so that they never queue behind large ones.
+    """
 
     def __init__(self, limit: int) -> None:
         self.limit, self.held = limit, 0
@@ -92,8 +99,8 @@ class Budget:
     def snapshot_piece(self, peers: int) -> int:
         """Returns the size of the pieces in which snapshots are sent, given the number of peers.
 
-        Snapshots use the part of the pool that appends leave free. No snapshot waits for another one: there is room
-        for one outgoing and two incoming pieces per peer.
+        Appends may fill only a part of the pool `peers`, and snapshots use the rest. That leaves room for one outgoing
+        and two incoming pieces per peer, so no snapshot waits for another one.
         """
         share = (self.peers.limit - self.peers.largest) // (3 * max(peers, 1))
         return min(max(share, PIECE_BYTES[0]), PIECE_BYTES[1])
@@ -139,7 +146,7 @@ class Budget:
                     account.drop_backlog()
 
     def check_for_stalls_soon(self) -> None:
-        """Schedules a check that disconnects stalled clients from the pools that lack room."""
+        """Schedules a check that disconnects stalled clients if they hold bytes in a pool that lacks room."""
         if self._check is None:
             self._check = asyncio.get_running_loop().call_later(STALL_SECONDS / 10, self._disconnect_stalled)
 
@@ -161,7 +168,7 @@ class Budget:
 
 
 class Account(contextlib.AbstractContextManager["Account"]):
-    """The part of the budget that one client call holds, until `close`.
+    """Tracks the bytes of the budget that one client call holds. `close` frees them.
 
     Args:
         write: sends a message to the client, and returns once it has left the node.
@@ -201,7 +208,10 @@ class Account(contextlib.AbstractContextManager["Account"]):
             self.give_back(pool)
 
     def try_take(self, pool: Pool, size: int, *, is_first: bool = False) -> bool:
-        """Takes `size` bytes if they fit. Unless `is_first`, a large amount is refused while other accounts wait."""
+        """Takes `size` bytes if they fit, and returns whether it did.
+
+        A large amount is also refused while other accounts wait for the pool. `is_first` skips that queue.
+        """
         own = self.held[pool]
         if (pool.claims and not is_first and own + size > pool.small) or not self.budget.take(pool, size, own):
             return False
@@ -209,7 +219,10 @@ class Account(contextlib.AbstractContextManager["Account"]):
         return True
 
     async def take(self, pool: Pool, size: int) -> None:
-        """Waits for `size` bytes, at most `pool.largest`. If the wait is cancelled, the account must be closed."""
+        """Waits for room, and takes `size` bytes. `size` must not exceed `pool.largest`.
+
+        If the wait is cancelled, the caller must close the account.
+        """
         if not self.try_take(pool, size):
             claim = pool.claims[self] = _Claim(size, asyncio.get_running_loop().create_future())
             self.budget.check_for_stalls_soon()
@@ -255,7 +268,10 @@ class Account(contextlib.AbstractContextManager["Account"]):
     # -------------------------------------------------------------- the backlog
 
     def keep(self, key: str, value: str) -> None:
-        """Charges a kept key and value to the backlog. If that exceeds the budget, some backlog is dropped."""
+        """Charges the backlog for a key and value that are kept for this client.
+
+        If that exceeds the budget, the readers that are furthest behind lose their backlogs.
+        """
         self._count(key, value, 1)
         self.budget.trim_backlog()
 

@@ -2,10 +2,10 @@
 
     a call of the file system has not returned      disk     the node does not campaign, and gives up the lead
     the directory or the log is not in its place    folder   likewise; nothing more is saved
-    no majority saves entries                       commit   a leader stays, since no other could commit either
+    no majority saves entries                       commit   a leader keeps leading: no other node could commit either
 
-Raft, `Readiness`, the metrics and the log messages all use this result. Time is counted in ticks of the event loop,
-so a paused process or a jump of the clock counts as one tick.
+Raft, `Readiness`, the metrics and the log messages all use this result. Time is counted in ticks of a timer on the
+event loop, so a pause of the process or a jump of the clock counts as only one tick.
 """
 
 from __future__ import annotations
@@ -33,8 +33,9 @@ LONGEST_TICK = 0.25
 TICKS_A_PROBE = 4
 
 LIMITS_TO_STEP_DOWN = 3
-"""A sick leader that no other node can replace steps down only after this multiple of `disk_timeout`. If all disks
-are slow, an election would not help.
+"""If no other node can take over, a sick leader steps down only after this multiple of `disk_timeout`.
+
+The wait is long because an election would not help if all disks are slow.
 """
 
 
@@ -173,7 +174,11 @@ class Health:
             log.info("node %d is no longer sick", me)
 
     def _give_up_lead(self, sickness: Sickness) -> None:
-        """Transfers leadership once the peers prove that they commit without this node. Steps down after a timeout."""
+        """Takes the next step in giving up the leadership of this sick node.
+
+        The node proposes an empty entry as a test. Once a majority of the other nodes has the entry, it hands over. It
+        steps down without a successor if its directory is lost, or if the test or the handover takes too long.
+        """
         raft = self._node.raft
         hung_for = self._seconds_since(min(self._seen_at.values()))
         if sickness.reason == FOLDER or hung_for >= LIMITS_TO_STEP_DOWN * self._limit:

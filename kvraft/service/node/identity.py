@@ -1,6 +1,7 @@
-"""identity.json: which node a data directory belongs to, and which format it has.
+"""identity.json records which node a data directory belongs to, and which format the directory has.
 
-A directory keeps format 1, which the first release reads, until its log gets an entry of `entry_kinds.py`.
+Format 1 can be read by the first release. A directory moves to format 2 only when its log gets an administrative entry
+(see `entry_kinds.py`).
 
 At the first start the identity is written after the log, so an identity without a log means that the log is lost.
 """
@@ -21,7 +22,10 @@ __all__ = ["FORMAT", "check_identity", "claim", "joined_with", "mark_format_2", 
 FORMAT = 2
 _IDENTITY = "identity.json"
 _FIRST_START = "first-start"
-"""This marker exists from before the log is created until the identity is written. No peer knows the node yet."""
+"""A marker file that exists during the first start, from before the log is created until the identity is written.
+
+While it exists, no peer knows the node yet.
+"""
 
 
 def read_identity(data: Path) -> dict[str, Any] | None:
@@ -97,7 +101,13 @@ def _check_unused(settings: Settings) -> None:
 
 
 def claim(settings: Settings, found_format: int) -> int:
-    """Marks a new directory as this node's, once its log is durable. Returns its format. Raises: OSError."""
+    """Writes this node's identity into the data directory if it is new, and returns the directory's format.
+
+    Call it once the log is durable. `found_format` is the result of `check_identity`.
+
+    Raises:
+        OSError: of the file system.
+    """
     if not found_format:
         _write(settings, _first_format(settings))
     (settings.data / _FIRST_START).unlink(missing_ok=True)
@@ -110,10 +120,12 @@ def mark_format_2(settings: Settings) -> None:
 
 
 def joined_with(data: Path) -> tuple[list[str], int] | None:
-    """Returns the `peers` and `founders` with which the node in `data` joined, or None if `data` has no identity file.
+    """Returns the settings `peers` and `founders` that an added node saved in `data` when it joined the cluster.
+
+    Returns None if `data` has no identity file.
 
     Raises:
-        UsageError: it is the directory of a founder, or damaged.
+        UsageError: the directory belongs to a founder, or the identity file is damaged.
     """
     try:
         found = json.loads((data / _IDENTITY).read_bytes())

@@ -47,7 +47,6 @@ class Members:
 
     @property
     def have_changed(self) -> bool:
-        """Whether the committed membership differs from the one that the cluster began with."""
         return self.committed != self._raft.founding
 
     def address_of(self, node: int) -> str:
@@ -70,7 +69,7 @@ class Members:
         return next((addresses[node] for addresses in lists if node < len(addresses) and addresses[node]), "")
 
     def _is_elsewhere(self) -> bool:
-        """Whether this node runs at other addresses than the cluster that its log describes."""
+        """Whether this node runs from a copied directory: its addresses differ from those recorded in its log."""
         settings, membership = self._settings, self._raft.membership
         if settings.has_joined:
             return self._is_copy
@@ -113,7 +112,10 @@ class Members:
         return False
 
     async def _propose(self, wanted: Membership) -> None:
-        """Appends `wanted` once a majority of its voters has answered, unless another change has come first."""
+        """Appends the membership `wanted` to the log, once a majority of the new voters has answered this leader.
+
+        Does nothing if another membership change comes first, or if this node stops leading.
+        """
         raft, present, asked_at = self._raft, self._raft.membership, time.monotonic()
         present.check_step_to(wanted)
         while raft.role is Role.LEADER and raft.membership is present:

@@ -3,9 +3,9 @@
     puts, logged gets --> batch --> one log entry --> EventRaft ... committed --> applier --> Store --> answers
     gets -------------> one read-index round for all that wait (reads.py) -----------------> Store --> answers
 
-Everything runs on one event loop, except fsyncs (`LogStore`) and the encoding of snapshots. A batch holds the
-operations that came while `settings.batches` earlier batches were under way. So the more clients there are, the fewer
-entries, messages and fsyncs an operation costs.
+Everything runs on one event loop, except fsyncs (`LogStore`) and the encoding of snapshots. At most `settings.batches`
+batches are under way at once, and operations that arrive meanwhile are collected into the next batch. So the more
+clients there are, the fewer entries, messages and fsyncs an operation costs.
 
 To observe a node, use `listeners` (kvraft/service/consensus/events.py), `status()` and the attributes. To inject
 faults, give it another `Transport`, or let it dial a proxy (`Settings.dial`).
@@ -58,14 +58,20 @@ OPERATIONS_A_SLICE = 500
 """After applying this many operations, the applier yields to other tasks on the event loop."""
 
 BYTES_AN_OPERATION = 32
-"""Long values and backups take time too, so the applier counts this many bytes of an entry as one more operation."""
+"""For `OPERATIONS_A_SLICE`, every so many bytes of an entry count as one more operation.
+
+Long values and backups take time to apply, even if they are few operations.
+"""
 
 _VERSION = lab_version()
 _NUMBERS = {err: pb.Err.Value(err.value) for err in (Err.OK, Err.NO_KEY, Err.VERSION)}
 
 
 class Transport(Sender, Protocol):
-    """A node's connections to its peers. To reach nodes that are added later, it must listen for `members_changed`."""
+    """A node's connections to its peers.
+
+    To reach nodes that are added later, a transport must listen for the event `members_changed`.
+    """
 
     def start(self, node: Node) -> None:
         """Connects to all peers, and reconnects until `close`. Calls `node.raft.on_connected` and `on_disconnected`."""
@@ -89,7 +95,7 @@ class Node:
         raft: its Raft; None before `start`.
         members: who belongs to the cluster; None before `start`.
         format: the format version of its data directory.
-        seen: its record of its log's length and of its peers' directories; None before `start`.
+        seen: the node's seen.json, which detects lost data; None before `start`.
         store: the key/value state, as far as the log has been applied.
         health: checks whether its writes become durable.
         failed: a future that completes with the error when the node cannot go on.
@@ -299,8 +305,8 @@ class Node:
     def hung_up(self, client: object) -> None:
         """Drops the operations of a disconnected `client` that are not in a log entry yet.
 
-        The client may ask for the same again on another stream. Over a slow link, one long value would otherwise be
-        sent to the followers many times.
+        The client may send the same operations again on another stream. If the old ones were kept, a client on a slow
+        link could cause one long value to be sent to the followers many times.
         """
         kept = [operation for operation in self._batch if operation.client is not client]
         self.intake.under_way -= len(self._batch) - len(kept)
@@ -347,7 +353,10 @@ class Node:
         return operations
 
     def _do(self, operation: LoggedOperation) -> Any:
-        """Applies one operation to the store, and returns its `Result`. A get of a long value returns its `Entry`."""
+        """Applies one operation to the store, and returns its `Result`.
+
+        For a get that finds a long value, returns the store's `Entry` instead.
+        """
         if operation.value is None:
             entry = self.store.entry(operation.key)
             return entry if len(entry[0]) > SHORT_LENGTH else result_of(*entry)
@@ -385,7 +394,6 @@ class Node:
     # -------------------------------------------------------------- the applier
 
     async def _applier(self) -> None:
-        """Applies what Raft has committed, in order."""
         since_pause = 0
         while True:
             await self._work.wait()
@@ -449,7 +457,7 @@ class Node:
         return pb.Result(err=pb.OK)
 
     def _applied(self) -> None:
-        """After entries were applied: answers waiting gets, schedules the next batch, and takes a snapshot if due."""
+        """Answers waiting gets, schedules the next batch, and takes a snapshot if due. Call it after applying."""
         index = self.store.index
         self.gets.applied(index)
         if self.raft.role is Role.LEADER:
@@ -517,7 +525,10 @@ class Node:
             self._run(self.snapshots.repair())
 
     def meets(self, peer: int, directory: str | None) -> bool:
-        """Records the id of the directory of `peer`. Returns False if it had another before, and must be refused."""
+        """Checks the id of the data directory that `peer` runs from, and records it on first contact.
+
+        Returns False if `peer` used to have a different directory. It has then lost its log, and must be refused.
+        """
         if self.seen.meet(peer, directory):
             self.log_store.write_first(SEEN, self.seen.save)
         return not self.seen.knows_otherwise(peer, directory)
@@ -655,7 +666,6 @@ class Node:
 
 
 def _deliver(loop: asyncio.AbstractEventLoop, function: Callable[[], object]) -> None:
-    """Schedules `function` on `loop`. Any thread may call this."""
     try:
         loop.call_soon_threadsafe(function)
     except RuntimeError:  # the loop is closed, so nobody waits for the call

@@ -22,7 +22,7 @@ class Operation:
             when it has room to send it.
 
     Attributes:
-        size: the bytes that it holds of the node's budget.
+        size: how many bytes of the node's memory budget the operation holds.
     """
 
     __slots__ = ("began", "client", "defer", "finish", "key", "reads", "size", "value", "version")
@@ -56,7 +56,6 @@ _decode = msgspec.msgpack.Decoder(list[LoggedOperation]).decode
 
 
 def encode_entry(operations: Iterable[Operation]) -> bytes:
-    """Encodes `operations` as the command of a log entry."""
     return _encode([LoggedOperation(operation.key, operation.value, operation.version) for operation in operations])
 
 

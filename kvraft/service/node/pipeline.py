@@ -3,8 +3,9 @@
     OperationBatch --room for requests--> Node --> short answers -------------+--room for replies--> ResultBatch
                                                +-> keys with long values -----+
 
-A long value is read from the store only when its message is built, so a get that waits holds nothing but its key. That
-is linearizable: the store is then at least as new as when the get was confirmed, and the get has not been answered.
+A long value is read from the store only when its message is built, so a waiting get holds nothing but its key. Reading
+that late is still linearizable: the store is at least as new as when the get was confirmed, and the client is still
+waiting for the answer.
 """
 
 from __future__ import annotations
@@ -28,10 +29,10 @@ from labrpc.errors import UsageError
 __all__ = ["Pipeline"]
 
 MOST_UNANSWERED = 10_000
-"""The node stops reading from a stream while more than this many of its operations have unsent answers."""
+"""The node stops reading from a stream while more than this many of the stream's operations are unanswered."""
 
 OPERATION_BYTES = 512
-"""The approximate overhead of an operation or its short answer, in addition to its key and the value of a put."""
+"""The approximate memory that an operation or its short answer takes, not counting the key and a put's value."""
 
 GETS_A_GROUP = 1024
 """Gets are submitted in groups of this size, so that the short values of a group fit into one message."""
@@ -41,7 +42,7 @@ class Pipeline:
     """Submits one client's operations to `node`, and sends their answers in batches through `account`.
 
     Args:
-        translate: returns the address at which this client is to call the leader, given the leader's own.
+        translate: converts the leader's address into the address at which this client should call the leader.
     """
 
     def __init__(self, node: Node, account: Account, translate: Callable[[str], str] | None = None) -> None:
@@ -173,7 +174,10 @@ class Pipeline:
         self._sent.set()
 
     def _take_short(self) -> tuple[Any, int, int]:
-        """Builds the next message of short answers. Returns it, its number of operations, and their reserved bytes."""
+        """Builds the next message of short answers.
+
+        Returns (message, number of operations answered, bytes of the budget that these operations hold).
+        """
         batch, count, cost = pb.ResultBatch(), 0, 0
         while self._short and (count + self._short[0][1]) * 2 * OPERATION_BYTES <= CLIENT_MESSAGE_BYTES:
             answer, answered, unit_cost = self._short.popleft()

@@ -1,4 +1,4 @@
-"""Gets that do not go through the log: a read-index round confirms them, or the leader's lease does.
+"""Answers gets without a log entry. A read-index round or the lease confirms that this node still leads.
 
     gets of one turn of the event loop --> one round, or the lease --> confirmed at an index
                                                                --> the store has applied it --> answers
@@ -24,7 +24,10 @@ __all__ = ["READ_MODES", "SHORT_LENGTH", "Gets", "Reads", "result_of"]
 READ_MODES = {pb.INDEX: "index", pb.LEASE: "lease", pb.LOG: "log"}
 
 SHORT_LENGTH = 200
-"""Values up to this length, on average, are copied into their answers at once. Longer ones are deferred."""
+"""If the values of a group of gets are at most this long on average, they are copied into the answer at once.
+
+Otherwise the gets are deferred: their values are read from the store only when there is room to send them.
+"""
 
 
 class Gets:
@@ -64,7 +67,7 @@ class Reads:
 
     Attributes:
         unconfirmed: gets that wait for the current or the next read-index round.
-        confirmed: gets that wait for the store to reach the index that they were confirmed at.
+        confirmed: gets that are confirmed, and wait for the store to apply the log up to their read index.
     """
 
     def __init__(self, raft: EventRaft, store: ServiceStore, intake: Intake) -> None:
@@ -97,7 +100,7 @@ class Reads:
                 self._raft.loop.call_soon(self._confirm)
 
     def applied(self, index: int) -> None:
-        """Answers the gets that needed the store to reach `index`."""
+        """Answers the confirmed gets whose read index is at most `index`. The store has applied the log up to there."""
         if self._confirmed:
             ready = [gets for needed, gets in self._confirmed if needed <= index]
             self._confirmed = [waiting for waiting in self._confirmed if waiting[0] > index]
@@ -106,7 +109,10 @@ class Reads:
                 self._answer(gets)
 
     def refuse_all(self) -> None:
-        """Refuses all waiting gets, because this node no longer leads. Raft itself ends those of the current round."""
+        """Refuses all waiting gets, because this node no longer leads.
+
+        Raft itself fails the gets of the current round.
+        """
         new, self._new = self._new, []
         confirmed, self._confirmed = self._confirmed, []
         self.unconfirmed -= _count(new)
@@ -129,7 +135,10 @@ class Reads:
             self._raft.read(lambda index: self._end("index", index, groups, time.monotonic() - began))
 
     def _end(self, mode: str, index: int | None, groups: list[Gets], seconds: float) -> None:
-        """Answers the gets once the store has reached `index`. Refuses them if Raft could not confirm them (None)."""
+        """Answers the gets once the store has reached `index`.
+
+        If `index` is None, Raft could not confirm the leadership, and the gets are refused.
+        """
         count = _count(groups)
         self.unconfirmed -= count
         if index is None:
@@ -166,7 +175,10 @@ class Reads:
         gets.finish([pb.Result(id=number, err=pb.WRONG_LEADER, leader=leader) for number in gets.ids])
 
     def _without(self, gets: Gets, problems: list[str], err: int) -> Gets:
-        """Answers the gets that have a problem with `err`, and returns the others."""
+        """Rejects some of `gets` with the error `err`, and returns the rest.
+
+        `problems` has one text for each get: the reason for rejecting it, or "" to keep it.
+        """
         rows = list(zip(gets.ids, gets.keys, problems, strict=True))
         bad = [pb.Result(id=number, err=err, detail=problem) for number, _, problem in rows if problem]
         if not bad:
@@ -188,7 +200,7 @@ def _count(groups: list[Gets]) -> int:
 
 
 def _single_result(answer: Any) -> Any:
-    """Returns the `Result` in the answer to a group of one get."""
+    """Extracts the `Result` from the answer to a group that has only one get."""
     if isinstance(answer, list):
         return answer[0]
     return result_of(answer.values[0], answer.versions[0])

@@ -1,11 +1,11 @@
-"""seen.json: a node's record of its log's length and of its peers' directories, which detects lost data.
+"""Detects lost data. In seen.json, a node records the length of its log and the ids of its peers' directories.
 
     seen.json    the directory's id, how many records the log had, the ids of the founders' directories
     raft/owner   the directory's id again
 
 The log alone does not show whether it is an older copy, cut short, or another node's. seen.json does, because it is
-outside the log's folder. A node cannot distinguish an emptied directory from its first start. Peers that have met it
-can, because the directory's id is new.
+outside the log's folder. A node whose directory was emptied cannot notice that, since it looks like a first start. But
+peers that have met the node notice, because the directory's id is new.
 """
 
 from __future__ import annotations
@@ -61,7 +61,8 @@ class Seen:
     """Reads, checks and updates the seen.json of one node. Nothing is written before `log_has` is called.
 
     Attributes:
-        is_copy: whether this is an added node whose address and directory (inode) both differ from its last start.
+        is_copy: whether this node seems to run from a copy of its directory: both its address and the directory's inode
+            have changed since its last start. It is always false for a founder.
         metadata: what the node sends to peers: the id of its "directory", and a random id of this "run". The run's id
             distinguishes this process from one that was started from a copy of the directory.
 
@@ -95,7 +96,10 @@ class Seen:
         self.save()
 
     def knows_otherwise(self, peer: int, directory: str | None) -> bool:
-        """Whether `peer` had another directory before. `directory` is None if the peer is too old to send its id."""
+        """Whether `peer` is known to have had a data directory with an id other than `directory`.
+
+        `directory` is None if the peer runs an old version that sends no id. The result is then False.
+        """
         return directory is not None and self.record.founders.get(peer, directory) != directory
 
     def meet(self, peer: int, directory: str | None) -> bool:

@@ -1,4 +1,4 @@
-"""The lab's `Store`, extended with watchers, backups, and snapshots that are encoded in pieces to avoid pauses."""
+"""Extends the lab's `Store` with watchers, backups and snapshots. Snapshots are encoded in pieces, to avoid pauses."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ __all__ = ["RESTORING", "Change", "ServiceStore", "Watcher", "parts_of", "piece_
 RESTORING = "a backup is being restored; if that was interrupted, run kvraft restore again"
 
 _PROGRESS = ""
-"""Under this key, which no client can use, a snapshot holds the progress of an unfinished restore."""
+"""The key under which a snapshot stores the progress of an unfinished restore. No client can use this key."""
 
 Change = tuple[str, str, int, int]
 """A key, its new value and version, and the index of the log entry."""
@@ -59,7 +59,10 @@ def _entries_of(part: Any) -> Iterable[tuple[str, Entry]]:
 
 
 async def _add(table: Table, entries: Iterable[tuple[str, Entry]]) -> None:
-    """Adds `entries`, and lets other tasks run in between. Adding a key takes several times as long as reading it."""
+    """Adds `entries` to `table`, and lets other tasks run after every quarter of a slice.
+
+    A whole slice would take too long, since adding a key is several times slower than reading one.
+    """
     for count, (key, entry) in enumerate(entries):
         if not count % max(KEYS_A_SLICE // 4, 1):
             await asyncio.sleep(0)
@@ -82,7 +85,7 @@ class ServiceStore(Store):
     Attributes:
         index: the index of the log entry that is being applied, or was applied last.
         loaded: how many keys have been read from snapshots, including the snapshot that is being loaded.
-        turn: a lock for the readers of views, so that together they read one slice per turn of the event loop.
+        turn: a lock that all readers of views share, so that only one slice is read per turn of the event loop.
     """
 
     _entries: Table  # type: ignore[assignment]
@@ -122,7 +125,7 @@ class ServiceStore(Store):
     # -------------------------------------------------------------- watchers
 
     def view(self, account: Account, key: str | None = None, *, is_prefix: bool = False) -> View:
-        """Returns a `RangeView` of `key`, or without `key` a `View` of all keys. During a restore, it is empty."""
+        """Returns a view of all keys, or a `RangeView` if `key` is given. During a restore, the view is empty."""
         table = Table() if self.is_restoring else self._entries
         return View(table, account) if key is None else RangeView(table, account, key, is_prefix=is_prefix)
 
@@ -161,14 +164,17 @@ class ServiceStore(Store):
         return self._progress is not None
 
     def why_not_restore(self, request: Any) -> str:
-        """Returns why a `RestoreRequest` is refused, or "" if it is the next part or repeats an accepted one."""
+        """Returns why a `RestoreRequest` is refused.
+
+        Returns "" if the request carries the next part of the backup, or repeats a part that was accepted.
+        """
         return "" if request.attempt == self._restored else self._restore_refusal(request)
 
     async def stage_part(self, request: Any) -> None:
         """Adds the keys of a committed `RestoreRequest` in slices, so that `restore_part` has little left to do.
 
-        Clients do not see them yet. A snapshot taken meanwhile may hold some of them, and the entry after that snapshot
-        adds them again.
+        Clients do not see these keys yet. A snapshot taken meanwhile may hold some of them. That is harmless: this
+        request's log entry comes after the snapshot, and adds all of its keys again.
         """
         if self._progress == (request.attempt, request.number):
             await _add(self._entries, _entries_of(request.part))
@@ -214,7 +220,10 @@ class ServiceStore(Store):
         self._replace(entries, None)
 
     def begin_snapshot(self) -> tuple[bytes, View]:
-        """Begins a snapshot of the current state. Returns its first bytes, and a view whose slices make up the rest."""
+        """Begins a snapshot of the current state.
+
+        Returns the snapshot's first bytes, and a view from which to encode the rest.
+        """
         return b"" if self._progress is None else piece_of({_PROGRESS: self._progress}), View(self._entries)
 
     async def load(self, pieces: Iterable[bytes], index: int, calls: DiskCalls | None = None) -> None:

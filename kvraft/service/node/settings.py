@@ -14,10 +14,13 @@ from labrpc.errors import UsageError
 __all__ = ["Limits", "Settings", "Tls", "check_header", "check_pem_files", "check_reads", "parse_peers", "read_token"]
 
 ADMITTED = "admitted"
-"""The metadata key with which a node accepts a client's stream. Metadata without it may be followed by a refusal."""
+"""A node puts this key into its initial metadata when it accepts a client's stream.
+
+If the key is absent, the client must read on, because a refusal may follow.
+"""
 
 TAKES_MEMBERS = ("takes-members", "yes")
-"""The metadata with which a client asks to receive the cluster's members on its stream."""
+"""A client sends this metadata to ask for the cluster's members on its stream."""
 
 MOST_OPERATION_BYTES = 8 << 20
 """The upper bound for `key_bytes` plus `value_bytes` in a cluster's `Limits`."""
@@ -90,7 +93,11 @@ class Tls:
         return self.certificate.read_bytes(), self.key.read_bytes(), authority
 
     def check_uses(self) -> None:
-        """Checks that the certificate can serve a node that has peers. Raises: UsageError: no peer would accept it."""
+        """Checks that the certificate has not expired, and that it may be used both to answer peers and to call them.
+
+        Raises:
+            UsageError: no peer would accept the certificate.
+        """
         check_pem_files(self.certificate, self.key, self.authority)
         for use in ("serverAuth", "clientAuth") if self.authority else ("serverAuth",):
             code = _verify_code(self, as_client=use == "clientAuth")
@@ -114,7 +121,10 @@ _EXPIRED, _WRONG_PURPOSE = 10, 26  # OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED and X
 
 
 def _verify_code(tls: Tls, *, as_client: bool) -> int:
-    """Tries the certificate in an in-memory handshake that trusts it. Returns OpenSSL's verification error, or 0."""
+    """Tests the certificate in an in-memory TLS handshake, and returns OpenSSL's verification error, or 0.
+
+    The verifying side trusts the certificate itself, so no authority is needed.
+    """
     import ssl
 
     server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -229,7 +239,10 @@ class Settings:
         return self.listen or self.peers[self.id]
 
     def address_of(self, peer: int, listed: str = "") -> str:
-        """Returns the address to dial for `peer`: its override in `dial`, or else `listed`, or else that in `peers`."""
+        """Returns the address at which to connect to `peer`.
+
+        An override in `dial` comes first, then `listed`, then the peer's address in `peers`.
+        """
         listed = listed or self.peers[peer]
         return self.dial.get(peer) or self.dial.get(listed, listed)
 

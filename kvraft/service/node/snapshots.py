@@ -1,4 +1,4 @@
-"""Snapshots of a node's store. Its own snapshots compact the log, and those from its leader replace its state.
+"""Snapshots of a node's store. A node takes one to compact its log, and installs the leader's to catch up.
 
 store --pieces--> file --> Raft cuts the log                     take
 leader --pieces--> file --> Raft --> store                       receive, install
@@ -24,11 +24,12 @@ from raft.messages import ApplyMsg, InstallSnapshotArgs
 __all__ = ["Snapshots"]
 
 MOST_LOGS = 4
-"""While a follower still needs old entries, compaction waits until the log is this multiple of `snapshot_bytes`."""
+"""Compaction is postponed while a follower needs old entries, until the log is this many times its usual limit."""
 
 LEAST_ENTRIES = 1 << 16
-"""Compaction takes time for each entry, so a snapshot is also due when the log has many entries: one for each KiB of
-`snapshot_bytes`, but at least this many.
+"""A snapshot is also due when the log has many entries, because compaction takes time for each entry.
+
+The limit is one entry for each KiB of `snapshot_bytes`, but never less than this number.
 """
 
 
@@ -43,8 +44,9 @@ class Snapshots:
         snapshot_bytes: the size of the log at which a snapshot is due.
 
     Attributes:
-        is_taking: whether a snapshot is being taken, or waits for a follower.
-        is_repairing: whether the current snapshot is known to be damaged. Its replacement waits for no follower.
+        is_taking: whether a snapshot is being written, or is written and waits for a follower to catch up.
+        is_repairing: whether the current snapshot is known to be damaged. The new snapshot that replaces it does not
+            wait for followers.
     """
 
     def __init__(
@@ -58,7 +60,6 @@ class Snapshots:
 
     @property
     def is_due(self) -> bool:
-        """Whether `take` should be called."""
         return not self.is_taking and self._fullness() > 1
 
     def _fullness(self) -> float:

@@ -46,7 +46,7 @@ async def read_stopped_node(data: Path) -> StoppedNode:
     """Rebuilds the store from the snapshot and the log in the directory `data`.
 
     Raises:
-        UsageError: it is in use, of another version, or holds no log or no whole store.
+        UsageError: the directory is in use, is of another version, has no log, or holds only a part of a store.
         DiskCorruption, OSError: it cannot be read.
     """
     folder, store = data / "raft", ServiceStore()
@@ -84,7 +84,7 @@ async def read_stopped_node(data: Path) -> StoppedNode:
 
 
 def runs_already(settings: Settings) -> bool:
-    """Whether the data directory is that of this node, and another process has locked it."""
+    """Whether this node is already running in another process, which has locked its data directory."""
     try:
         identity = read_identity(settings.data) or {}
     except (OSError, UsageError):

@@ -21,7 +21,10 @@ __all__ = ["KEYS_A_SLICE", "NOTHING", "SLICE_BYTES", "Entry", "RangeView", "Slic
 
 KEYS_A_SLICE = 2000
 SLICE_BYTES = 512 << 10
-"""The most keys and bytes in a slice of a view, unless a single value is larger. A slice takes a few milliseconds."""
+"""A slice of a view holds at most `KEYS_A_SLICE` keys and this many bytes, unless a single value is larger.
+
+Reading such a slice takes a few milliseconds.
+"""
 
 Entry = tuple[str, int]
 """A value and its version."""
@@ -32,7 +35,10 @@ _LAST_SHARD = 1023
 
 
 def is_full(count: int, size: int, most: int = SLICE_BYTES) -> bool:
-    """Whether a slice of `count` keys must end before the key that would bring it to `size` bytes."""
+    """Whether a slice that has `count` keys has no room for the next key.
+
+    `size` is the slice's size in bytes with that key included. An empty slice is never full.
+    """
     return count >= KEYS_A_SLICE or (count > 0 and (size > most or size > SLICE_BYTES))
 
 
@@ -86,7 +92,10 @@ class Table(Mapping[str, Entry]):
 
 
 class Slice(NamedTuple):
-    """A part of a view, possibly empty. `keys` also lists the keys in its range that are newer than the view."""
+    """A part of a view, possibly empty.
+
+    `keys` lists all keys in the slice's range. `entries` leaves out those that were added after the view was created.
+    """
 
     entries: dict[str, Entry]
     keys: list[str]
@@ -94,10 +103,11 @@ class Slice(NamedTuple):
 
 
 class View:
-    """A view of all entries as they were when it was created, in the order in which their keys were added.
+    """A point-in-time view of a table: its entries as they were when the view was created, in insertion order.
 
     Args:
-        account: is charged for the old entries that the view keeps. It must close the view if its backlog is dropped.
+        account: is charged for the old entries that the view keeps. If the account's backlog is dropped, its owner must
+            close the view.
 
     Attributes:
         is_complete: whether the last slice has been taken. If the view is closed earlier, the rest is lost.
@@ -166,7 +176,7 @@ class View:
 
 
 class RangeView(View):
-    """A view of the entry of `key`, or with `is_prefix` of all keys that begin with `key`, sorted by key."""
+    """A view of one key. With `is_prefix`, a view of all keys that begin with `key`, in sorted order."""
 
     def __init__(self, table: Table, account: Account | None, key: str, *, is_prefix: bool) -> None:
         super().__init__(table, account)

@@ -1,4 +1,7 @@
-"""Sends watches and backups. Both read the store a slice at a time, within the node's memory budget."""
+"""Streams watch events and backups to clients.
+
+Both read the store a slice at a time, within the node's memory budget.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,8 @@ class Watch:
     """Sends the events that `request` asks for: first the current values, then each change.
 
     Args:
-        most_changes: how many changes may wait once the client has caught up. Until then only the budget limits them.
+        most_changes: the most unsent changes before the watch is ended. The limit applies once the client has caught
+            up for the first time. Until then only the budget limits the changes.
     """
 
     def __init__(self, store: ServiceStore, request: Any, account: Account, most_changes: int) -> None:

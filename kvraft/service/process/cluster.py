@@ -48,7 +48,10 @@ class Cluster:
     folder: Path | None = None
 
     def problem(self, expected_codes: Container[int] = ()) -> str:
-        """Returns a message about the first node that exited with a code not in `expected_codes`, or "" if none did."""
+        """Returns a message about the first node that has exited unexpectedly, or "" if none has.
+
+        Exit codes in `expected_codes` are ignored.
+        """
         for number, process in enumerate(self.processes):
             if (code := process.poll()) is not None and code not in expected_codes:
                 assert self.folder is not None
@@ -62,8 +65,8 @@ def run_cluster(
 ) -> int:
     """Runs a cluster until Ctrl-C or SIGTERM, or for `seconds`. Returns the exit code.
 
-    The code is 1 if a node has failed or all have ended, else 0. If the cluster has never been able to serve when
-    `seconds` are over, waits up to `START_SECONDS` more for that, and returns 1 if it still cannot.
+    The code is 1 if a node has failed or all nodes have ended, else 0. If the cluster has not yet come up when
+    `seconds` are over, it gets up to `START_SECONDS` more. If it still cannot serve then, the code is 1.
 
     Args:
         metrics_port: the port of node 0's metrics, or 0 for no metrics. Node i uses `metrics_port + i`.
@@ -97,13 +100,11 @@ def run_cluster(
 
 
 def last_words(number: int, folder: Path) -> str:
-    """Returns the last line of a node's log file."""
     lines = (folder / f"node-{number}.log").read_text(errors="replace").strip().splitlines()
     return lines[-1] if lines else "its log is empty"
 
 
 def _check_ports(ports: range) -> None:
-    """Raises UsageError if one of the ports is invalid or in use."""
     for port in ports:
         try:
             with socket.socket() as probe:

@@ -37,11 +37,17 @@ STATUS_SECONDS = 2.0
 """The timeout of a status request."""
 
 TRANSFER_SECONDS = 2.0
-"""The interval between requests to transfer leadership. Each stays in force longer, so the successor can catch up."""
+"""How often `kvraft transfer` repeats its request.
+
+A request stays in force for longer than this, so the successor has time to catch up.
+"""
 
 
 class _TakesText(typer.core.TyperCommand):
-    """A command whose arguments are arbitrary text. It takes -5 as a value, and suggests `--` for an unknown -x."""
+    """A command whose arguments are arbitrary text.
+
+    It accepts a negative number such as -5 as an argument. For an unknown option such as -x, it suggests `--`.
+    """
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         options = {name: param for param in self.get_params(ctx) for name in (*param.opts, *param.secondary_opts)}
@@ -276,9 +282,10 @@ def put(
 
 
 def _put(client: Client, key: str, value: str, version: int | None) -> tuple[Err, int]:
-    """Does a put, and returns its result and the key's new version, which is valid only with OK.
+    """Puts `value`, and returns (result, the key's new version). The version is valid only if the result is OK.
 
-    Without `version`, it overwrites any version. After a lost answer, it reads the key to determine the result.
+    If `version` is None, overwrites whatever version the key has. If an answer was lost, reads the key to find out
+    whether the put took effect.
     """
     while True:
         expected = client.get(key)[1] if version is None else version
@@ -407,7 +414,10 @@ def _value(given: str | None, file: Path | None) -> str:
 
 
 def _write(text: str) -> None:
-    """Writes `text` to stdout. If stdout's encoding cannot represent it, a terminal gets escapes and a pipe UTF-8."""
+    """Writes `text` to stdout.
+
+    If stdout's encoding cannot represent the text, writes escape sequences to a terminal, and UTF-8 to a pipe.
+    """
     try:
         data = text.encode(sys.stdout.encoding, "backslashreplace" if sys.stdout.isatty() else "strict")
     except UnicodeEncodeError:

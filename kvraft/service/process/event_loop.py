@@ -18,6 +18,5 @@ T = TypeVar("T")
 
 
 def run(main: Coroutine[Any, Any, T], *, loop_factory: Callable[[], asyncio.AbstractEventLoop] = new_event_loop) -> T:
-    """Like `asyncio.run`, on the event loop that `loop_factory` makes."""
     with asyncio.Runner(loop_factory=loop_factory) as runner:
         return runner.run(main)

@@ -18,7 +18,11 @@ INTERRUPTED = 130
 
 @contextlib.contextmanager
 def one_line_errors(*, failure_code: int = FAILED, failure_prefix: str = "") -> Iterator[None]:
-    """Turns an exception into one line on stderr and an exit code. The options do not apply to usage errors."""
+    """Turns an exception in the block into one line on stderr, and exits the process.
+
+    A usage error exits with `MISUSE`. A failure exits with `failure_code`, and its line begins with `failure_prefix`.
+    `NotYet` also exits with `failure_code`, but has no prefix.
+    """
     try:
         yield
     except NotYet as error:

@@ -1,4 +1,4 @@
-"""`kvraft serve --join`: a node that was added learns its address, and those of the others, from the cluster."""
+"""`kvraft serve --join`: a newly added node asks the cluster for its own address and for those of its peers."""
 
 from __future__ import annotations
 
@@ -31,7 +31,8 @@ async def join(
     At the node's first start they are fetched from one of `nodes`. Later they are read from its directory `data`.
 
     Raises:
-        UsageError: the cluster waits for no such node or refuses its credentials, or `data` is another node's.
+        UsageError: the cluster does not expect a new node `id`, or refuses its credentials; or `data` belongs to
+            another node.
         Unavailable: the cluster does not answer.
     """
     if (known := joined_with(data)) is not None:

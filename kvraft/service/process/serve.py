@@ -1,4 +1,4 @@
-"""`kvraft serve`: runs one node until a signal, a failure or its removal from the cluster ends it."""
+"""`kvraft serve`: runs one node until it gets a signal, fails, or is removed from the cluster."""
 
 from __future__ import annotations
 
@@ -132,7 +132,7 @@ async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Ca
 
 
 async def _start(node: Node, stopping: asyncio.Event) -> None:
-    """Starts `node`. If its disk hangs, gives up once `stopping` is set."""
+    """Starts `node`. If the disk hangs during the start, gives up once `stopping` is set."""
     starting, signalled = asyncio.create_task(node.start()), asyncio.create_task(stopping.wait())
     try:
         await asyncio.wait([starting, signalled], return_when=asyncio.FIRST_COMPLETED)

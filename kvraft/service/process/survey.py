@@ -19,7 +19,10 @@ HEARD_SECONDS = 1.0
 
 
 class Row(NamedTuple):
-    """One node's number, address and `StatusResponse`. `id` is None if unknown, `status` if the node is silent."""
+    """One node's number, address and `StatusResponse`.
+
+    `id` is None if the number is unknown. `status` is None if the node did not answer.
+    """
 
     id: int | None
     address: str
@@ -76,7 +79,10 @@ class Survey:
 
     @property
     def rows(self) -> list[Row]:
-        """A row for each answering node and silent member, by node number. If no node answers, one for each address."""
+        """One row for each node that answered and for each member that did not, sorted by node number.
+
+        If no node answered, there is one row for each address.
+        """
         if not self.answers:
             return [Row(None, address, None) for address in self.errors]
         rows = [Row(status.id, address, status) for address, status in self.answers.items()]
@@ -91,7 +97,10 @@ class Survey:
 
     @property
     def with_leader(self) -> set[int]:
-        """The numbers of the leader, the nodes that have recently answered it, and those that report following it."""
+        """The numbers of the nodes that are in contact with the leader, including the leader itself.
+
+        A node counts if it has recently answered the leader, or if it reports a leader in the leader's term.
+        """
         if self.leader is None:
             return set()
         leader = self.leader.status
@@ -127,7 +136,7 @@ class Survey:
 
 
 def _members_of(status: Any) -> Any:
-    """Returns the `Members` in a node's status. For a release without membership changes, uses the node's peers."""
+    """Returns the `Members` in a node's status. Old releases send none, so their list of peers is used instead."""
     if status.members.members:
         return status.members
     return pb.Members(members=[pb.Member(id=peer.id, address=peer.address, is_voter=True) for peer in status.peers])

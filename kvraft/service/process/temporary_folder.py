@@ -16,9 +16,10 @@ _REMOVER = "import shutil, sys; sys.stdin.read(); shutil.rmtree(sys.argv[1], ign
 
 @contextlib.contextmanager
 def data_folder(data: Path | None, prefix: str) -> Iterator[tuple[Path, list[int]]]:
-    """Yields `data`, or a temporary folder if that is None, and file descriptors to pass to processes that use it.
+    """Yields (folder, descriptors). The folder is `data`, or a temporary folder if `data` is None.
 
-    A helper process removes the temporary folder once the block has ended and all holders of the descriptors are gone.
+    Pass the file descriptors on to each process that uses the folder. A helper process removes a temporary folder once
+    the block has ended and all of those processes have exited.
     """
     if data is not None:
         yield data, []
