@@ -63,7 +63,7 @@ LAB_PARTS = (
 LAB_PACKAGES = tuple(
     dict.fromkeys(name for part in sorted(LAB_PARTS, key=lambda part: -len(part.packages)) for name in part.packages)
 )
-"""The packages of the lab's parts. Those that depend on each other come first, in dependency order."""
+"""The packages of the lab's parts. The longest chain of dependent packages comes first, in dependency order."""
 
 NAME = re.compile(r"\b[0-9][A-Z]\b")
 """The form of a part's name."""
@@ -77,14 +77,17 @@ PARTS: dict[str, str] = {}
 """The title of each part by name, in order."""
 
 ELECTIVE: dict[str, str] = {}
-"""The parts that are graded only in courses that name them, each with its package, which a solution may lack."""
+"""Part name -> package, for the parts that are graded only if a course names them. A solution may lack the package."""
 
 PACKAGES: list[str] = []
 """The packages of a solution. Only their Python files are graded, and each host loads its own copy of them."""
 
 
 def set_course_parts(own: Iterable[Part]) -> None:
-    """Sets this process's parts to the lab's parts plus `own`. The tables change in place, so all importers see it."""
+    """Sets this process's parts to the lab's parts plus `own`.
+
+    The tables are changed in place, so modules that have already imported them see the new parts.
+    """
     parts = sorted((*LAB_PARTS, *own), key=lambda part: part.name)
     for table in (TABLE, PARTS, ELECTIVE):
         table.clear()

@@ -75,8 +75,9 @@ class Clerk:
     def put(self, key: str, value: str, version: int) -> str:
         """Puts `value` if the key is at `version`, and returns OK, NO_KEY, VERSION or MAYBE.
 
-        If a retried put found no key, the test and the history see NO_KEY even if the clerk returned MAYBE. So tests
-        judge the server's answer, and only the rule `certain-no-key` judges what the clerk returns.
+        A clerk may return MAYBE for a retried put that the server answered with NO_KEY. This method then returns
+        NO_KEY, and the history records NO_KEY. So tests judge the server's answer. Only the rule `certain-no-key`
+        judges the clerk's own result.
 
         Raises:
             InvariantViolation: the servers' replies do not allow this result.
@@ -130,7 +131,7 @@ class Clerk:
         return self._clerks.rules
 
     def who_wrote_over(self, key: str) -> str:
-        """Returns an error message that names the client that overwrote this client's put to `key`, or ""."""
+        """Describes who overwrote this client's put to the lock `key`, for an error message. "" if unknown."""
         return self._clerks.rules.who_wrote_over(self.name, key)
 
     def leave(self) -> None:
@@ -217,7 +218,7 @@ class Clerks:
         self.history: list[Operation] = []
         """Operations in the order of their calls; times in ns of the run's clock."""
         self._retried: list[tuple[Operation, str]] = []
-        """Retried puts that may still take effect after they returned, each with the result that its clerk gave."""
+        """(put, the result that its clerk gave) for each retried put that may still take effect after its return."""
         self.rules = ClerkRules(cluster.coordinator, unjudged)
         self._applied: AppliedLogs | None = getattr(cluster, "applied", None)
         self._servers = cluster.names
@@ -246,13 +247,17 @@ class Clerks:
 
     @property
     def checked_history(self) -> list[Operation]:
-        """`history` plus the put attempts that may take effect after their put returned. This is what is checked."""
+        """The history that the checker gets: `history`, plus late attempts of retried puts.
+
+        Such an attempt may still be in the network when its put returns, and take effect afterwards.
+        """
         return with_late_puts(self.history, (put for put, _ in self._retried))
 
     def _refutation(self, model: Model) -> Refutation | None:
         """Returns the reason why `checked_history` does not fit `model`, or None if it fits.
 
-        Reports `CERTAIN_NO_KEY` as broken if the history fits only because a put took effect after it returned NO_KEY.
+        The history may fit only if a put took effect after it had returned NO_KEY. In that case this method returns
+        None, and reports that `CERTAIN_NO_KEY` is broken.
         """
         promised = with_late_puts(self.history, (put for put, err in self._retried if err == "MAYBE"))
         broken = refutation_of(model, promised)
@@ -272,7 +277,7 @@ class Clerks:
         return OperationStory(read(self.coordinator.journal))
 
     def who_answered(self, operation: Operation) -> str:
-        """Names the server that answered `operation`, with hints why it may be wrong. Returns "" if unknown."""
+        """Names the server that answered `operation`, with hints why the answer may be wrong. "" if unknown."""
         return self._answerer(operation, self.story()).told
 
     def _answerer(self, operation: Operation, story: OperationStory) -> Answerer:
@@ -289,7 +294,7 @@ class Clerks:
         return self.blame(operation, why).text
 
     def blame(self, operation: Operation, why: str, **fields: Any) -> Verdict:
-        """Returns a verdict that gives the result of `operation`, `why` it is wrong, and what led to it.
+        """Returns a verdict on the wrong result of `operation`. Its text has the result, `why`, and likely causes.
 
         clerk 3's put('k', 'a', version 0) ended in OK, though the key had version 1; it was answered by server 0
         """
@@ -314,7 +319,10 @@ class Clerks:
         return RIGHT_RESULT.broken(text, *hosts, events=events_of([operation], story.trace), **fields)
 
     def _read_before(self, put: Operation) -> Operation | None:
-        """Returns the get from which a refused `put` took its version, if that was the client's previous operation."""
+        """Returns the get from which the refused `put` took its version, or None.
+
+        Only the client's operation right before the put is considered.
+        """
         if put.input.op != "put" or put.output is None or put.output.err == "OK":
             return None
         earlier = [op for op in self.history if op.client_id == put.client_id and op.call_time < put.call_time]
@@ -346,7 +354,10 @@ class Clerks:
             raise verdict.error(NotLinearizable)
 
     def _refused_writer(self, get: Operation | None) -> Operation | None:
-        """Returns the first put of the value that `get` read, if all puts of that value were reported as refused."""
+        """Returns a refused put that must have written the value that `get` read, or None.
+
+        That is the first put of this value, provided that all puts of this value ended in VERSION or NO_KEY.
+        """
         if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
             return None
         value = get.input.key, get.output.value

@@ -20,17 +20,21 @@ WORK_TIME = 1.0
 """Seconds of traffic in an iteration. It goes on for longer if a fault lasts longer."""
 
 PAUSE_PER_CLIENT = 0.08
-"""Seconds. The longest pause between two operations of a client is this times the number of clients, so the total load
-is about the same for any number of clients."""
+"""Seconds. With n clients, each pauses for up to n times this long between two operations.
+
+The total load is then about the same for any number of clients.
+"""
 
 MOST_RAFT_STATES = 8
-"""Raft state may have at most this many times `max_raft_state` bytes once the cluster is healed and idle."""
+"""The limit on the size of Raft state in a healed and idle cluster, as a multiple of `max_raft_state`."""
 
 
 PUTS = 300
 SLOWEST_PUT = 0.1 / 3
-"""Seconds that a put may take on average. Three puts then fit into a heartbeat interval of 100 ms, so puts cannot wait
-for heartbeats."""
+"""Seconds that a put may take on average.
+
+That is three puts per heartbeat interval of 100 ms, so a service is too slow if each put waits for a heartbeat.
+"""
 
 
 class TrafficClient:
@@ -123,7 +127,7 @@ def _work(cluster: ReplicatedKVCluster, workers: list[TrafficClient], *, partiti
 
 
 def _partition_once(cluster: ReplicatedKVCluster) -> None:
-    """Splits the servers at random, heals the network, and leaves both sides some time to agree again."""
+    """Partitions the servers at random for about a second. Then heals the network, and lets the sides catch up."""
     random = cluster.random
     cluster.sleep(random.between(0.05, 0.2))
     sides: tuple[list[int], list[int]] = [], []

@@ -33,7 +33,10 @@ _ELECTION = 5 * ELECTION_TIMEOUT
 _LAGS = (0.045, 0.095, 0.19, 0.45)
 """Delays in seconds for the last reply to a leader. Each is a little shorter than a common RPC timeout."""
 _MARGINS = (0.006, 0.025, 0.07)
-"""How many seconds before a lease ends an election starts. A solution that polls needs more time for its put."""
+"""Head starts in seconds: the scripts start an election this long before the old leader's lease ends.
+
+A solution that polls needs a longer head start to commit a put before the lease ends.
+"""
 
 
 @dataclass(frozen=True)
@@ -50,7 +53,8 @@ class _Faults:
 class LeaderChanges:
     """Builds a cluster, and provides scripts that replace its leader.
 
-    A script raises `NotLinearizable` after a stale get, and `AssertionError` if it could never send the get.
+    A script raises `NotLinearizable` if a get returns a stale value. It raises `AssertionError` if none of its gets was
+    sent to the leader that it wants to test.
 
     Args:
         make_cluster: the fixture `replicated_kv_cluster`.
@@ -62,7 +66,7 @@ class LeaderChanges:
         self._network = cluster.network
         self._readers = [cluster.clerk() for _ in range(2)]
         self._writers = [cluster.clerk() for _ in range(servers)]
-        """One clerk for each server. It last used that server as leader, so it is likely to try that server first."""
+        """One clerk for each server. Clerk i last found the leader at server i, so it probably tries i first."""
         self._former_leader = 0
         self._version = 0
         self._sent_at: dict[tuple[str, str, bool], float] = {}
@@ -73,7 +77,11 @@ class LeaderChanges:
         self._put(self._readers[0])
 
     def read_at_old_and_new_leaders(self) -> None:
-        """Reads at an old leader in the largest possible minority, and at a new leader with a stale commit index."""
+        """Sends gets to two kinds of leaders that may have stale data.
+
+        One is an old leader, cut off in the largest possible minority. The other is a new leader whose commit index is
+        still stale.
+        """
         readers = [*self._readers, *(self._cluster.clerk() for _ in range(4))]
         for at_once in (False, True):
             self._replace_leader(_Faults())
@@ -82,7 +90,7 @@ class LeaderChanges:
         self._demand_a_get_at(_NEW_LEADER)
 
     def read_after_early_elections(self) -> None:
-        """Reads at a leader that is cut off, while another one is elected as early as possible and commits a put."""
+        """Sends gets to a cut-off leader, while a successor is elected as early as possible and commits a put."""
         self._replace_leader(_Faults(lag=2 * _STEP, leader_pauses=True))
         self._replace_leader(_Faults(leader_may_vote=True))
         restart = _Faults(voters_restart=True)
@@ -97,9 +105,10 @@ class LeaderChanges:
         self._demand_a_get_at(_OLD_LEADER)
 
     def put_at_a_leader_that_is_deposed(self) -> None:
-        """Deposes a leader that has replicated a put. It may then refuse the put, which its successor commits anyway.
+        """Deposes a leader after it has replicated a put, but before it has committed the put.
 
-        The clerk is paused meanwhile, so it receives the refusal no matter how short its timeout is.
+        The deposed leader may then refuse the put, although its successor commits it. The clerk is paused meanwhile, so
+        it receives the refusal no matter how short its timeout is.
         """
         cluster, network = self._cluster, self._network
         leader = self._settled_leader()
@@ -120,10 +129,11 @@ class LeaderChanges:
         cluster.assert_linearizable()
 
     def retry_at_a_leader_that_returns(self, max_raft_state: int) -> None:
-        """Crashes a leader that took a snapshot while a put and a get were only in its own log.
+        """Lets two clerks retry at a restarted leader that has lost their first attempts.
 
-        The next leader overwrites those two entries. When the first server leads again, the two clerks retry. It must
-        not answer them from anything that it restored about the lost attempts.
+        The leader takes a snapshot while a put and a get are only in its own log, and then crashes. The next leader
+        overwrites those two entries. When the first server leads again, the two clerks retry. The server must not
+        answer them from anything that it has restored about the lost attempts.
         """
         cluster, network, lag = self._cluster, self._network, 0.04
         leader = self._settled_leader()
@@ -248,7 +258,10 @@ class LeaderChanges:
     # -------------------------------------------------------------- the beginning of a lease
 
     def _read_at_new_leader(self, readers: list[Clerk], *, at_once: bool) -> None:
-        """Sends gets to a new leader along with each of its first replies. With `at_once`, also sends one earlier."""
+        """Replaces the leader, and sends gets that race with the first replies from the new leader's followers.
+
+        With `at_once`, one more get is sent as soon as the new leader is known.
+        """
         cluster, network, lag = self._cluster, self._network, 0.015
         old = self._settled_leader()
         candidate, *voters = others = self._successors(old)
@@ -295,7 +308,7 @@ class LeaderChanges:
         return leader
 
     def _successors(self, leader: int) -> list[int]:
-        """Records that `leader` is being replaced. Returns the other servers, the previous leader first."""
+        """Records that `leader` is being replaced. Returns the other servers, beginning with its predecessor."""
         former, self._former_leader = self._former_leader, leader
         return sorted(self._others(leader), key=lambda server: server != former)
 

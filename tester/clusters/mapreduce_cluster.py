@@ -30,7 +30,7 @@ TASK_TIMEOUT = 10.0
 """Seconds after which a coordinator gives a task to another worker."""
 
 PATIENCE = 30.0
-"""The timeout in seconds for a job to end after the last fault, and again for its workers to exit after that."""
+"""A timeout in seconds. A job has this long to end after the last fault, and its workers then as long to exit."""
 
 _TIME_LIMIT = 300.0
 _SERVERS = {
@@ -66,7 +66,10 @@ class MapReduceCluster(ClassCluster):
         self.journal.subscribe(self._annotated, [Annotated])
 
     def worker(self, *, map_takes: float = 0.0, reduce_takes: float = 0.0) -> str:
-        """Starts a new worker and returns its name. Its first map and first reduce call take the given seconds."""
+        """Starts a new worker and returns its name.
+
+        The worker's first call of map takes `map_takes` seconds, and its first call of reduce `reduce_takes` seconds.
+        """
         arguments = {"job": self._job, "takes": {"map": map_takes, "reduce": reduce_takes}}
         client = self.client("tester.programs.mapreduce_worker:WatchedWorker", arguments=arguments)
 
@@ -105,7 +108,7 @@ class MapReduceCluster(ClassCluster):
         return done
 
     def wait_for_call(self, worker: str, function: str) -> None:
-        """Waits until `worker` calls `function` ("map" or "reduce"). It must be the only worker that can work.
+        """Waits until `worker` calls `function` ("map" or "reduce"). All other workers must be busy or down.
 
         Raises:
             AssertionError: the job ends or the wait times out before the call.

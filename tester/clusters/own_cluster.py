@@ -62,10 +62,11 @@ class _Methods:
 
 
 class OwnServer(_Methods, Server):
-    """A handle on one server. It has the public methods of the server's class; they return None while it is down.
+    """A handle on one server, with the public methods of the server's class.
 
-    Attributes cannot be read. Use `call` for methods named `call`, `index`, `is_up` or `name`. Results are copies:
-    objects of the test's own classes, or plain records if it has not imported their module.
+    The methods return None while the server is down. Attributes cannot be read. Use `call` for methods named `call`,
+    `index`, `is_up` or `name`. Results are copies. They are objects of the test's own classes, or plain records if the
+    test has not imported the class's module.
     """
 
     _cluster: ClassCluster
@@ -254,7 +255,7 @@ class ClassCluster(Cluster):
             return value
 
     def _encoded(self, arguments: Mapping[str, Any], classes: Sequence[Class]) -> bytes:
-        """Encodes `arguments` for the constructors of `classes`. Raises `UsageError` for one that no class takes."""
+        """Encodes `arguments` for the constructors of `classes`. Raises `UsageError` for a name that none takes."""
         built = [cls for cls in classes if not isinstance(cls, Script)]
         for name in arguments:
             if not any(isinstance(cls, str) or _takes(cls, name) for cls in built):

@@ -67,7 +67,7 @@ class Steps:
         return not self._steps_left
 
     def observe(self, event: Sent) -> None:
-        """Counts a message before the network gets it, and disconnects the host if this is the chosen step."""
+        """Counts a message that is about to enter the network. If it is the chosen step, disconnects the host."""
         if not self._steps_left:
             return
         if event.reply_to:
@@ -89,7 +89,7 @@ class Controller(Steps):
     """A handle on one controller."""
 
     def _identity(self, request: Sent) -> Hashable:
-        """Identifies a shard request by its move. Every request to the store counts as a new step."""
+        """Treats all requests for the same freeze, install or delete as one step. Any other request is a new step."""
         return move_of(request.method, request.target, message_body(request.payload)) or request.message
 
     def current(self) -> Configuration:
@@ -195,7 +195,7 @@ class ShardCluster(WithClerks, Cluster):
         return self.coordinator.disk(server).durable.snapshot
 
     def misled_clerk(self, group: int) -> Clerk:
-        """Starts a clerk whose requests all go to `group`, whichever group they are meant for."""
+        """Starts a clerk that sends every request to `group`, even if another group owns the shard."""
         return self.clerks.boot([STORE, *self.group(group) * (self.n // GROUP_SIZE)])
 
     # -------------------------------------------------------------- configurations
@@ -257,7 +257,9 @@ class ShardCluster(WithClerks, Cluster):
         return controller
 
     def take_over(self, *wanted: Configuration) -> None:
-        """Starts a new `controller` and lets it recover, after earlier ones tried to change to one of `wanted`.
+        """Starts a new `controller`, and lets it finish any change that earlier controllers have left half done.
+
+        `wanted` are the configurations that the earlier controllers tried to publish.
 
         Raises:
             AssertionError: the recovery leaves a change unfinished.

@@ -29,7 +29,7 @@ def key_in(shard: int, prefix: str = "k") -> str:
 
 
 class Keys:
-    """One key in each of `shards`. Only this object writes to them, so it knows what every get must return."""
+    """One key in each of `shards`. Only this object writes to the keys, so it knows what every get must return."""
 
     def __init__(self, cluster: ShardCluster, shards: Iterable[int] = range(SHARDS)) -> None:
         self.clerk = cluster.clerk()
@@ -100,7 +100,9 @@ def change_until_cut_off(
 
 
 def force_snapshots(cluster: ShardCluster, clerk: Clerk, shard: int) -> None:
-    """Puts into `shard` until each server of its group has a snapshot of all that the group has done so far.
+    """Puts values into `shard` until each server of the shard's group has taken a new snapshot.
+
+    These snapshots cover everything that the group had done before this call.
 
     Raises:
         AssertionError: a server takes no snapshots.

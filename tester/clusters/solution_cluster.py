@@ -1,4 +1,6 @@
-"""A cluster of any classes of the solution under test, for parts that have no cluster of their own.
+"""A cluster whose servers and clients are classes that the test picks from the solution under test.
+
+It is meant for parts that have no cluster of their own:
 
     cluster = solution_cluster("twophase:Participant", 3)
     cluster.client("twophase:Client").commit()
@@ -25,7 +27,7 @@ class MethodTimedOut(TimeoutError, AssertionError):
 
 
 class SolutionCluster(ClassCluster):
-    """Starts servers of classes in the solution's packages; the arguments are those of `ClassCluster`.
+    """Starts servers from classes that the solution defines. The arguments are those of `ClassCluster`.
 
     Raises:
         UsageError: a class is not in the packages of any part.

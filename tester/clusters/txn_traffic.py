@@ -18,7 +18,7 @@ __all__ = ["GOES_ON_WITHIN", "Bank", "CutOffCommit"]
 __tracebackhide__ = True
 
 GOES_ON_WITHIN = 10.0
-"""Seconds for which a clerk that has died or paused may hold up another one, on a reliable network."""
+"""How many seconds a dead or paused clerk may block other clerks, on a reliable network."""
 
 _BALANCE = 100
 _MOST_STEPS = 40
@@ -113,7 +113,9 @@ class Bank:
         self.check()
 
     def goes_on(self, kind: str) -> None:
-        """Retries a "get", "put" or "commit" on random accounts until it succeeds, while another clerk is away.
+        """Checks that a dead or paused clerk does not block the others.
+
+        Retries a "get", "put" or "commit" (`kind`) on random accounts until it succeeds.
 
         Raises:
             AssertionError: it does not succeed within `GOES_ON_WITHIN` seconds.
@@ -134,9 +136,10 @@ class Bank:
             )
 
     def cut_off_commits(self, only: str = "") -> Iterator[CutOffCommit]:
-        """Yields commits that are cut off at their first request, at their second, and so on, until one gets through.
+        """Yields a series of commits. The first is cut off at its first request, the next at its second, and so on.
 
-        Each commit first reads all accounts, which shows the effect of the previous one, and checks the history.
+        The series ends when a commit gets through. Before each commit, all accounts are read and the history is
+        checked. That reveals any damage from the previous commit.
         """
         clerk = self.cluster.clerk()
         for step in range(1, _MOST_STEPS):
@@ -149,9 +152,9 @@ class Bank:
 
 
 class CutOffCommit:
-    """A commit that reads all accounts, and whose clerk is cut off when it sends its `step`-th request.
+    """Reads all accounts and starts a commit. The clerk is cut off when it sends the commit's `step`-th request.
 
-    The commit is a transfer. If `only` names an account, it rewrites that account instead.
+    The commit is a transfer. If `only` names an account, the commit rewrites that account instead.
     """
 
     def __init__(self, bank: Bank, clerk: TxnClerk, step: int, only: str = "") -> None:

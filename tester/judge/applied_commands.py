@@ -64,7 +64,10 @@ class AppliedLogs(Check):
         self._agreed: dict[int, tuple[bytes, str]] = {}
         """index -> (encoded command, the server that applied it first)."""
         self._checked: dict[int, Any] = {}
-        """index -> the agreed command, if it is small. Equal messages decode to one object, which is checked once."""
+        """index -> the agreed command in decoded form, if it is small.
+
+        Equal messages decode to the same object, so that object needs to be checked only once.
+        """
         self.moments: dict[int, int] = {}
         """index -> when a server first applied it as a command, in ns."""
         self.void: list[str] = []

@@ -2,9 +2,10 @@
 
     Sent, Delivered --observe--> the replies to each clerk during its current operation --judge--> is its result right?
 
-A reply that reached this clerk during this operation must support the result. MAYBE needs more than one attempt. If a
-lost attempt may have taken effect and a later one is refused, the result must be MAYBE; `_is_recognised` has the
-exemption. That also holds for NO_KEY, as advice: the lost attempt may be late, and find the key.
+A clerk's result must rest on a reply that the clerk received during the operation. MAYBE is allowed only after more
+than one attempt. If one attempt gets no answer and a later one is refused with VERSION, the first may have taken
+effect, so the result must be MAYBE; see `_is_recognised` for an exemption. After a refusal with NO_KEY, MAYBE is only
+advised: the unanswered attempt may arrive late, when the key exists.
 
 Without this rule a clerk could answer from memory, or return MAYBE for every put, and the history would still be
 linearizable.
@@ -81,7 +82,7 @@ ONE_HOLDER = Rule(
 )
 """A verdict's hosts are the clerk that took or overwrote the lock, and then the lock's holder.
 
-Its events are the returns of their `acquire` calls, and the reply to the write.
+The verdict's events are the returns of the two clerks' `acquire` calls, and the reply to the write.
 """
 
 _GET, _PUT = "KV.get", "KV.put"
@@ -175,7 +176,7 @@ class ClerkRules:
             self._returns[event.host] = len(self._coordinator.journal)
 
     def who_wrote_over(self, clerk: str, key: str) -> str:
-        """Returns a clause on who overwrote the lock `key` after `clerk` wrote it, or "" if the replies show nobody."""
+        """Describes who overwrote the lock `key` while `clerk` held it. Returns "" if no reply shows such a write."""
         for writer, value, _ in self._writes_after(clerk, key)[:1]:
             return f"clerk {writer[1:]} wrote {value!r} into lock {key!r} while clerk {clerk[1:]} held it"
         return ""
@@ -276,9 +277,10 @@ def _answered(attempts: list[_Attempt]) -> list[_Attempt]:
 
 
 def _is_recognised(attempt: _Attempt) -> bool:
-    """Whether the request has a field of the student's own, such as an id, by which a server may detect a retry.
+    """Whether a server may be able to recognize a retry of this request.
 
-    Such a server can repeat its first answer (§8), so VERSION means that the put has not taken effect. If the put did
-    take effect after all, the history is not linearizable.
+    It may if the student has added a field to the request, such as an id. Such a server can repeat its first answer
+    (§8), so VERSION means that the put has not taken effect. If the put did take effect after all, the history is not
+    linearizable.
     """
     return any(value for name, value in attempt.args.fields.items() if name not in ("key", "value", "version"))

@@ -36,7 +36,7 @@ _SHAPES: dict[str, tuple[tuple[type, ...], ...] | tuple[type, ...]] = {
     "start": (_COUNT, _COUNT, _FLAG),
     "submit": (_TEXT, (object,)),
 }
-"""Name of a call -> the types that its result may have, or for a tuple the types of each part."""
+"""The name of a call -> the types that its result may have. If the result is a tuple: the types for each item."""
 
 _LARGEST = 1 << 64
 """The limit on the absolute value of an integer in a result."""

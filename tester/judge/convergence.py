@@ -1,4 +1,4 @@
-"""Checks that a Raft converges without faults or new commands: every server applies what the leader has committed."""
+"""Checks that a Raft converges: each server applies all that the leader has committed, even if no new command comes."""
 
 from __future__ import annotations
 
@@ -38,9 +38,11 @@ class Convergence(Check):
             self._answered[reply.source] = append
 
     def lack(self, since: int, waited: float = 0.0) -> Verdict | None:
-        """Returns a verdict on why the Raft has not converged, or None if it has or if that is unknown.
+        """Returns a verdict that explains why the Raft has not converged. None if it has, or if the judge cannot tell.
 
-        Only appends sent at `since` ns or later count. `waited` is the number of seconds since then, for the text.
+        Args:
+            since: only appends sent at this time (in ns) or later count.
+            waited: the seconds that have passed since then, for the verdict's text.
         """
         prefix, names = self._group.prefix, [str(number) for number in range(self.size)]
         is_running = all(self._group.coordinator.is_up(prefix + name) for name in names)

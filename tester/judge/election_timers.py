@@ -3,7 +3,7 @@
     hears its leader, or gives its vote --> its election timer is reset --> it starts an election in a newer term
 
 Each Raft chooses its own timeouts. So a server breaks a rule only if it starts an election right after its timer must
-have been reset. A server that never starts one is named when a test finds no leader.
+have been reset. If a test finds no leader, the verdict names the servers that never started an election.
 """
 
 from __future__ import annotations
@@ -47,14 +47,17 @@ TIMER_RESET = Rule(
     part="2A",
     is_local=True,
 )
-"""Facts: `leader` is the leader whose message should have reset the timer. It is None if a vote should have."""
+"""Facts: `leader` is the leader whose message should have reset the timer, or None if a vote should have reset it."""
 
 AT_ONCE_NS = 50_000_000
-"""Shorter than any election timeout, which must exceed the interval of heartbeats (at most 30 a second)."""
+"""A time shorter than any election timeout. A timeout must exceed the heartbeat interval, which is at least 1/30 s."""
 
 _RACE_NS = 150_000_000
-"""The paper's shortest timeout. A thread whose timer has expired may be delayed for less than this, while a message
-from the leader arrives. The election that the thread then starts is needless but safe, and only gets a warning."""
+"""The paper's shortest election timeout, used as a bound on how long a thread may be delayed.
+
+A timer may expire just before a message from the leader arrives, and its delayed thread may still start an election.
+That election is needless but safe, and only gets a warning.
+"""
 
 _TWICE_NS = 20_000_000
 """A candidacy that starts this soon after the previous one is too early, even allowing for a stalled thread."""
@@ -70,14 +73,18 @@ class _Candidacy(Struct, gc=False):
     earliest: int
     seen: int
     asked: set[str]
-    """The servers asked for a vote. Only the first request to each shows when the election started."""
+    """The servers that were asked for a vote. Only the first request to each of them dates the election's start."""
 
 
 class _Reset(Struct):
-    """The earliest time `at` which a server's election timer may have been reset, and the `request` that reset it.
+    """The latest reset of a server's election timer.
 
-    A handler resets the timer at some time between the request's arrival and its reply. Since the time `steady`, resets
-    have been so frequent that the timer cannot have expired, even if they lay as far apart as possible.
+    Attributes:
+        at: the earliest time at which the reset can have happened. A handler resets the timer at some time between the
+            request's arrival and its reply.
+        request: the request that caused the reset.
+        steady: since this time, resets have been so frequent that the timer cannot have expired, even if they lay as
+            far apart as possible.
     """
 
     incarnation: int
@@ -96,12 +103,14 @@ class ElectionTimers(Check):
         """server -> its latest candidacy."""
         self._delays = SendDelays(shortest_break_ns=AT_ONCE_NS)
         self._voted: dict[str, int] = {}
-        """server -> the last term in which it gave its vote. Repeating a vote, whose reply may have been lost, need
-        not reset the timer."""
+        """server -> the last term in which it gave its vote.
+
+        A server repeats a vote if the candidate asks again after a lost reply. That need not reset the timer.
+        """
         self._last_term_sent: dict[tuple[str, str], int] = {}
         """(leader, server) -> the last term in which the leader has sent something to the server."""
         self._outdated: dict[str, tuple[str, int]] = {}
-        """server -> (leader, time) of the last message that the server refused because of its older term."""
+        """server -> (leader, time) of the last message that the server refused because the message's term was old."""
         self._has_pre_votes = False
         self.judges = True
         """False once a storm has disturbed the timers. An election may then seem to start at any time."""
@@ -134,7 +143,9 @@ class ElectionTimers(Check):
             last.earliest = min(max(last.earliest, since), last.seen)
 
     def _check_candidacy(self, vote: Vote, before: _Candidacy) -> None:
-        """Checks that the election of `vote` did not start too soon after the previous one, a restart or a timer reset.
+        """Checks that the election of `vote` did not start too soon.
+
+        The wait is measured from the server's previous election, from its restart, and from its last timer reset.
 
         A delayed vote request causes no false positive: the server then only seems to have waited longer.
         """
@@ -214,7 +225,7 @@ class ElectionTimers(Check):
         return list(found), f"{text}; a server that hears no leader must start one (§5.2)"
 
     def describe_missing_heartbeats(self, servers: Iterable[int]) -> str:
-        """Returns a sentence naming one of `servers` to which the newest leader has sent nothing, or "" if none."""
+        """Returns a sentence that names one of `servers` if the newest leader has sent it nothing. Otherwise ""."""
         (term, _), leader = max(((server.led, name) for name, server in self.servers.items()), default=((0, 0), ""))
         for server in map(str, servers):
             if server != leader and term and self._last_term_sent.get((leader, server), 0) < term:

@@ -36,7 +36,7 @@ class ExpectedOutput:
         self._files = [f"out-{number}" for number in range(reduces)]
 
     def fault_in(self, outputs: Mapping[str, tuple[str, str]]) -> Verdict | None:
-        """Returns a verdict on the first mistake in `outputs`, which come from `Storage.outputs`, or None."""
+        """Returns a verdict on the first mistake in `outputs`, or None. `outputs` is a result of `Storage.outputs`."""
         for name, (_, writer) in sorted(outputs.items()):
             if writer:
                 text = f"{name} is half a file: {host_title(str(writer))} has begun to write it, and has not finished"

@@ -30,8 +30,8 @@ __all__ = [
 LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8", kind="safety")
 """A verdict's hosts and events are those of the operations that the checker names.
 
-The culprit, which fits into no sequential order, comes first. Facts: its `called_ns` and `returned_ns`. A key/value
-store adds the facts of `tester.clusters.clerks.RIGHT_RESULT`.
+The first of these operations is the culprit, which fits into no sequential order. The facts `called_ns` and
+`returned_ns` are the culprit's times. A key/value store adds the facts of `tester.clusters.clerks.RIGHT_RESULT`.
 """
 
 SERIALIZABLE = Rule(
@@ -107,8 +107,8 @@ def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float 
 def returned_at(now: int, called: float) -> int:
     """Returns the `return_time` to record for an operation that returns at `now` ns: one nanosecond earlier.
 
-    A test calls its next operation at the same instant, and the checker treats operations that touch as concurrent.
-    Without the offset, a read would be allowed to miss the write that has just returned.
+    A test calls its next operation at the very instant at which the last one returns. The checker would treat these two
+    operations as concurrent. So without the offset, a read would be allowed to miss the write that has just returned.
     """
     return max(round(called), now - 1)
 
@@ -120,7 +120,10 @@ def time_of_failure(verdict: Verdict) -> int | None:
 
 
 def host_of(operation: Operation) -> str:
-    """Returns the host that did `operation`. After an operation that never returned, c0 has the `client_id` "c0/1"."""
+    """Returns the host that did `operation`, such as "c0".
+
+    The `client_id` may differ from the host: c0 goes on as "c0/1" after an operation that never returned.
+    """
     return str(operation.client_id).partition("/")[0]
 
 

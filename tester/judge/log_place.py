@@ -1,4 +1,4 @@
-"""Finds the entry of the log by which a client's operation took effect.
+"""Finds the log entry through which a client's operation took effect.
 
     put('x', 'b', version 1), called at 2.0 s, returned at 2.1 s --> applied at index 57, or by no entry at all
 
@@ -43,9 +43,9 @@ def effect_time(operation: Operation, applied: AppliedLogs) -> int:
 
 
 def _indices(operation: Operation, applied: AppliedLogs) -> list[int] | None:
-    """Returns the indices of the commands that match `operation` and were first applied while it was in progress.
+    """Returns the indices of the commands that match `operation`. They must be first applied during the operation.
 
-    Returns None if no command at all can be recognized as the same kind of operation (get or put).
+    Returns None if the service's commands are unreadable: none looks like this kind of operation (get or put).
     """
     asked = operation.input
     wanted = {"key": asked.key}
@@ -64,7 +64,7 @@ def _indices(operation: Operation, applied: AppliedLogs) -> list[int] | None:
 
 
 def _requests(value: Any) -> list[Mapping[str, Any]]:
-    """Returns the fields of each message nested in `value` that has a `key` field."""
+    """Finds the messages in `value`, at any depth, that have a `key` field. Returns the fields of each."""
     if isinstance(value, Record):
         inner = [found for part in value.fields.values() for found in _requests(part)]
         return [value.fields, *inner] if "key" in value.fields else inner

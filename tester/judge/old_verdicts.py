@@ -13,7 +13,7 @@ from labrpc.base.verdict import Fact, Rule, Verdict
 __all__ = ["OLD", "read_old_verdict"]
 
 OLD = Rule("old", "Any rule, in a file of an earlier release that does not say which.", kind="progress")
-"""A verdict's `place` is its sentence without the numbers, so that similar failures count as the same kind."""
+"""The verdict's `place` is the old sentence without its numbers, so that similar failures are grouped together."""
 
 _IMPORT_ERROR = "(Syntax|Indentation|Tab|Import|ModuleNotFound)Error"
 _DECIDING: list[tuple[str, Rule, dict[str, Fact]]] = [
@@ -23,7 +23,7 @@ _DECIDING: list[tuple[str, Rule, dict[str, Fact]]] = [
     (r"its constructor has not returned", code_rules.CALLS_RETURN, {"in_constructor": True}),
     (r"thread (MainThread|main) used [\d.]+ s of CPU without blocking", code_rules.NO_SPIN, {"in_constructor": True}),
 ]
-"""(pattern, rule, facts) of the failures after which grading needs no further runs."""
+"""(pattern, rule, facts) for each failure that decides a grade at once, so that no further runs are needed."""
 
 _NOT_LINEARIZABLE = "the history is not linearizable"
 _RETURNED = re.compile(r"\(called at [\d.]+, returned at (\d{1,9}(?:\.\d+)?)\)")
@@ -67,8 +67,8 @@ def _pattern(text: str) -> str:
         server 1 voted for 1 and for 6 in term 2 (§5.2: …) at 0.870 s
         server A voted for A and for B in term # (§5.2: …) at # s
 
-    Servers and clients are renamed in the order of their mention, so it still matters which of them did what. Numbers
-    that name a rule or a place in the code are kept: sections, figures, `raft/raft.py:212`.
+    Servers and clients become A, B, … in the order of their first mention, so the pattern still shows who did what.
+    Numbers that name a rule or a place in the code are kept: sections, figures, `raft/raft.py:212`.
     """
     names: dict[str, str] = {}
 

@@ -2,7 +2,7 @@
 
     who answered it? did that server lead? had it restored a snapshot? why was the request sent again, and when?
 
-Every sentence states what the journal shows. Where it leaves a doubt, the sentence is left out.
+Every sentence states what the journal shows. If the journal leaves a doubt, the sentence is left out.
 """
 
 from __future__ import annotations
@@ -48,7 +48,8 @@ class OperationStory:
     def answerer(self, operation: Operation, *, since: int | None = None) -> Answerer:
         """Finds the server whose reply gave `operation` its result. Returns an empty `Answerer` if it is unknown.
 
-        The description also says which server led, if this one did not, and which snapshot this one had restored last.
+        If another server was the leader at the time, the description says so. It also names the last snapshot that the
+        answering server had restored.
 
         Args:
             operation: a get or put, with times in ns.
@@ -72,9 +73,9 @@ class OperationStory:
         return Answerer(server, f"server {server}, which {clause}" if clause else f"server {server}", index)
 
     def _restored(self, server: str, since: int, until: int) -> tuple[str, int | None]:
-        """Returns a clause on the last snapshot that `server` restored in this period, and the index that it mentions.
+        """Describes the last snapshot that `server` restored between `since` and `until`.
 
-        Returns ("", None) if there was no such snapshot.
+        Returns (a clause, the log index that the clause mentions), or ("", None) if there was no such snapshot.
         """
         following: int | None = None
         for note in reversed(list(self._run.notes(server, "boot", "snapshot", "apply"))):
@@ -122,7 +123,10 @@ class OperationStory:
         return f"its clerk sent it again after server {server} had answered {answer}", answer
 
     def what_it_did(self, clerk: str, since: int, until: int) -> str:
-        """Describes the requests that `clerk` sent in this period, or its longest silence if that fills half of it."""
+        """Describes the requests that `clerk` sent between `since` and `until`.
+
+        If the clerk was silent for at least half of that time without a break, describes this silence instead.
+        """
         exchanges = [exchange for exchange in self._clerks.exchanges[clerk] if exchange.request.sent <= until]
         sent = [exchange.request for exchange in exchanges if exchange.request.sent >= since]
         moments = [since, *(request.sent for request in sent), until]

@@ -57,13 +57,16 @@ class Check(TraceListener):
         group.coordinator.rule_broken(verdict)
 
     def warn(self, text: str) -> None:
-        """Warns of something that departs from the paper but cannot break safety. A check warns once in a run."""
+        """Warns of behaviour that departs from the paper but cannot break safety. Each check warns once per run."""
         if not self._has_warned:
             self._has_warned, group = True, self._group
             group.coordinator.warnings.append(f"{group.name and f'in group {group.name}, '}{text}")
 
     def rival_of(self, vote: Vote, voter: str) -> int | None:
-        """Returns a second candidate that `voter` would vote for in the term of `vote` if it crashed now, or None."""
+        """Returns a rival candidate that would get a second vote from `voter` if `voter` crashed now, or None.
+
+        The second vote is for the same term as `vote`.
+        """
         leader = self.trace.leader_of(vote.term)
         return self.probe.rival_that_wins(
             int(voter), vote.candidate, vote.message.body, int(leader) if leader else None

@@ -69,7 +69,10 @@ class RaftJudge:
         self.trace.listen(self._checks)
 
     def begin_storm(self, draws: Stream) -> None:
-        """Adds the checks for a storm: convergence, and recovery from a random sample of saves that `draws` chooses."""
+        """Adds the checks for a storm: convergence, and recovery from a sample of the saves.
+
+        `draws` is the random stream that picks the sample.
+        """
         self._entries_saved.is_thorough = True
         self.trace.listen([*self._checks, self.convergence, Recoverable(self._raft, self.applied, draws)])
 

@@ -17,7 +17,7 @@ from tester.judge.graded_rules import RIGHT_COUNT
 __all__ = ["ReplicaRecord", "difference", "unrestored"]
 
 _LARGEST, _LONGEST_RECORD = 1 << 63, 1000
-"""Upper limits on the numbers in a replica's record, and on the length of its `runs`."""
+"""The upper limits for a replica's record: on each number in it, and on the length of its `runs`."""
 
 
 @dataclass(frozen=True)
@@ -85,9 +85,10 @@ def unrestored(records: dict[int, ReplicaRecord]) -> Verdict | None:
 
 
 def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
-    """Returns a verdict on which replica has made more or fewer changes than another, and since which index.
+    """Compares the replicas' numbers of changes. Returns a verdict on a replica that differs, or None.
 
-    Returns None if the counts are equal. All replicas must have had time to execute every committed command.
+    The verdict says since which index the replica differs. A replica that has taken fewer commands also gets a verdict,
+    so all replicas must have had time to execute every committed command.
     """
     last = max((record.last for record in records.values()), default=0)
     for server, record in records.items():
@@ -130,7 +131,7 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
 
 
 def _divergence_index(one: ReplicaRecord, other: ReplicaRecord) -> int:
-    """Returns the index from which on the two replicas' numbers of changes always differ."""
+    """Returns the index at which the two replicas diverge for good: from there on, their numbers of changes differ."""
     first = max(one.first, other.first)
     turns = {one.last, *(index for record in (one, other) for index, *_ in record.runs if index > first), first}
     for index in sorted(turns, reverse=True):  # between these indices, the difference changes linearly

@@ -4,7 +4,8 @@
     advice                     a warning, unless the test is about it
     safety, progress           the test fails
 
-A test that raises a verdict itself is about that rule. A test without a part is held to the rules of all parts.
+If a test raises a verdict itself, it counts as being about the verdict's rule. A test without a part must keep the
+rules of all parts.
 """
 
 from __future__ import annotations
@@ -32,5 +33,5 @@ class Scope:
         return f"costs points from part {rule.part} on" if self.part and self.part < rule.part else ""
 
     def requires(self, rule: Rule) -> bool:
-        """Whether the test has a part, and breaking `rule` costs its points."""
+        """Whether breaking `rule` costs the test's points. Always False for a test without a part."""
         return bool(self.part) and not self.waiver(rule)

@@ -2,8 +2,8 @@
 
     the server decides --> it waits for its disk, or for its last call to the same server --> the journal has Sent
 
-A correct Raft may wait for both, for longer than an election timeout. So a rule must not assume that the server decided
-to send a request at the time at which it was sent.
+A correct Raft may wait for both, for longer than an election timeout. So a server may have decided on a request long
+before the journal shows it as sent, and the rules must allow for that.
 """
 
 from __future__ import annotations
@@ -58,7 +58,10 @@ class SendDelays:
             self._disks.pop(server, None)
 
     def waiting_since(self, request: Message) -> int:
-        """Returns the earliest time, in ns, since which `request` may have waited. Call it right after `on_request`."""
+        """Returns the earliest time, in ns, at which the server may have decided to send `request`.
+
+        Call this right after `on_request`.
+        """
         return min(self._links[request.source, request.target][0], self._disk_busy_since(request.source, request.sent))
 
     def _disk_busy_since(self, server: str, now: int) -> int:

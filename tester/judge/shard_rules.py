@@ -3,7 +3,8 @@
     requests to groups, and their answers --observe--> the first violation ends the run
 
 "Answered" means that a server has sent the reply. A reply may be sent long after its request took effect, and may
-repeat an earlier one. So an answer is only held against what had been answered before its request was first sent.
+repeat an earlier reply. So the answer to a request is compared only with answers that were sent before the request's
+first attempt. A "number" is the number of the configuration that a freeze, install or delete is for.
 """
 
 from __future__ import annotations
@@ -101,7 +102,10 @@ class _Version(NamedTuple):
 
 
 class _Operation(NamedTuple):
-    """A clerk's get or put, with the key's version and the shard's freezes as known when its first request was sent."""
+    """A clerk's get or put, with what was known when its first request was sent.
+
+    That is the highest version of the key, and the freezes of the key's shard.
+    """
 
     key: str
     version: _Version | None
@@ -121,7 +125,7 @@ class ShardRules:
         self._judges_answers = judges_answers
         self._coordinator = coordinator
         self._moves: dict[int, tuple[Move, _Answer | None]] = {}
-        """Message number -> (the request, its group's highest-numbered answer for the shard when it was sent)."""
+        """Message number -> (the request, the group's `_highest` answer for the shard when the request was sent)."""
         self._first_sent: dict[tuple[str, int, int], tuple[str, str]] = {}
         """(kind, shard, number) -> the controller that sent it first, and the group that it went to."""
         self._installs: dict[tuple[str, int], int] = {}
@@ -129,9 +133,9 @@ class ShardRules:
         self._newest: dict[tuple[str, int], int] = {}
         """(group, shard) -> the highest number of any request that was sent there."""
         self._answers: dict[int, list[_Answer]] = {}
-        """shard -> all answers with OK, in order."""
+        """shard -> all OK answers to its freezes, installs and deletes, in order."""
         self._highest: dict[tuple[str, int], _Answer] = {}
-        """(group, shard) -> the first answer with the highest number."""
+        """(group, shard) -> the OK answer with the highest number. If several have that number, the first of them."""
         self._frozen: dict[int, dict[str, _Answer]] = {}
         """shard -> its `_Operation.frozen`. Operations share these dicts, so they are replaced, not changed."""
         self._states: dict[tuple[int, int], list[Any]] = {}
@@ -144,7 +148,10 @@ class ShardRules:
         """clerk -> the method and the key of its current operation."""
         self._current: dict[str, _Operation] = {}
         self._recognisable: dict[tuple[str, bytes], _Operation] = {}
-        """(clerk, payload) -> the first operation that sent it. Only for requests with extra fields, such as an id."""
+        """(clerk, payload) -> the first operation that sent this payload.
+
+        It holds only requests with extra fields, such as an id, by which a server can recognize a retry.
+        """
         self._last_put: dict[str, _Operation] = {}
         """clerk -> its newest put in `_recognisable`."""
         self._requests: dict[int, tuple[_Operation, Record]] = {}
@@ -176,7 +183,7 @@ class ShardRules:
         return bool(self._installed)
 
     def left_frozen(self) -> list[Move]:
-        """Returns the freezes whose shard, as far as the answers show, has not been deleted since."""
+        """Returns the freezes that no delete has followed, as far as the answers show."""
         freezes = (answer.move for groups in self._frozen.values() for answer in groups.values())
         return [
             move

@@ -1,4 +1,4 @@
-"""Checks the election restriction: a candidate reports its last entry, and a server with a better log refuses it."""
+"""Checks the election restriction: candidates report their last entry, and voters with a better log refuse them."""
 
 from __future__ import annotations
 
@@ -58,9 +58,10 @@ class UpToDate(Check):
             self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
 
     def _is_on_disk(self, server: str, index: int, term: int) -> bool:
-        """Whether the entry is surely on the disk of `server`.
+        """Whether the entry of `term` at `index` is surely on the disk of `server`.
 
-        A vote request that names an entry does not prove that the log has it, and to understate one's log is safe.
+        The messages are not enough: a vote request may name an entry that the log lacks, and a candidate may safely
+        understate its log.
         """
         latest, newest = self.logs.latest, self.trace.newest_term
         if latest is None or not self.probe.are_disks_asked():
@@ -68,7 +69,7 @@ class UpToDate(Check):
         return self.probe.has_entry(int(server), index, term, latest.message.body, newest)
 
     def _better_log(self, name: str, vote: Vote) -> LogEnd | None:
-        """Returns the end of the log of server `name` if it is surely more up to date than `vote` offers, or None."""
+        """Returns the last entry of server `name` if its log is surely more up to date than `vote` offers, or None."""
         server, end = self.servers[name], self.logs.ends[name]
         # A newer leader's appends may have cut the log since, and a crash may have lost entries that were not saved.
         is_known = end.incarnation == server.incarnation and server.leaders_term <= end.leaders_term < vote.term

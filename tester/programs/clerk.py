@@ -9,8 +9,6 @@ __all__ = ["boot"]
 
 
 class Controls:
-    """What the test may call on this client."""
-
     def __init__(self, clerk: Clerk) -> None:
         self._clerk = clerk
         self._locks: dict[str, Lock] = {}
@@ -29,7 +27,6 @@ class Controls:
         self._lock(name).release()
 
     def acquire_with_another(self, name: str) -> None:
-        """Acquires the lock through a new `Lock` object that uses the same clerk."""
         Lock(self._clerk, name).acquire()
 
     def _lock(self, name: str) -> Lock:

@@ -10,8 +10,6 @@ __all__ = ["boot"]
 
 
 class Controls:
-    """What the test may call on this server."""
-
     def __init__(self, server: KVServer) -> None:
         self._server = server
 

@@ -1,4 +1,4 @@
-"""Builds the `Coordinator` of part 1A, whatever its parameters are called."""
+"""Builds the `Coordinator` of part 1A. It passes the arguments by position, so students may name them freely."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The map and reduce functions of part 1A's jobs. Workers run them, and the tester does to get the expected output."""
+"""The map and reduce functions of part 1A's jobs. Workers run them; so does the tester, for the expected output."""
 
 from __future__ import annotations
 

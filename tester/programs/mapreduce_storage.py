@@ -30,7 +30,7 @@ class Storage:
         self._mu = threading.Lock()
         self._files = {name: _File(text) for name, text in inputs.items()}
         self._written: list[_File] = []
-        """The file in which each write began. The write ends there even if the file was renamed or replaced."""
+        """The file in which each write began. The write ends in this file, even after a rename or a replacement."""
 
     @rpc
     def read(self, name: str) -> str | None:
@@ -66,15 +66,16 @@ class Storage:
             return sorted(self._files)
 
     def outputs(self) -> dict[str, tuple[str, str]]:
-        """Returns (text, the worker that left it half written or "") for each output file, by name. For the test."""
+        """Returns the output files for the test, as name -> (text, writer).
+
+        `writer` is the worker that left the file half written, or "" if the file is complete.
+        """
         with self._mu:
             found = (each for each in self._files.items() if each[0][:4] == "out-" and each[0][4:].isdecimal())
             return {name: (file.text, file.writer) for name, file in found}
 
 
 class StorageClient:
-    """The `storage` object that a worker uses to read and write files on the storage server."""
-
     def __init__(self, server: ClientEnd, worker: str) -> None:
         self._server = server
         self._worker = worker

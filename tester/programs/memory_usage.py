@@ -22,7 +22,7 @@ __all__ = ["kept_bytes", "largest_field"]
 _OBJECT, _NUMBER, _REFERENCE, _TABLE_PLACE = 48, 32, 8, 32
 
 _SHORT = 32
-"""Strings up to this length count once per value, like numbers, since Python may or may not share equal ones."""
+"""Equal strings up to this length count only once, as equal numbers do. Python may or may not share them."""
 
 _NO_DATA = (type, type(None), bool, BuiltinFunctionType, Enum, FunctionType, ModuleType)
 
@@ -30,7 +30,8 @@ _NO_DATA = (type, type(None), bool, BuiltinFunctionType, Enum, FunctionType, Mod
 def kept_bytes(server: object) -> int:
     """Returns the bytes of all objects reachable from `server` and from the classes and globals of its package.
 
-    This excludes the lab's objects, objects that only they refer to, and the items of a deque with a `maxlen`.
+    The lab's own objects do not count, nor do objects that are reachable only through them. Neither do the items of a
+    deque with a `maxlen`.
     """
     return _sizes(server).total()
 
@@ -141,5 +142,8 @@ def _is_data(kind: Any) -> bool:
 
 
 def _is_the_labs(kind: type) -> bool:
-    """Whether `kind` is a lab class, such as a persister, a `ClientEnd` or a virtual lock, which refers to its host."""
+    """Whether `kind` is a class of the lab, such as a persister, a `ClientEnd` or a virtual lock.
+
+    Objects of these classes refer to their whole host, so their attributes must not be followed.
+    """
     return any(base.__module__.startswith("labrpc.") for base in kind.__mro__)

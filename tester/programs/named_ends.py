@@ -11,7 +11,10 @@ __all__ = ["connector"]
 
 
 def connector(host: ProgramHost) -> Callable[[str], AsyncClientEnd]:
-    """Returns the function `connect` for `host`. `host.config["names"]` must list the server of each of `host.ends`."""
+    """Returns the function `connect` for `host`.
+
+    `host.config["names"]` must list the servers' names, in the same order as `host.ends`.
+    """
     ends: dict[str, AsyncClientEnd] = dict(zip(host.config["names"], host.ends, strict=True))
 
     def connect(name: str) -> AsyncClientEnd:

@@ -42,7 +42,6 @@ class Controls:
         return functools.partial(self._call, name)
 
     def kill(self) -> None:
-        """Calls `kill()`, if the class has it."""
         getattr(self._target, "kill", lambda: None)()
 
     def _call(self, name: str, *args: Any) -> Any:

@@ -14,7 +14,10 @@ __all__ = ["RaftControls", "parts_of"]
 
 
 def parts_of(parts: str, method: Callable[..., Any], *arguments: Any) -> tuple[Any, ...]:
-    """Calls `method`, and raises `UsageError` unless it returns a tuple of `parts`, such as "term, is_leader"."""
+    """Calls `method` and returns its result, which must be a tuple of the right length.
+
+    `parts` names the tuple's items, such as "term, is_leader". Any other result raises `UsageError`.
+    """
     value = method(*arguments)
     if isinstance(value, tuple) and len(value) == parts.count(",") + 1:
         return value

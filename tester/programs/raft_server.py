@@ -20,8 +20,6 @@ __all__ = ["boot"]
 
 
 class StartControls(RaftControls):
-    """Adds `start` to the methods that a test may call on a server."""
-
     def __init__(self, raft: Raft, apply_ch: queue.Queue[Any] | None = None) -> None:
         super().__init__(raft, raft.kill, apply_ch)
 
@@ -31,8 +29,6 @@ class StartControls(RaftControls):
 
 
 class Controls(StartControls):
-    """What the test may call on this server."""
-
     def __init__(self, raft: Raft, service: Service, apply_ch: queue.Queue[Any] | None = None) -> None:
         super().__init__(raft, apply_ch)
         self._service = service

@@ -12,8 +12,6 @@ __all__ = ["boot"]
 
 
 class Controls(RaftControls):
-    """What the test may call on this server."""
-
     def __init__(self, server: ReplicatedKVServer, tap: RaftTap, host: ProgramHost) -> None:
         super().__init__(tap.raft, server.kill, tap.apply_ch)
         self._persister = host.persister

@@ -58,7 +58,10 @@ the snapshot contains a later state."""
 
 
 MOST_RUNS, MOST_RESTORES = 100, 20
-"""Limits on a counter's record. It needs many runs only if the number of changes per command keeps varying."""
+"""Limits on the lengths of a counter's `runs` and `restores`.
+
+A counter needs many runs only if the number of changes per command keeps varying.
+"""
 
 
 class Counter:
@@ -74,7 +77,7 @@ class Counter:
         self.last = 0
         """The index of the last command that the service took; 0 if it has taken none since the start."""
         self._is_restored = False
-        """Whether no command has come since a `restore`."""
+        """True from a `restore` until the next command."""
 
     @property
     def value(self) -> int:
@@ -119,8 +122,6 @@ class Counter:
 
 
 class Controls(RaftControls):
-    """What the test may call on this server."""
-
     def __init__(self, rsm: RSM, counter: Counter, tap: RaftTap) -> None:
         super().__init__(tap.raft, rsm.kill, tap.apply_ch)
         self._rsm, self._counter = rsm, counter

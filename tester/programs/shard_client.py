@@ -16,8 +16,6 @@ __all__ = ["boot"]
 
 
 class ClerkControls:
-    """What the test may call on a clerk."""
-
     def __init__(self, clerk: ShardClerk) -> None:
         self._clerk = clerk
 
@@ -30,7 +28,7 @@ class ClerkControls:
 
 
 class ControllerControls:
-    """What the test may call on a controller. Configurations travel as text."""
+    """What the test may call on a controller. Configurations are passed and returned as text."""
 
     def __init__(self, controller: Controller, connect: Callable[[str], ClientEnd]) -> None:
         self._controller = controller

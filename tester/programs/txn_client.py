@@ -1,4 +1,7 @@
-"""Runs a `TxnClerk` or a controller. A controller also needs `txnkv`, whose classes appear in the states of shards."""
+"""Runs a `TxnClerk` or a controller.
+
+A controller also needs the package `txnkv`, because the shard states that it moves contain classes of that package.
+"""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ class Told(NamedTuple):
 
 
 class _State:
-    """A model state: wraps an object that is never changed again, so its contents and hash are computed only once."""
+    """A state of the model. The wrapped object never changes again, so its contents and hash are computed once."""
 
     __slots__ = ("_contents", "_hash", "held")
 
@@ -89,7 +89,9 @@ def _step(state: _State, asked: Asked, output: Told | None) -> tuple[bool, _Stat
 
 
 def _contents(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
-    """Returns a hashable form of the whole state of `value`. Unlike `==`, it distinguishes types and dict key order.
+    """Returns a hashable form of the whole state of `value`.
+
+    Values that are equal by `==` get different forms if their types or the order of their dict keys differ.
 
     Args:
         seen: the mutable objects visited so far, as (serial number, object) by `id`.

@@ -1,4 +1,4 @@
-"""Finds the code under test in another project: the packages of its servers, and what they import of the project."""
+"""Finds the code under test in another project: the servers' packages, and the project's modules that they import."""
 
 from __future__ import annotations
 
@@ -85,7 +85,10 @@ def find_project(
 def _reached(
     names: tuple[str, ...], first: tuple[Path, ...], roots: tuple[Path, ...], imports: tuple[str, ...]
 ) -> dict[str, Path]:
-    """Returns the paths of the modules `names`, and of all modules under `roots` that they import, even indirectly."""
+    """Returns the path of each module in `names`, and of each module that these import, even indirectly.
+
+    Imported modules count only if they lie under `roots`.
+    """
     sources: dict[str, Path] = {}
     for name in names:
         place = _place_of(name, first) or _place_of(name, roots[1:])

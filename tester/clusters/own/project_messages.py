@@ -1,7 +1,8 @@
 """Copies values between a test and the hosts of its project.
 
-The test's process knows the classes of all test files that pytest has collected, and two may have the same name. A host
-knows only those of its project. Here values get the names that the hosts use, so a run does not depend on other tests.
+The test's process knows the classes of all test files that pytest has collected, and two of these classes may have the
+same name. A host knows only the classes of its project. This module encodes each class under the name that the hosts
+use, so a run does not depend on which other tests were collected.
 """
 
 from __future__ import annotations
@@ -33,7 +34,9 @@ class ProjectMessages:
         self._marked = 0
 
     def for_hosts(self, value: Any) -> Any:
-        """Returns `value` in a form that is encoded with the hosts' class names: unchanged, or converted to records.
+        """Prepares `value` so that its encoding uses the hosts' class names.
+
+        Returns `value` itself if all classes have the same names here, and otherwise a copy made of records.
 
         Raises:
             CodecError: the value cannot be encoded.
@@ -51,7 +54,10 @@ class ProjectMessages:
                 wire.name = name
 
     def for_test(self, value: Any) -> Any:
-        """Returns a copy of `value` that uses the test's own classes, or `value` itself if one is not imported."""
+        """Returns a copy of `value` that uses the test's own classes.
+
+        If the test has not imported one of the classes, returns `value` itself.
+        """
         data = encode(self.for_hosts(value))
         try:
             return self._registry.decode(data)

@@ -1,4 +1,8 @@
-"""Draws and runs the steps of a storm. Each is a fault or some work, which starts at once or waits for a moment."""
+"""Draws and runs the steps of a storm.
+
+A step causes faults or gives the cluster work. Each action happens at once, or waits for an event such as a vote or a
+save; see `tester.clusters.storm.moments`.
+"""
 
 from __future__ import annotations
 
@@ -31,10 +35,10 @@ __tracebackhide__ = True
 
 
 CLIENTS_BEAR = frozenset({"disconnect", "cut", "lag", "lose", "pause", "stall"})
-"""The default faults for clients. `echo` is not among them, since a duplicated request would be executed twice."""
+"""The faults that clients tolerate by default. `echo` is not one, since a duplicated request would run twice."""
 
 _FIRST_THEME_ACT = 1 << 16
-"""The number of a theme's first act. It is higher than the number of any act of the mix."""
+"""The acts of a theme are numbered from here on, so that their numbers never collide with those of the mix."""
 
 
 class Storm:
@@ -152,9 +156,10 @@ class Storm:
             calm.demand_answers(cluster, messages)
 
     def without_a_minority(self, work: Callable[[], object]) -> None:
-        """In half of all storms, runs `work` in the calm while a minority is cut off, usually including the leader.
+        """In half of all storms, cuts a minority off during the calm, runs `work`, and reconnects the minority.
 
-        Otherwise every fault would end, and code that merely waits for faults to end would seem to make progress.
+        The minority usually includes the leader. This catches code that makes progress only once all faults have ended,
+        which would pass the rest of the storm.
         """
         cluster, random = self._cluster, Draws(self._streams.sub("storm").stream("minority"))
         first = [] if random.one_in(4) else [self._moments.busiest("")]
@@ -170,7 +175,7 @@ class Storm:
             cluster.network.connect(server)
 
     def with_late_requests(self, *jobs: LateJob) -> None:
-        """Runs each job up to ten times in the calm. Each time, a different request of it is delayed or duplicated.
+        """Runs each job up to ten times in the calm. Each time, another of its requests is delayed or duplicated.
 
         The storm calls `job(random, late)`. The job does one operation inside `with late:`, and then the operations
         that should overtake the late request. It may return a check, which is called after all late requests arrive.
@@ -245,7 +250,7 @@ class Storm:
             cluster.sleep(act.gap)
 
     def _roles(self, random: Draws) -> list[str]:
-        """Draws one Raft group, and returns its servers, the leader first. Returns [] if the cluster has no Raft."""
+        """Picks a random Raft group, and returns its servers, the leader first. [] if the cluster has no Raft."""
         if not self._cluster.rafts:
             return []
         group = random.choice(*self._cluster.rafts).group

@@ -18,7 +18,10 @@ COMES_TO_REST = Rule(
 )
 
 PATIENCE = 30.0
-"""The timeout in seconds. It lets a leader that backs up one entry per heartbeat repair any log after a storm."""
+"""Seconds that a check may wait.
+
+That is enough to repair any log, even if a leader backs up one entry per heartbeat.
+"""
 
 _MOST_REQUESTS = 50
 _WINDOW = 0.25
@@ -49,7 +52,7 @@ def demand_answers(cluster: Cluster, messages: int) -> None:
 
 
 def demand_rest(cluster: Cluster) -> None:
-    """Waits until no server calls another one much more often than heartbeats need.
+    """Waits until the traffic dies down: no server calls another much more often than heartbeats require.
 
     Raises:
         AssertionError: a server still does so after 5 s.

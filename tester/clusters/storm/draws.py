@@ -33,7 +33,7 @@ class Draws:
         return self.choice(*(key for key, weight in weights.items() for _ in range(weight)))
 
     def shuffled(self, items: Sequence[T]) -> list[T]:
-        """Returns `items` in random order. It uses a single draw, so later choices do not depend on their number."""
+        """Returns `items` in random order. It uses a single draw, so `len(items)` does not affect later choices."""
         rest, number, order = list(items), self.below(1 << 62), []
         while rest:
             number, place = divmod(number, len(rest))

@@ -1,4 +1,7 @@
-"""Jobs for `Storm.with_late_requests`: puts that are refused now, but would succeed if a late copy arrived."""
+"""Jobs for `Storm.with_late_requests` that send a put too early: before its key has reached the put's version.
+
+The server refuses such a put. But a late copy of the request would succeed once the key has that version.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,10 @@ __tracebackhide__ = True
 
 
 def early_puts(clerk: Clerk, new_clerk: Callable[[], Clerk], beside: str) -> list[LateJob]:
-    """Returns jobs in which `clerk` puts to new keys in the shard of key `beside`. Check the history afterwards."""
+    """Returns jobs in which `clerk` puts to new keys. The keys lie in the same shard as the key `beside`.
+
+    The caller must check the history afterwards.
+    """
     keys = (key_in(shard_of(beside), f"early{number}-") for number in itertools.count())
 
     def put_ahead(key: str, version: int, late: Late, sender: Clerk = clerk) -> Callable[[], object]:
@@ -37,7 +43,7 @@ def early_puts(clerk: Clerk, new_clerk: Callable[[], Clerk], beside: str) -> lis
         return put_ahead(key, 1, late)
 
     def put_ahead_of_another_clerk(_: Draws, late: Late) -> Callable[[], object]:
-        """Sends the refused put from a new clerk, so that it remains that clerk's latest request."""
+        """Sends the early put from a new clerk, which sends nothing more. So the put remains its latest request."""
         sender = new_clerk()
         sender.put(key := next(keys), "first", 0)
         return put_ahead(key, 1, late, sender)

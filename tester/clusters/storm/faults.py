@@ -24,7 +24,7 @@ Action = Callable[[], object]
 
 
 class Lasting:
-    """Tracks the active faults of `cluster`. Overlapping faults with the same key last until the later one ends."""
+    """Tracks the active faults of `cluster`. If two faults with the same key overlap, both end with the later one."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -177,7 +177,7 @@ def _slow_disk(blow: Blow) -> Fault:
 
 
 def _stall(blow: Blow) -> Fault:
-    """Stalls threads before they take a lock, so that what they read under an earlier lock goes stale."""
+    """Stalls threads just before they take a lock. Values that they read under an earlier lock then go stale."""
     disturb, is_between = blow.cluster.coordinator.disturb, not blow.random.one_in(3)
     delay = blow.random.seconds(0.3, 2.4) if is_between else blow.random.seconds(0.01, 1)
     begin = partial(disturb, kind="stall", seconds=delay, choice=2 * blow.random.below(1000) + is_between)
@@ -213,7 +213,10 @@ def _hurry(blow: Blow) -> Fault:
 
 
 def fire_timer(blow: Blow) -> Fault:
-    """Advances a host's clock in small jumps until it sends a request, so that its longer timeouts do not expire."""
+    """Advances a host's clock in small jumps, and stops as soon as the host sends a request.
+
+    The host's first timer thus fires, but its longer timeouts do not expire.
+    """
     coordinator, callers = blow.cluster.coordinator, set[str]()
 
     def note(message: Sent) -> None:

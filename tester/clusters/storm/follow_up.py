@@ -1,9 +1,10 @@
-"""Extra faults and work right after a warning, with which a hunt tries to turn the warning into a failure.
+"""Adds faults and work right after a warning. A hunt uses them to try to turn the warning into a failure.
 
-    a server is warned of --> a fault on it --> work --> a fault on the leader or the others --> work --> …
+    a warning about a server --> a fault on it --> work --> a fault on the leader or the others --> work --> …
 
 A storm follows up warnings only if its plan has the decision `follow_up(subject, variant)`. The run is unchanged up to
-the warning. The extra acts are ordinary storm acts, so they use only faults that the servers tolerate, and they shrink.
+the warning. The extra acts are ordinary storm acts: they use only faults that the servers tolerate, and a shrunk run
+can omit them.
 """
 
 from __future__ import annotations
@@ -22,22 +23,28 @@ __all__ = ["FollowUp", "follow_up"]
 
 _STREAMS = "event/storm/follow-up/"
 _FIRST_ACT = 1 << 20
-"""The base for the numbers of follow-up acts. It is higher than the number of any other act."""
+"""Follow-up acts are numbered from here on, so that their numbers never collide with those of other acts."""
 _MOST_WARNINGS = 4
 """The most warnings that one storm follows up."""
 _WEIGHTS = {"hurry": 6, "crash": 4, "disconnect": 4, "partition": 2, "cut": 2}
-"""The weights of faults; the default is 1. A wrong state does harm if its server votes, leads or restarts with it."""
+"""How often each fault is drawn, relative to the others; the default is 1.
+
+These faults are preferred because a wrong state does harm only when the server votes, leads or restarts.
+"""
 
 Take = Callable[[Act, int, Streams, Moment, str], None]
 
 
 def follow_up(subject: str, variant: int) -> tuple[str, int]:
-    """Returns the decision that aims faults at warnings about `subject` (a watched variable or a rule's name)."""
+    """Returns the decision that makes a storm follow up warnings about `subject`.
+
+    `subject` is a watched variable or a rule's name. Each `variant` draws different acts.
+    """
     return _STREAMS + subject, variant
 
 
 class FollowUp:
-    """After a warning in the cluster, draws acts from `faults` and `jobs` and passes them to the callback `take`."""
+    """Reacts to a warning with a few random acts, made from `faults` and `jobs`. The callback `take` runs each act."""
 
     def __init__(
         self, coordinator: Coordinator, faults: Sequence[str], jobs: Sequence[Job], pace: float, take: Take

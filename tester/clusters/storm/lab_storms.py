@@ -35,7 +35,7 @@ _SIZES = (3, 3, 3, 3, 3, 5, 5, 4)
 
 _MOST_RAFT_STATE = MOST_RAFT_STATES * 1000
 _LONG_KEY = 250
-"""A key length at which even the shortest streak of requests exceeds `_MOST_RAFT_STATE` bytes."""
+"""The length of a long key. With such a key, even the shortest streak logs more than `_MOST_RAFT_STATE` bytes."""
 
 
 def raft_storm(
@@ -159,7 +159,8 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
 def faults_of_store(cluster: Cluster, clerk: Clerk, key: str) -> Collection[str]:
     """Returns the faults that the store must tolerate.
 
-    A store whose gets bypass its log may use leases, which need accurate clocks, so it is spared the fault `hurry`.
+    If a store answers gets without its log, it may be using leases. Leases need accurate clocks, so such a store is
+    spared the fault `hurry`.
     """
     entries = []
     for _ in range(3):
@@ -201,7 +202,10 @@ class KeyWork:
                 clerk.put(random.choice(*self._keys), "refused", 1_000_000)
 
     def streaks(self, key: str, missing: str) -> list[Operation]:
-        """Returns one operation for each outcome of a get and of a put. Nothing else may use `key` and `missing`."""
+        """Returns five operations for `Storm.with_streaks`, one for each way in which a get or a put can end.
+
+        They create the key `key`, and rely on `missing` not to exist. No other work may use these two keys.
+        """
         clerk, version = self.work[self.ask_in_vain][0], 0
 
         def put_successfully() -> None:

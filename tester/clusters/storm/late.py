@@ -1,11 +1,11 @@
-"""Single late messages: one request or reply is held, or one request is copied, while all others are on time.
+"""Delays or duplicates single messages, while all other messages are on time.
 
     prepare --------- held, or its copy ---------.
         prepare again --> abort --> a later put   '--> arrives
 
-The faults `lag` and `echo` cannot produce this order, because they delay all messages of a host alike. A message is
-held only if its sender tolerates `lag`, and copied only if it tolerates `echo`. A client that tolerates `pause` may
-also be paused after each of several messages, and thus more than once in one operation.
+The faults `lag` and `echo` cannot produce this order, because they delay all messages of a host alike. A request or
+reply is held only if its sender tolerates `lag`. A request is copied only if its sender tolerates `echo`. If a client
+tolerates `pause`, it may also be paused right after it sends a message. That can happen several times in one operation.
 
 All draws and events here use their own random streams, and an event that a shrunk run omits takes no time.
 """
@@ -37,7 +37,7 @@ _LONGEST = 15.0
 """The longest delay of a message in seconds, at any pace. It is half the timeout of a call from the test."""
 
 _BRIEF = 2.0
-"""The longest delay if the sender does not tolerate `lag`. A stalled handler can delay its caller just as long."""
+"""The longest delay in seconds if the sender does not tolerate `lag`. A stalled handler can cause such a delay too."""
 
 _TRAPS = 8
 """The most traps that one step can set."""
@@ -48,7 +48,11 @@ _MOST_REQUESTS = 10
 
 @dataclass(eq=False)
 class _Trap:
-    """Lets `skipped` messages that match `wants` pass, and applies one of `faults` to the next, as event `number`."""
+    """Strikes a single message with one of `faults`.
+
+    The trap lets `skipped` matching messages pass, and strikes the next one. `wants` decides which messages match.
+    `number` identifies the strike among the random events, so that a shrunk run can omit it.
+    """
 
     number: int
     wants: Callable[[Sent], bool]
@@ -120,7 +124,7 @@ class LateMessages:
         return min(random.seconds(low, high) * self._pace, _LONGEST)
 
     def _is_of_an_operation(self, message: Sent) -> bool:
-        """Whether `message` is a request, other than one between the peers of a Raft group."""
+        """Whether `message` is a request. Requests between the servers of one Raft group do not count."""
         is_to_a_peer = not is_clerk(message.source) and group_of(message.source) == group_of(message.target)
         return _is_request(message) and not (is_to_a_peer and self._cluster.rafts)
 

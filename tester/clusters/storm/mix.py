@@ -26,7 +26,7 @@ ACTS = 16
 
 _TAKE_AWAY = ("disconnect", "partition", "pause", "crash", "hurry", "cut")
 _LASTING = {"slow disk": 2, "lag": 4, "echo": 6, "lose": 6}
-"""The faults that may last for a whole storm. A value of n means that the fault does so in one storm out of n."""
+"""The faults that may last for a whole storm. For example, `"lag": 4` means that lag does so in one storm of 4."""
 _OUTAGES = ("disconnect", "crash", "pause")
 _AIMS = {"leader": 3, "other": 3, "two": 1, "others": 1, "all": 1, "client": 2}
 _MAIN_AIMS = {"leader": 9, "other": 4, "two": 2, "others": 1, "all": 1}
@@ -65,7 +65,10 @@ class Act:
 
 
 class Mix:
-    """The random choice of which `faults` and `jobs` one storm uses, and how often; see `Storm.rage`."""
+    """The faults and jobs that one storm uses, and how often. They are drawn from `faults` and `jobs`.
+
+    See `Storm.rage` for the arguments.
+    """
 
     def __init__(self, random: Draws, faults: Sequence[str], jobs: Sequence[Job], pace: float) -> None:
         self._pace = pace

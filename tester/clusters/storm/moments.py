@@ -2,8 +2,9 @@
 
     journal event --> ("turn", host, peer, words) --> the steps that wait for such a moment
 
-A "turn" is a request that differs in kind from its sender's previous one: in Raft, a new candidate, a new leader or a
-leader's first snapshot. A "new answer" is the same for replies: a vote, a first refusal, or a server's WRONG_LEADER.
+A "turn" happens when a host sends a different kind of request than it did last time. In Raft, that means a new
+candidate, a new leader or a leader's first snapshot. A "new answer" happens when a host sends a different kind of
+reply: a vote, a first refusal, or a server's WRONG_LEADER.
 """
 
 from __future__ import annotations
@@ -30,10 +31,13 @@ MOMENTS = {
     "apply": 1,
     "start": 2,
 }
-"""Each kind of moment and its weight. `client` is a new answer to a client; `start` includes reconnects and resumes."""
+"""The weight with which each kind of moment is drawn.
+
+"client" is a new answer that goes to a client. "start" also covers a host that is reconnected or resumed.
+"""
 
 _LATEST = 6
-"""How many of a group's latest requests are used to guess its leader, which is the server that sent most of them."""
+"""A group's leader is guessed from this many of the group's latest requests: it is the server that sent the most."""
 
 
 class Moment(NamedTuple):

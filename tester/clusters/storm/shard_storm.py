@@ -50,7 +50,10 @@ class Changes:
             raise CHANGE_SUCCEEDS.failed(text, controller.name)
 
     def check(self, when: str) -> None:
-        """Checks that the current configuration is the latest one known to be published, or a later requested one."""
+        """Checks the current configuration.
+
+        It must be the latest one that is known to be published, or a later one that some controller was asked for.
+        """
         latest = max(self._published)
         later = (wanted for wanted in self._wanted if wanted.number > latest)
         self._cluster.demand_current([self._published[latest], *later], when)
@@ -79,7 +82,10 @@ class Changes:
 
 
 def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: int = 1, they_fail: bool = False) -> None:
-    """Runs the storm with `controllers` concurrent controllers. With `they_fail`, they crash and new ones recover."""
+    """Runs the storm with `controllers` concurrent controllers.
+
+    With `they_fail`, controllers may crash, and new controllers must finish their changes.
+    """
     storm = Storm(run, name="controllers" if controllers > 1 else "recovery" if they_fail else "")
     groups = storm.random.choice(2, 2, 2, 3)
     cluster = build(groups=groups, max_raft_state=storm.random.choice(-1, 500, 2000))

@@ -1,13 +1,14 @@
-"""A storm's small scenario: its smallest cluster, each job once, and only the faults that the run's plan places.
+"""A small replacement for a storm: the smallest cluster runs each job once, with only the faults that the plan names.
 
     start --> Rafts converge --> all jobs --> Rafts converge --> the storm's calm
     '------------ points: each message, each save ------------'
 
-A message may be lost, late or duplicated, its receiver's timers may fire, or its sender may crash instead of sending
-it. At a save, the host may crash before the data is durable. A crashed server restarts at once.
+At a message, the possible faults are: it is lost, late or duplicated; its receiver's timers fire; or its sender crashes
+instead of sending it. At a save, the host may crash before the data is durable. A crashed server restarts at once.
 
-A placement is decision n of `event/storm/small/KIND`, where n is the number of a point in the run. `Run.placements`
-lists the placements that could follow the run's last one, so `tester.tools.hunt.placements` can enumerate them all.
+A "placement" puts one fault at one point. It is decision n of `event/storm/small/KIND`, where n is the point's number.
+`Run.placements` lists the placements that could follow the run's last one, so `tester.tools.hunt.placements` can
+enumerate them all.
 """
 
 from __future__ import annotations
@@ -47,14 +48,15 @@ _PATIENCE = 3.0
 
 
 def is_small(run: Run) -> bool:
-    """Whether the next storm of `run` is replaced by the small scenario. This applies only to the first cluster."""
+    """Whether the next storm of `run` is replaced by the small scenario. Always False once `run` has a cluster."""
     return bool(run.plan.overrides.get(SMALL)) and not run.clusters
 
 
 class SmallDraws(Draws):
-    """Draws that always pick the first option, the second smallest amount (two commands, not one), and no rare case.
+    """Replaces random choices with fixed, simple ones.
 
-    Only `below` and `shuffled` are still random.
+    `choice` picks the first option, and `one_in` never picks the rare case. `spread` picks the second smallest amount,
+    such as two commands instead of one. Only `below` and `shuffled` are still random.
     """
 
     def one_in(self, cases: int) -> bool:
@@ -108,7 +110,10 @@ class SmallScenario:
         self._wait(lambda: not any(judge.convergence.lack(0) for judge in self._cluster.rafts))
 
     def _is_placed(self, kind: str, host: str, sentence: str) -> bool:
-        """Whether the plan places fault `kind` at the current point. If not, lists it as an option for later runs."""
+        """Whether the plan puts the fault `kind` at the current point.
+
+        If the plan does not, but `host` tolerates the fault, it is added to `Run.placements` for later runs to try.
+        """
         if kind not in self._bears(host):
             return False
         run, key = self._cluster.run, (f"{_STREAMS}/{kind}", self._points)

@@ -2,7 +2,8 @@
 
     refused put, refused put, … --> [a follower is cut off] … --> it catches up --> the check --> [all servers restart]
 
-Mixed work hides bugs that some other kind of request repairs, such as snapshots that only writes trigger.
+Mixed work hides some bugs, because one kind of request repairs the damage of another. For example, a server might take
+snapshots only on writes. Its log then grows without limit only during a long series of reads.
 """
 
 from __future__ import annotations
@@ -25,14 +26,14 @@ _SHORTEST = 24
 """The minimum length of a streak, in calls, when the total is divided among several streaks."""
 
 _PIECES = 6
-"""The number of pieces in a streak. Each piece is an event, so a shrunk run can shorten the streak."""
+"""A streak is split into this many pieces. A shrunk run can omit any piece, and so shorten the streak."""
 
 _PIECE_S = 3.0
 """Seconds after which a piece ends early, so that slow code does not reach the test's time limit."""
 
 
 class Streaks:
-    """Runs the streaks of one storm. `roles` draws a Raft group and returns its servers, the leader first."""
+    """Runs the streaks of one storm. The callback `roles` returns the servers of a random Raft group, leader first."""
 
     def __init__(
         self, cluster: Cluster, bears: Callable[[str], Collection[str]], roles: Callable[[Draws], list[str]]

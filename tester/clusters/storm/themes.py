@@ -29,7 +29,13 @@ THEMES = {
 
 
 class ThemeActs:
-    """Draws a theme's acts for the Raft group `servers`, which tolerate `faults`. `leader` returns who leads now."""
+    """Draws the acts of a theme for one Raft group.
+
+    Args:
+        servers: the group's servers.
+        leader: a callback that returns the current leader.
+        faults: the faults that the servers tolerate.
+    """
 
     def __init__(
         self,
@@ -92,7 +98,11 @@ class ThemeActs:
         yield self._work(random.seconds(0.05, 0.3), unless=is_quiet)
 
     def _election(self, server: str, *, instead_of: str) -> Act:
-        """Returns an act that makes `server` start an election. If clocks must not jump, it only makes that likely."""
+        """Returns an act that makes `server` start an election.
+
+        If the servers do not tolerate clock jumps, the act cuts off the leader `instead_of`. Then `server` is only
+        likely to start one.
+        """
         if "hurry" in self._faults:
             return Act("hurry", 0.03, hosts=[server], fires_a_timer=True)
         return Act("partition", 0.7, hosts=[instead_of], seconds=0.6)

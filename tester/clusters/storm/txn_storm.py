@@ -51,7 +51,10 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
     absent = storm.random.choice(*[1] * 10, 0, None)  # the later a commit is refused, the more is to be undone
 
     def commit_too_early(_: Draws, late: Late) -> Callable[[], object]:
-        """Makes a commit that usually expects a key that is only created later. Both keys must stay usable."""
+        """Commits two new keys. Usually the commit expects one of them to exist already, so it is refused.
+
+        The job creates that key afterwards. Both keys must stay usable when a late request of the commit arrives.
+        """
         clerk, prefix = bank.clerk, f"late{next(rounds)}-"
         keys = [key_in(shard, f"{prefix}{place}-") for place, shard in enumerate(shards[:2])]
         missing = None if absent is None else keys[absent]

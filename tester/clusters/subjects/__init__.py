@@ -6,7 +6,8 @@
 
     the test has passed --> has the subject occurred? --no--> bring it about --> the test passes or fails by that
 
-Without this, a solution that omits a feature would pass a test that a solution with a bug in that feature fails.
+Subjects keep a solution from passing by omitting a feature. Without them, a Raft that never sends snapshots could pass
+the test above, while a Raft that sends them with a bug would fail.
 """
 
 from tester.clusters.subjects.of_raft import (

@@ -32,7 +32,10 @@ _MOST_COMMANDS = 400
 
 
 def _leaders_messages(cluster: RaftCluster) -> Iterator[Message]:
-    """Yields all Raft messages except votes and pre-votes, since a solution may have its own kind of heartbeat."""
+    """Yields all Raft messages except votes and pre-votes.
+
+    It does not look only for appends, since a solution may have its own kind of heartbeat.
+    """
     for sent in cluster.journal:
         if type(sent) is Sent and sent.method.startswith("Raft.") and sent.method != VOTE:
             body = message_body(sent.payload)
@@ -91,7 +94,10 @@ def _has_refused_old_heartbeats(cluster: RaftCluster) -> bool:
 
 
 def _delay_heartbeats(cluster: RaftCluster) -> None:
-    """Delays the leader's heartbeats until it has a successor. This works even if it steps down when isolated."""
+    """Delays the leader's heartbeats until another leader is elected.
+
+    The old heartbeats then arrive even if the old leader steps down as soon as it is isolated.
+    """
     old, late = cluster.one_leader(), 7 * ELECTION_TIMEOUT
     arrival = cluster.now + late
     cluster.network.lag(old, late)
@@ -157,7 +163,8 @@ def _restart_from_snapshots(cluster: RaftCluster) -> None:
 def _leave_one_behind(cluster: RaftCluster) -> None:
     """Forces the leader to send a snapshot to server 0.
 
-    Server 0 misses more entries than a disk may keep. The others restart, so they lose any entries kept in memory.
+    Server 0 misses more entries than the other servers may keep on their disks. Those servers then restart, so they
+    also lose any entries that they kept only in memory.
     """
     work = _work_for(cluster)
     cluster.disconnect(0)
@@ -173,7 +180,10 @@ def _leave_one_behind(cluster: RaftCluster) -> None:
 HEARTBEATS = Subject(_has_heartbeats, _await_heartbeats)
 """A leader keeps sending to a follower although it has no new entries."""
 STEADY_LEADER = Subject(_has_kept_a_leader, _await_a_steady_leader)
-"""A leader stays in office. Each election resets `next_index`, so endless elections would hide a stuck follower."""
+"""A leader stays in office for a whole election timeout.
+
+Each election resets `next_index`, so endless elections would hide a follower that is stuck.
+"""
 OLD_HEARTBEATS = Subject(_has_refused_old_heartbeats, _delay_heartbeats)
 """A server gets a heartbeat of an older term."""
 RESTART = Subject(

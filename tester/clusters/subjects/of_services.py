@@ -36,7 +36,7 @@ _SHARD = 7
 
 
 def _during(cluster: Cluster, call: str) -> Iterator[Any]:
-    """Yields the messages that a host sends, and its crashes, while the test is calling its method `call`."""
+    """Yields the `Sent` and `Stopped` events of each host while the test is calling the host's method `call`."""
     busy: set[str] = set()
     for event in cluster.journal:
         if type(event) is Controlled and event.name == call:
@@ -69,7 +69,10 @@ def _acquire(cluster: KVCluster) -> None:
 
 
 def _depose_a_leader_with_puts(cluster: ReplicatedKVCluster) -> None:
-    """Deposes a leader while puts wait at it. The clerks are cut off, so no retry fills the awaited log indices."""
+    """Deposes a leader while puts are waiting there for their log entries to commit.
+
+    The clerks are then cut off. Otherwise their retries would fill those log indices, and so end the wait.
+    """
     if cluster.n < 3:
         return
     clerks = [cluster.clerk() for _ in range(2)]
@@ -88,7 +91,7 @@ def _depose_a_leader_with_puts(cluster: ReplicatedKVCluster) -> None:
 
 
 def _has_followed_a_shard(cluster: ShardCluster) -> bool:
-    """Whether a shard has moved, and a group other than group 1, which starts with all shards, has answered OK."""
+    """Whether a shard has moved, and a get or put was answered with OK outside group 1, the shards' first owner."""
     replies = (event for event in cluster.journal if type(event) is Sent and event.method in ("KV.get", "KV.put"))
     return cluster.rules.has_moved() and any(
         group_of(reply.source) not in ("", "1") and err_of(message_body(reply.payload)) == "OK" for reply in replies
@@ -117,7 +120,10 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> Non
 
 
 def _has_deleted_a_shard(cluster: ShardCluster) -> bool:
-    """Whether a freeze was answered with WRONG_GROUP. Only such a repeated freeze shows that a shard was deleted."""
+    """Whether a freeze was answered with WRONG_GROUP.
+
+    A group gives that answer if a freeze is repeated after the delete. Nothing else shows that the shard is gone.
+    """
     freezes = (event for event in cluster.journal if type(event) is Sent and event.method == f"KV.{FREEZE}")
     return any(err_of(message_body(freeze.payload)) == "WRONG_GROUP" for freeze in freezes)
 
@@ -149,7 +155,7 @@ def _abandon_a_commit(cluster: TxnCluster) -> None:
 WORKER_CRASH = Subject(lambda cluster: any(type(event) is Stopped for event in cluster.journal), _crash_a_worker)
 LOCK_IN_THE_STORE = Subject(_has_put_a_lock, _acquire)
 DEPOSED_WITH_PUTS = Subject(lambda _: False, _depose_a_leader_with_puts)
-"""A leader is deposed while puts wait at it, and no later entry ends their wait."""
+"""A leader is deposed while puts are waiting there, and no later log entry ends their wait."""
 SHARD_DELETED = Subject(_has_deleted_a_shard, _delete_a_shard)
 SHARD_MOVED = Subject(_has_followed_a_shard, _move_a_shard)
 """A shard moves, and a clerk uses it at its new group."""

@@ -34,7 +34,9 @@ class Subject:
     bring_about: Callable[[Any], object]
 
     def demand(self, cluster: Cluster) -> None:
-        """Causes the situation if the seed or the solution's design has avoided it. Shrinking never omits these steps.
+        """Causes the situation if it has not occurred yet, whether by chance or because of the solution's design.
+
+        A shrunk run never omits these steps.
 
         Raises:
             AssertionError: the situation still does not occur, or the solution fails in it.
@@ -48,7 +50,9 @@ class Subject:
 
 
 def about(*topics: Rule | Subject) -> pytest.MarkDecorator:
-    """Marks a test with the rules that can fail it and the subjects that must occur in it. Also works as `pytestmark`.
+    """Marks a test with its topics: the rules that can fail the test, and the subjects that must occur in it.
+
+    The mark also works as `pytestmark`, for a whole file.
 
     Raises:
         UsageError: a topic is neither a rule nor a subject.
@@ -67,9 +71,9 @@ class Topics(NamedTuple):
 
     @classmethod
     def of(cls, part: str, marks: Iterable[pytest.Mark]) -> Topics:
-        """Collects the topics from `marks`, which are ordered nearest first.
+        """Collects the topics from `marks`, which list the test's own marks before those of its file.
 
-        The subjects of the whole file are the most basic, so they come first in the result.
+        In the result, the file's subjects come first, because they are the most basic.
         """
         topics = [topic for mark in reversed(list(marks)) if mark.name == "about" for topic in mark.args]
         rules = frozenset(topic for topic in topics if isinstance(topic, Rule))

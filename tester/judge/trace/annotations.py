@@ -25,7 +25,7 @@ class End(NamedTuple, Generic[T]):
 
 
 class OpenAnnotations(Generic[T]):
-    """The annotations that have not ended yet. `T` is whatever the caller uses to refer to an annotation."""
+    """The annotations that have not ended yet. `T` is the type by which the caller identifies an annotation."""
 
     def __init__(self) -> None:
         self._open: dict[str, dict[int, tuple[T, bool]]] = {}

@@ -1,4 +1,4 @@
-"""Indexes the clerks' side of a run: their requests, the replies, and the operations that these belong to."""
+"""Indexes the clerks' side of a run: each clerk's operations, with their requests and replies."""
 
 from __future__ import annotations
 

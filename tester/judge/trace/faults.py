@@ -1,4 +1,4 @@
-"""Declares each kind of fault of the simulated network: the events that end it, its hosts, and its descriptions.
+"""Declares the kinds of faults of the simulated network: how each ends, which hosts it hits, and how to describe it.
 
     Network --Faulted(kind, detail)--> journal_reader --Band--> terminal timeline, page, Perfetto trace
             --decision of event/kind--> decisions_in_words --> the story of a shrunk run
@@ -46,7 +46,7 @@ class Fault:
 
     @property
     def name(self) -> str:
-        """The `kind` of its bands."""
+        """The fault's name on timelines, which is the `kind` of its `Band`s."""
         return self.band or self.kind
 
     @property
@@ -181,7 +181,7 @@ FAULTS = (
 )
 
 NOT_DRAWN = frozenset({"delete", "add", *(kind for fault in FAULTS for kind in fault.ended_by)})
-"""The kinds of events that begin no band: those that end a fault, and those that accompany a crash or a restart."""
+"""The kinds of events that timelines do not draw as a fault. They end a fault, or accompany a crash or a restart."""
 
 _BY_KIND = {fault.kind: fault for fault in FAULTS}
 _BY_NAME = {fault.name: fault for fault in FAULTS}

@@ -39,9 +39,9 @@ class SentEntry(NamedTuple):
 
 
 class LogEnd(NamedTuple):
-    """The last entry that an incarnation is known to have. It got the entry from the leader of `leaders_term`.
+    """The last entry that an incarnation of a server is known to have.
 
-    All fields are 0 if no entry is known.
+    `leaders_term` is the term of the leader that sent this entry. All fields are 0 if no entry is known.
     """
 
     incarnation: int = 0
@@ -62,16 +62,18 @@ class Leadership:
         """The leader's entries from index `_sent_from` on, as it last sent them."""
         self._sent_from = 0
         self.received: dict[str, int] = {}
-        """server -> the highest index that it may have accepted from this leader. A refused append counts only if it
-        arrived twice: the server may have accepted the second copy."""
+        """server -> the highest index that it may have accepted from this leader.
+
+        An append that the server refused counts only if it arrived twice, since the server may have accepted the copy.
+        """
         self.last_sent = 0
-        """The highest index at which the leader has sent an entry. Later it may have sent older ones to others."""
+        """The highest index at which the leader has sent an entry. Its latest append may end at a lower index."""
 
     def unchanged(self, first: int, entries: Sequence[Any]) -> int:
-        """Counts the leading `entries` that are the same as the leader last sent from index `first` on.
+        """Counts how many of `entries`, from their start, repeat what the leader last sent from index `first` on.
 
-        These need no second check, and they are most of what a leader sends. Equal entries are the same object (see
-        `decode_shared_record`), so it is enough, and fast, to compare identities.
+        Repeated entries need no second check, and they are most of what a leader sends. Equal entries are the same
+        object (see `decode_shared_record`), so it is enough, and fast, to compare identities.
         """
         position = first - self._sent_from
         if not 0 <= position <= len(self._sent):
@@ -105,7 +107,10 @@ class _Follower:
 
 
 class _WholeLog:
-    """A server's log as Figure 2 says it must be. Any damage to the real log shows when the server next sends it."""
+    """A server's log, as it must be if the server follows Figure 2.
+
+    If the real log differs, the difference shows when the server next sends those entries.
+    """
 
     def __init__(self) -> None:
         self.terms = [0]
@@ -119,12 +124,15 @@ class _WholeLog:
         self._saves: dict[int, int] = {}
         """The number of a pending save -> the last index that it holds."""
         self._unexplained: Saving | None = None
-        """The latest save, if it made the saved state grow although no new entry was known."""
+        """The latest save, if the saved state grew although the trace knew of no new entry. See `appends`."""
         self._before_crash = [0]
         self._snapshot_index = self._snapshot_size = self._state_size = 0
 
     def take(self, event: Any, applied_index: int) -> None:
-        """Tracks saves and restarts. A snapshot of a new size is assumed to hold all that the server has applied."""
+        """Tracks saves and restarts.
+
+        If a save has a snapshot of a new size, that snapshot is assumed to reach up to `applied_index`.
+        """
         if type(event) is Saving:
             held, has_grown = max([self.durable, *self._saves.values()]), event.raft_state_size > self._state_size
             self._saves[event.number] = len(self.terms) - 1 if has_grown else held
@@ -204,13 +212,13 @@ class KnownLogs:
         self.whole: dict[str, _WholeLog] = defaultdict(_WholeLog)
         """server -> its log, entry by entry. Empty while the trace follows a live journal."""
         self.compacted: dict[str, int] = defaultdict(int)
-        """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
+        """server -> the index up to which it may have discarded its log, having applied it or been sent a snapshot."""
         self.heard_commit: dict[str, int] = defaultdict(int)
         """server -> the highest commit index that it may have learned from the appends that have reached it."""
         self.unanswered: dict[int, Append] = {}
         """Message number -> an append that has arrived, and has no reply yet."""
         self.promised: dict[int, int] = {}
-        """An append's message number -> the highest index that its target had already acknowledged in its term."""
+        """An append's message number -> the highest index that its target had acknowledged before, in the same term."""
         self.outdated: set[int] = set()
         """Message numbers of the unanswered appends that arrived after their target had answered in a newer term."""
         self.committed = 0
@@ -232,14 +240,14 @@ class KnownLogs:
     def may_be_cut(self, server: str, until: float = math.inf) -> bool:
         """Whether an unanswered append may have truncated the known log of `server`.
 
-        An append counts if its term is below `until`, and above the term of the leader that the known log came from.
+        Only an append from a newer leader than the one that sent the known log counts. Its term must be below `until`.
         """
         return any(self.ends[server].leaders_term < append.term < until for append in self.unanswered_by(server))
 
     def contradicts(self, server: str, index: int, term: int, append: Append) -> bool:
-        """Whether `server` surely lacks the entry of `term` at `index`, because it has another entry there.
+        """Whether `server` surely has a different entry at `index` than the leader that sent `append`.
 
-        The entry of `term` is the one in the log of the leader that sent `append`.
+        `term` is the term of the leader's entry at that index.
         """
         end = self.ends[server]
         if not self.compacted[server] < index <= end.last_index or end.leaders_term >= append.term:
@@ -339,7 +347,10 @@ class KnownLogs:
             self.compacted[server] = index
 
     def _extend_whole_log(self, name: str, append: Append, last: int) -> None:
-        """Copies `append`, up to index `last`, into the `whole` log of server `name`, unless it is in a newer term."""
+        """Copies `append`, up to index `last`, into the `whole` log of server `name`.
+
+        Does nothing if that server is already in a newer term.
+        """
         if not self.whole or self._servers[name].sent_term > append.term:
             return
         server, log, leader = self._servers[name], self.whole[name], append.message.source
@@ -378,7 +389,7 @@ class KnownLogs:
     def _has_log(self, name: str, append: Append) -> None:
         """Records that server `name` has the leader's log up to the end of `append`.
 
-        Records nothing if a newer leader's message has reached the server, which may already have truncated that log.
+        Records nothing if a newer leader's message has reached the server. That message may have truncated the log.
         """
         server = self._servers[name]
         if server.leaders_term <= append.term:
@@ -387,7 +398,7 @@ class KnownLogs:
                 self.ends[name] = LogEnd(*end)
 
     def _may_have_cut(self, server: str, append: Append) -> None:
-        """Forgets the entries that `append` may have removed from the log of `server`, if it is from a newer leader.
+        """If `append` comes from a newer leader, forgets the entries that it may have removed from `server`'s log.
 
         Even a refused append may truncate the log at its previous index, if the entry there conflicts. A snapshot may
         replace the whole log.

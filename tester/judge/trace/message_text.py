@@ -34,7 +34,7 @@ _MOST_OF_A_CALL = 100
 _MOST_OF_A_LABEL = 48
 
 _LONG_NUMBER = 10**12
-"""Numbers this high, such as random ids, are cut to four digits when they are part of a value."""
+"""Numbers from this size on, such as random ids, are cut to four digits when they are nested in another value."""
 
 _LONG_ID = re.compile(r"(?=.*\d)[\da-fA-F-]{13,}")
 """Matches a long hexadecimal id. Such a string is shortened in the middle when it is part of a value."""
@@ -193,7 +193,11 @@ def words(value: Any, most: int = _MOST_CHARACTERS) -> str:
 
 
 def _fitted(write: Callable[[int], str], most: int) -> str:
-    """Calls `write` with ever lower limits on strings until its text fits `most` characters, or else cuts it."""
+    """Returns a text of at most `most` characters, made by `write(longest)`.
+
+    `longest` limits the length of each string in the text. It is lowered until the text fits. If the text never fits,
+    it is cut.
+    """
     text = ""
     for longest in (most, most * 3 // 4, most // 2, most // 4, 16, 8):
         text = write(longest)

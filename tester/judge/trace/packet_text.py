@@ -56,7 +56,10 @@ def packet_sentence(kind: str, number: int, port: int, data: bytes) -> str:
 
 
 def _shown(data: bytes, most: int) -> str:
-    """Formats printable data as quoted text, and other data as its size plus its text if mostly readable."""
+    """Formats `data` as quoted text if it is printable.
+
+    Otherwise gives its size, and adds the readable words if they make up most of the data.
+    """
     head = data[:_MOST_READ]
     text = head.decode("utf-8", "replace")[: -1 if len(head) < len(data) else None]
     if "\ufffd" not in text and all(char.isprintable() or char in "\t\r\n" for char in text):

@@ -1,4 +1,4 @@
-"""Decodes messages, calls from the test and applied commands without the classes of the code under test."""
+"""Decodes messages, the test's calls and applied commands. It needs none of the classes of the code under test."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["ApplyMsg", "apply_msg", "err_of", "member_name", "message_body", "va
 
 
 _LARGE = 4096
-"""Payloads of this many bytes or more go into a cache with few entries, to bound the memory used."""
+"""Payloads of this many bytes or more go into a separate, smaller cache, to bound the memory used."""
 
 
 def message_body(payload: bytes) -> Record | None:

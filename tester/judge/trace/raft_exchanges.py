@@ -129,9 +129,10 @@ class Append(Exchange):
         return not self.message.body.fields.keys() <= _APPEND_FIELDS
 
     def extra_values(self) -> list[Any]:
-        """Returns the values of the reply's fields that the student has added, if they carry information.
+        """Returns the informative values in the fields that the student has added to the reply.
 
-        0, -1 and empty values are left out: they are placeholders in fields meant for refusals. So is the index `last`.
+        0, -1 and empty values are left out, because they are placeholders in fields meant for refusals. A value that
+        only repeats the index `last` is left out too.
         """
         fields = self.reply.body.fields if self.reply is not None else {}
         return [
@@ -189,10 +190,10 @@ def pre_vote_term(message: Message) -> int:
 
 
 def senders_term(message: Message, term: int, exchange: Exchange | None) -> int:
-    """Returns `term`, the term in `message`, if the sender has surely entered that term. Otherwise returns -1.
+    """Returns the term that the sender of `message` has surely entered: `term`, the message's term, or else -1.
 
-    A pre-vote names a future term, and a reply that grants it may repeat that term. Any request that is not in the
-    paper may be a pre-vote.
+    The result is -1 for a pre-vote, which names a future term, and for a reply that grants one, which may repeat that
+    term. It is also -1 for any request that is not in the paper, since that may be a pre-vote too.
     """
     if exchange is not None and not exchange.is_pre_vote:
         return term

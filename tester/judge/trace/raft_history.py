@@ -16,7 +16,11 @@ class RaftHistory(TraceListener):
         self.trace = RaftTrace(prefix=self._prefix)
         self.trace.listen([self])
         self._spans: dict[str, list[RoleSpan]] = {}
-        """server -> the span of the last role that it has shown itself, followed by the spans presumed since then."""
+        """server -> its latest role spans.
+
+        The first is the last role that the server's own messages have shown. The others are presumed from the terms
+        that it has received since, and are dropped if the server turns out to have ignored those terms.
+        """
         self._indices: dict[str, tuple[int, int, int, int]] = {}
 
     def on_message(self, message: Message, term: int) -> None:

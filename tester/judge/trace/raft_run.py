@@ -21,7 +21,7 @@ from tester.judge.trace.run_elements import Call, Message, Note, RoleSpan, RunTr
 __all__ = ["Incarnation", "MessageArrival", "RaftRun"]
 
 _STILL_LEADS_NS = 200_000_000
-"""A leader sends only heartbeats when idle, so it is assumed to lead for this long after its last message."""
+"""A leader is assumed to lead for this long after its last message, since an idle one sends only heartbeats."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +122,7 @@ class RaftRun:
         return [span for span in self.trace.roles if span.lane == server]
 
     def time_in_term(self, server: str, term: int) -> int:
-        """Returns the time, in ns, at which `server` left `term` or stopped, or else the end of the run."""
+        """Returns the time, in ns, at which `server` left `term` or stopped. If it did neither, the run's end time."""
         return self._term_ends.get((server, term), self.trace.end)
 
     @cached_property
@@ -149,7 +149,7 @@ class RaftRun:
         return f"did not lead {'any more' if has_led else 'then'} (server {newest.lane} did)"
 
     def saves_before(self, incarnation: Incarnation) -> tuple[list[Note], set[int]]:
-        """Returns the saves that the previous incarnation began, and the numbers of those that became durable."""
+        """Returns the saves that the server began in its previous incarnation, and the numbers of the durable ones."""
         server, end = incarnation.server, incarnation.order
         start = max((note.order for note in self.notes(server, "boot") if note.order < end), default=0)
         saves = [note for note in self.notes(server, "save") if start < note.order < end]
@@ -169,9 +169,10 @@ class RaftRun:
         return {(vote.message.target, vote.term) for vote in votes if isinstance(vote, Vote) and vote.granted}
 
     def unanswered(self, server: str, peer: str, order: int) -> int | None:
-        """Returns the time, in ns, at which `server` last sent `peer` a request before event `order`.
+        """Checks whether `server` was waiting for a reply from `peer` at event `order`.
 
-        Returns None if there is no such request, or if its reply had arrived before that event.
+        Returns the time, in ns, at which the server sent its last request to `peer` before that event. Returns None if
+        there is no such request, or if the reply had already arrived.
         """
         requests = [
             sent for sent in self.sent_by(server) if sent.target == peer and not sent.reply_to and sent.order < order
@@ -207,7 +208,7 @@ class RaftRun:
 
     @cached_property
     def commands(self) -> dict[int, Any]:
-        """index -> the command that the latest leader has there."""
+        """index -> the command there. If several leaders sent one for an index, that of the latest leader."""
         newest: dict[int, tuple[int, Any]] = {}
         for append in self.appends:
             for index, command in append.commands:
@@ -223,7 +224,7 @@ class RaftRun:
         return None
 
     def replaced_by(self, append: Append) -> bool:
-        """Whether `append` conflicts with an entry that its receiver is known to have had when `append` was sent."""
+        """Whether `append` conflicts with its receiver's known log, as it was when `append` was sent."""
         had, _ = self.trace.logs_at(append.message.sent).get(append.message.target, ([0], 0))
         return any(0 < index < len(had) and had[index] not in (0, term) for index, term in append.terms)
 
@@ -246,7 +247,7 @@ class RaftRun:
 
     @cached_property
     def _highest_applied(self) -> dict[str, list[int]]:
-        """server -> the highest index among its first 0, 1, 2, … notes in `applied`."""
+        """server -> a list whose item n is the highest index among the server's first n notes in `applied`."""
         return {
             server: list(accumulate((note.value for note in notes), max, initial=0))
             for server, notes in self.applied.items()

@@ -107,7 +107,7 @@ class Progress:
 
 @dataclass(slots=True)
 class LogEdit:
-    """From `at` on, the log of server `lane` has entries of these `terms` from index `first` to its end."""
+    """A change to the log of server `lane` at time `at`: from index `first` on, the log now has these `terms`."""
 
     at: int
     lane: str

@@ -21,13 +21,16 @@ class ServerTrace:
     incarnation: int = 1
     """The incarnation that sent its latest message."""
     highest_term: int = 0
-    """The highest term that any incarnation has sent or received, even in a pre-vote. The judge's exemptions use it."""
+    """The highest term that any incarnation has sent or received, even in a pre-vote.
+
+    The judge uses it to excuse a server that may have moved on to a newer term.
+    """
     leaders_term: int = 0
     """The highest term of the appends and snapshots that have reached the server. They may have truncated its log."""
     promised_term: int = 0
     """The highest term in which any incarnation has voted, led, or acknowledged an entry of that term.
 
-    Safety depends on this term surviving a crash. A later one may be lost, as if its messages had never arrived.
+    For safety, this term must survive a crash. A later term may be lost, as if its messages had never arrived.
     """
     led: tuple[int, int] = (0, 0)
     """(the last term that it led, when it last sent something as the leader)."""
@@ -45,7 +48,10 @@ class ServerTrace:
     _unread: int | None = None
     """The highest term that has reached the server during its current pause; None if it is not paused."""
     _roles: str = ""
-    """The roles that the server has shown in term `sent_term`, in order. A repeated role is a late message."""
+    """The roles that the server has shown in term `sent_term`, in order, such as "CL".
+
+    If a message shows one of them again, the message is late, and changes nothing.
+    """
     _saved: int = 0
     """The highest term in which it has answered or led, and which it must therefore have saved (Fig. 2)."""
     _before_crash: int = 0
@@ -89,7 +95,7 @@ class ServerTrace:
             self.received_term, self._received_at = term, at
 
     def record_term(self, term: int, role: str = "", *, asked_at: int = -1, is_saved: bool = False) -> None:
-        """Records that the server was in `term`, with `role` if that is known, at some time since `asked_at`."""
+        """Records that the server was in `term` at some time since `asked_at`. `role` is "" if it is unknown."""
         if term < self.sent_term or term < 0:
             return
         if term > self.sent_term:

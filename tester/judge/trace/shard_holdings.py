@@ -14,7 +14,7 @@ _IN_ORDER = INSTALL, FREEZE, DELETE
 
 
 class ShardHoldings:
-    """Adds to a run's trace which group held each shard and when, while the journal is read."""
+    """Adds `Holding`s to a run's trace while the journal is read. They say which group held each shard, and when."""
 
     def __init__(self, trace: RunTrace) -> None:
         self._trace = trace
