@@ -1,4 +1,7 @@
-"""Describes what a host's threads are doing, for reports on deadlocks, blocked calls and threads that do not end."""
+"""Describes what a host's threads are doing, for reports on deadlocks, blocked calls and threads that do not end.
+
+It only reads the threads' frames, and takes no lock of the code under test.
+"""
 
 from __future__ import annotations
 

@@ -24,6 +24,7 @@ class SaveTimes(NamedTuple):
         handed: when each save was handed to the writer thread.
         taken: when that thread began to write them.
         acknowledged: when the callbacks of these saves had been called.
+        begins_log: whether a new log file was begun, without the entries that a snapshot holds.
     """
 
     handed: Sequence[float]

@@ -155,9 +155,9 @@ def serve(
 
         kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft
 
-    Exit codes: 0 stopped by a signal, or removed from the cluster; 1 failed, or
-    cannot start yet (a full disk, a name that does not resolve); 2 a wrong setting
-    that a restart will not fix (a port in use, another node's data).
+    Exit codes: 0 stopped by a signal, or removed from the cluster; 1 failed,
+    or cannot start yet (a full disk, a name that does not resolve); 2 a wrong
+    setting, which a restart will not fix (a port in use, another node's data).
     """
     log_to_stderr(verbose=verbose)
     if attached:

@@ -11,7 +11,7 @@ from labrpc import Annotation, annotate
 from labrpc.base.code_rules import NO_SPIN
 from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Printed, Stopped
 from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Interval, Reading
+from tester.judge.trace.run_elements import Interval, RunTrace
 from tests.harness.verdicts import breaks
 
 # ------------------------------------------------------------------ outside a host
@@ -175,7 +175,7 @@ def test_what_is_no_text_is_written_as_print_does(lab, world):
 # ------------------------------------------------------------------ what a journal of them means
 
 
-def reading(*events: Any) -> Reading:
+def reading(*events: Any) -> RunTrace:
     return read([Booted(0, "0", 1, 0, 0), Booted(0, "1", 1, 0, 0), *events])
 
 

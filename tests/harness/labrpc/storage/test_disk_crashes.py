@@ -220,7 +220,7 @@ def few_saves(disk: FaultyDisk, ledger: Ledger) -> OSError | None:
             ]  # the first save that failed may be found, but no later one
     if failure:
         before = disk.now()
-        with pytest.raises(OSError, match=r"no save is accepted since an earlier one failed .* open the dir"):
+        with pytest.raises(OSError, match=r"no save is accepted since an earlier one failed .* reopen the dir"):
             persister.save_async(b"later")
         assert disk.now() == before
     try:

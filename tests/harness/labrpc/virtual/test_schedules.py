@@ -26,7 +26,7 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.judge.trace.decision_origins import origin_of
-from tester.report.timeline.decisions_in_words import tell
+from tester.report.timeline.decisions_in_words import describe
 
 MS = 1_000_000
 ROUGH = ("uniform", "swarm", "pct")
@@ -54,7 +54,7 @@ def lived(
             cluster.sleep(0.1)
             cluster.network.heal()
             cluster.start((number + 1) % 3)
-        sentences = tell(run.decisions, [cluster.journal])
+        sentences = describe(run.decisions, [cluster.journal])
         return run.journal_hash, run.decisions, [sentence.text for sentence in sentences]
     finally:
         run.close()

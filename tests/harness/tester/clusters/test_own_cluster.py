@@ -328,7 +328,7 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
     with pytest.raises(NotLinearizable) as raised:
         cluster.assert_linearizable(Register)
     evidence = Evidence(cluster.run, raised.value, "test")
-    write, read = evidence.reading.calls
+    write, read = evidence.trace.calls
     events = read.order, read.end_order, write.order, write.end_order
     assert_breaks(evidence.verdict, LINEARIZABLE, "c0", events=events, called_ns=read.start, returned_ns=read.end)
     write_run(tmp_path, evidence, Report.of(evidence))

@@ -136,7 +136,7 @@ def test_a_session_that_was_stopped_says_how_many_runs_were_made(piped, tmp_path
 @pytest.mark.exhaustive(but=["a bar"])
 @pytest.mark.parametrize("arguments", [[], ["--runs=1"], ["-n2"]], ids=["a bar", "letters", "workers"])
 def test_a_run_that_does_not_end_is_told_to_who_waits(command, tmp_path, arguments):
-    (tmp_path / "conftest.py").write_text("import tester.plugin.progress\ntester.plugin.long_run.LONG_S = 0.001\n")
+    (tmp_path / "conftest.py").write_text("import tester.plugin.progress\ntester.plugin.progress.LONG_S = 0.001\n")
     (tmp_path / "test_lab.py").write_text(TESTS + ".sleep(20)\n")
     shown = on_terminal([*command, "-n0", *arguments, "-k", "other"], tmp_path)
     assert "test_other is still running after 0.001 s; --timeout N stops a run after N s, and says what" in shown

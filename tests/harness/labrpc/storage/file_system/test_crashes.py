@@ -14,7 +14,7 @@ from labrpc.wire.frames import Boot, DiskChange
 from labrpc.wire.journal import Faulted
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.storm.moments import Moments
-from tester.report.timeline.decisions_in_words import tell
+from tester.report.timeline.decisions_in_words import describe
 from tests.harness.labrpc.storage.file_system.conftest import restart
 
 SYNC = "def sync(path): fd = os.open(path, os.O_RDONLY); os.fsync(fd); os.close(fd)\n"
@@ -188,7 +188,7 @@ def test_each_loss_is_a_decision_with_a_sentence_and_repeats_in_processes(shells
     name, data = (each for each in run.decisions if each.stream.startswith("crash/"))
     crash = {("event/crash", 0): 1}
 
-    assert [each.text for each in tell([name, data], [journal])] == [
+    assert [each.text for each in describe([name, data], [journal])] == [
         "server 0 loses power, and the removal of /g is undone: its directory was not synced",
         "server 0 loses power, and /f was not synced: the write of 1 byte at 3 is lost",
     ]
