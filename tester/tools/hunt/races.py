@@ -99,7 +99,7 @@ class Races:
             found.seeds[trial.target] = trial.seed
 
 
-_SHARE = 16
+_DETECTOR_SHARE = 16
 """Runs without the race detector get this many times as much work as runs with it."""
 _ADVANCE = 4 * USUAL_COST
 """Repeated runs may exceed the detector's share by this much work, so that even a short hunt repeats a few runs."""
@@ -138,7 +138,7 @@ class RaceChecks:
             self._credit += USUAL_COST - result.cost
             self._see(result)
             return
-        self._credit += result.cost // _SHARE
+        self._credit += result.cost // _DETECTOR_SHARE
         if not trial.is_aimed and self._unseen(result):
             self._waiting.append((trial, result))
 

@@ -146,7 +146,8 @@ network, events = runpy.run_path("labrpc/simulation/network.py")["Network"](Stre
 network.listeners.append(lambda kind, detail: events.append(Faulted(1, kind, detail)))
 network.slow(2, 0.03)
 network.fast(2)
-print(*(row.phrase for row in rows_of(read(events))), faults.fault_of("slow").describe_start(events[0].detail), sep="\\n")
+start = faults.fault_of("slow").describe_start(events[0].detail)
+print(*(row.phrase for row in rows_of(read(events))), start, sep="\\n")
 """
 
 
