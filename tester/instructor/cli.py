@@ -1,4 +1,4 @@
-"""The `tester` commands that students do not get, in the same format as the command table in `tester.cli`."""
+"""Lists the `tester` commands that students do not get. Maps each help section to {command: (module, summary)}."""
 
 from __future__ import annotations
 

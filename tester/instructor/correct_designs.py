@@ -1,10 +1,11 @@
-"""Correct solutions with other designs than the reference, to show that the judge has no false positives.
+"""Loads correct solutions that are designed unlike the reference. They show that the judge has no false positives.
 
     tests/correct/batching/ --plant--> DIR/raft/ (the design's), DIR/kvraft/ (the reference's)   --solution DIR
 
-Each design has a `variant.toml`, which describes it and lists the graded tests that it may fail because they demand
-more than correctness. A design either has its own package, such as raft/, or changes another design (the key `of`).
-Its `raft/messages.py` may be a link to the reference's. Planting copies that file, so the solution is self-contained.
+Each design is described by a `variant.toml`. That file also lists the graded tests that the design may fail, because
+those tests demand more than correctness. A design either has its own package, such as raft/, or is a set of changes to
+another design. A design's `raft/messages.py` may be a symbolic link to the reference's file. Planting replaces the link
+with a copy, so the planted solution is self-contained.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ REFERENCE = "reference"
 
 
 class Variant(Planted, frozen=True):
-    """One correct solution.
+    """One correct solution: the reference, or a design in tests/correct.
 
     Attributes:
-        title: how its design differs from the reference.
-        lacks: graded tests that it may fail, since they demand something that a correct solution need not have.
-        of: the design that it changes; "" if it has packages of its own.
-        changes: how it differs from that design.
+        title: a short description of what is special about the design.
+        lacks: the graded tests that the design may fail, since they demand more than correctness.
+        of: the name of the design that this one is derived from, or "" if this one has its own packages.
+        changes: the text replacements that turn the design `of` into this one.
     """
 
     folder: Path
@@ -39,7 +40,7 @@ class Variant(Planted, frozen=True):
 
     @property
     def parts(self) -> list[str]:
-        """The parts whose tests run on this variant. A part is left out if all its packages are the reference's."""
+        """The parts to test this variant on. A part is left out if the variant uses the reference's code for it."""
         base = self.folder.parent / self.of if self.of else self.folder
         return [
             part
@@ -56,7 +57,7 @@ def load_all(root: Path) -> list[Variant]:
     """Returns the reference, followed by all variants in the checkout `root`, sorted by name.
 
     Raises:
-        UsageError: there are none, or a `variant.toml` is invalid.
+        UsageError: tests/correct has no variants, or a `variant.toml` is invalid.
     """
     variants = [Variant(REFERENCE, root, "the solution that the project is built on", ())]
     for path in sorted((root / CORRECT).glob("*/variant.toml")):

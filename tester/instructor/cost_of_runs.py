@@ -1,4 +1,4 @@
-"""Estimates a grading's CPU time and how many mutants it catches, and compares them with other settings of `runs`."""
+"""Estimates the CPU time of a grading, and how many mutants it would catch, for several settings of `runs`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tester.parts import TABLE
 __all__ = ["choices_table", "cpu_seconds"]
 
 _TUNED = "tuned-1"
-"""The run table that this module takes its measurements from: CPU times, and mutants caught by number of runs."""
+"""The name of the run table that supplies the measurements: each test's CPU time, and the mutants that were caught."""
 _CHOICES: tuple[int | str, ...] = (3, 5, _TUNED, DEFAULT_RUNS)
 _RARE = 0.1
 """A failure is called rare if it occurs in this fraction of a test's runs."""
@@ -32,7 +32,10 @@ def cpu_seconds(course: Course) -> float:
 
 
 def choices_table(course: Course, submissions: int) -> Table:
-    """Returns a table of cost and benefit, with a row for the course's `runs` and one for each common alternative."""
+    """Returns a table that compares the course's setting of `runs` with common alternatives.
+
+    Each row shows the CPU time for `submissions` correct submissions, and how well the runs catch mistakes.
+    """
     shown = Table("runs", "of a test", "CPU time", "mutants caught", "rare failure seen", box=None, pad_edge=False)
     shown.caption_justify = "left"
     shown.caption = (
@@ -58,9 +61,10 @@ def _range(numbers: list[int]) -> str:
 
 
 def _caught(course: Course) -> str:
-    """Returns a text such as "at least 40 of 50": how many held-out mutants the course's runs would catch.
+    """Returns how many mutants the course's runs would catch, as a text such as "at least 40 of 50".
 
-    It says "at least" if the course's run counts were not measured. The figure then comes from smaller counts.
+    The figure counts only held-out mutants: those that were not used to tune the run table. If the course's run counts
+    were never measured, the figure comes from a measurement with fewer runs, and the text begins with "at least".
     """
     mutants, caught, is_exact = 0, 0, True
     for name, part in tuned_table(_TUNED).items():

@@ -1,8 +1,8 @@
-"""Fills in the options that a command line leaves out, from [instructor] in course.toml.
+"""Fills in the options that a command line leaves out, using the [instructor] table of course.toml.
 
-The file is the one that --course names. Without that option, the current folder's course.toml is used, but only if the
-command line lacks a required value. A course's own tests are trusted code, and the current folder may be a submission,
-so a complete command line never depends on the current folder.
+The course file is the one given with --course. Without --course, the course.toml in the current folder is used, but
+only if the command line lacks a required value. The reason is safety: a course file can name tests that run as trusted
+code, and the current folder may be a student's submission. So a complete command line never depends on that folder.
 """
 
 from __future__ import annotations
@@ -29,11 +29,14 @@ _Options = dict[str, Any]
 
 
 def with_course_defaults(command: Callable[..., None], *same: str, **renamed: str) -> Callable[..., None]:
-    """Wraps the Typer command `command` so that it takes defaults from course.toml. It must have a parameter `course`.
+    """Returns a wrapper of the Typer command `command` that takes omitted options from course.toml.
+
+    `command` must have a parameter called `course`, for the path of the course file. Only the parameters listed in
+    `same` and `renamed` are filled in.
 
     Args:
-        same: the parameters whose key in [instructor] has the same name.
-        renamed: the key in [instructor] of each parameter whose key has another name.
+        same: the names of parameters that are read from the key of the same name in [instructor].
+        renamed: maps a parameter to a key with another name: `out="results"` fills `out` from the key `results`.
     """
     keys = {**renamed, **{name: name for name in same}}
     parameters = inspect.signature(command, eval_str=True).parameters
@@ -73,7 +76,11 @@ def _as_in_help(name: str) -> str:
 
 
 def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Path | None:
-    """Returns the current folder's course.toml if it has [instructor] and the command line is incomplete, else None."""
+    """Returns the path of the current folder's course.toml if that file should supply defaults, or else None.
+
+    The file is used if the command line is incomplete and the file has an [instructor] table. `needed` names the
+    required parameters.
+    """
     path, is_grading = Path(FILE), "submissions" in options
     lacks_seeds = is_grading and not any(map(options.get, ("dry_run", *alternatives_of("seeds"))))
     if all(map(options.get, needed)) and not lacks_seeds:
@@ -90,7 +97,12 @@ def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Pa
 
 
 def _defaults(path: Path, keys: Mapping[str, str], parts: list[str], spelled: Mapping[str, str]) -> _Options:
-    """Returns the defaults that the course file sets, by parameter. `keys` maps each parameter to its key there."""
+    """Maps each parameter in `keys` to its default from the course file. Parameters without a default are left out.
+
+    Args:
+        keys: maps each parameter to its key in [instructor].
+        spelled: maps each parameter to its name on the command line, such as `--out`, for error messages.
+    """
     table = InstructorTable(path)
     if not parts and "submissions" in spelled and has_table(path):
         parts = [*load_course(path).parts]

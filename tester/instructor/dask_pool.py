@@ -2,9 +2,9 @@
 
     Task --> DaskPool --scheduler--> do_task in a Dask worker --> Worker (a process) --Result--> DaskPool
 
-Submissions never run in Dask's own processes. If a Dask worker dies, Dask gives its jobs to another one. A job is lost
-if its Dask workers keep dying; like any lost job, it is then repeated alone. If the scheduler is lost, the
-grading stops, and its unfinished jobs stay missing.
+Submissions never run in Dask's own processes. If a Dask worker dies, Dask gives its jobs to another worker. If a job's
+workers keep dying, the job is reported as `Lost`, and the grading later repeats it with no other job running. If the
+scheduler is lost, the grading stops, and the unfinished jobs have no results.
 """
 
 from __future__ import annotations
@@ -34,18 +34,24 @@ __all__ = ["DaskPool", "do_task"]
 
 _PATIENCE_S = 30.0
 _LOGGERS = ("distributed", "distributed.client", "tornado.application", "asyncio")
-"""Loggers that are muted while the pool is open: they print tracebacks for a lost scheduler before we can detect it."""
+"""The loggers to mute while the pool is open.
+
+If the scheduler is lost, they would print tracebacks before the pool can detect and report the loss.
+"""
 _JOBS_PER_THREAD = 2
-"""How many jobs are sent to the cluster for each of its threads, so that a thread never waits for the next one."""
+"""The number of jobs that are queued on the cluster per thread, so that no thread has to wait for its next job."""
 
 _thread_local = threading.local()
 
 
 def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> Result | Lost:
-    """Runs one job. Dask calls this in its workers; each of their threads keeps its own worker process.
+    """Runs one job inside a Dask worker. Each Dask thread starts one worker process, and reuses it for later jobs.
+
+    Args:
+        suite: the digest of the tester on the machine where the grading began.
 
     Raises:
-        UsageError: this machine has another version of the tester than the one where the grading began, or no sandbox.
+        UsageError: this machine has a different version of the tester, or cannot sandbox submissions.
     """
     use_inherited_course()
     if grading_options.suite_digest() != suite:
@@ -67,9 +73,10 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
 
 
 def _connect(distributed: Any, address: str) -> Any:
-    """Returns a Dask client.
+    """Connects to the scheduler at `address`, and returns the Dask client.
 
-    It connects in a thread, since Dask's timeout does not fire if the scheduler accepts the connection and then hangs.
+    A separate thread makes the connection, because Dask's timeout does not fire if the scheduler accepts the connection
+    and then hangs.
     """
     client: Future[Any] = Future()
 
@@ -84,11 +91,11 @@ def _connect(distributed: Any, address: str) -> Any:
 
 
 class DaskPool:
-    """The Dask cluster whose scheduler is at `address`.
+    """A pool that runs jobs on a Dask cluster. `address` is the address of the cluster's scheduler.
 
     Raises:
-        UsageError: `distributed` is not installed, there is no scheduler at `address`, or it has no workers. Also
-            from `size` and `run`, if the scheduler ends or stops answering.
+        UsageError: `distributed` is not installed, there is no scheduler at `address`, or the scheduler has no workers.
+            `size` and `run` also raise this error if the scheduler exits or stops answering.
     """
 
     def __init__(self, address: str, *, allow_unsandboxed: bool = False, limits: Limits | None = None) -> None:

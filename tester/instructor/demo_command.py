@@ -30,7 +30,7 @@ _FIRST_SEED = 2
 
 _BROKEN_RUNS = 50
 _MOST_WORKERS = 8
-"""Starting more workers would take longer than the runs themselves."""
+"""The limit on the default number of workers. Starting more workers would take longer than the runs themselves."""
 
 _FOLDER = Path(".raftlab") / "demo"
 
@@ -97,10 +97,11 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
 
 
 def _plant(mutant: Mutant, root: Path, here: Path) -> Path:
-    """Writes the mutant, and returns its folder as seen from `here`. It stays on disk so that users can replay the run.
+    """Writes the mutant into a folder, and returns a path to that folder that is valid from `here`.
 
-    A mutant is nearly the whole reference, so it is written below `here` only if `here` is the project's checkout. Any
-    other folder may belong to a student, who could hand it in or publish it.
+    The folder stays on disk, so that users can replay the run. A mutant reveals nearly the whole reference. So it is
+    written below `here` only if `here` is the project's checkout, and otherwise into a cache folder. Any other `here`
+    may belong to a student, who could hand in or publish the mutant.
 
     Raises:
         UsageError: the folder cannot be written.

@@ -179,15 +179,20 @@ def register(app: typer.Typer) -> None:
 
 _UNFINISHED = 1
 _WORK = ".raftlab-work"
-"""The workers' folder below --out. It is deleted after the grading, so the name must not clash with a user's folder."""
+"""The name of the workers' scratch folder in --out.
+
+The folder is deleted after the grading, so its name must not clash with a folder of the user's.
+"""
 _MOST_NAMES = 8
 
 
 def grade(out: Console, err: Console, request: GradeRequest) -> int:
-    """Grades, and returns the exit code: 1 if a submission was refused or a run is unresolved, 130 if stopped, else 0.
+    """Runs `tester grade`, and returns the exit code.
+
+    The code is 1 if a submission was refused or a run is unresolved, 130 if the user stopped the command, and else 0.
 
     Raises:
-        UsageError: an argument is invalid, or something that it names does not exist.
+        UsageError: an argument is invalid, or names a file or a part that does not exist.
     """
     demand_fork("a grading", "use tester check on your own work")
     seeds = None if request.dry_run else _seeds(err, request)
@@ -253,7 +258,8 @@ def _read(
 ) -> tuple[Facts, CourseFile, Course, dict[str, Taken]]:
     """Loads the stored facts about the term, and adds this command's submissions and lists to them.
 
-    Returns the facts, the location of the course file, the rules of all parts, and the new submissions by key.
+    Returns four values: the facts; the record of where the course file is; the rules of all parts, including parts that
+    were graded earlier; and this command's submissions by roster key.
     """
     facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
     whole, warnings = with_todays_rules(store, course, request.course, file.parts)
@@ -266,7 +272,10 @@ def _read(
 
 
 def _record_scales(facts: Facts, path: Path | None, course: Course) -> None:
-    """Records each new part's grade scale (`of` in course.toml), so that reports show grades before any upload."""
+    """Records the maximum grade (`of` in course.toml) of each part that has no scale yet.
+
+    The reports can then show the scaled grades before `tester gradebook` has run.
+    """
     known = {part for scale in facts.scales for part in scale.parts}
     table = InstructorTable(path) if path is not None and has_table(path) else None
     for part in (name for name in course.parts if name not in known and course.points_of(name)):
@@ -293,7 +302,10 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
 
 
 def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Course) -> list[SubmissionScore]:
-    """Returns the scores of the students who get their points from one of the submissions in `keys`."""
+    """Returns the scores of the students who get their points from this command's submissions, alone or in a team.
+
+    `keys` holds the roster keys of the authors of those submissions.
+    """
     counted = facts.counted()
     work = {key: counted.get(key, {}).get(course.parts[0]) for key in points.scores}
     return [points.scores[key] for key, entry in work.items() if entry is not None and entry.name in keys]
@@ -346,7 +358,9 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
 
 
 def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Course:
-    """Returns `course` without the tests that were added after a part was first graded, and warns about them.
+    """Removes from `course` the tests that were added after a part was first graded, and warns about them.
+
+    Returns the reduced course. `earlier` is the course as the last grading stored it.
 
     A newer release of the lab may add tests. Leaving them out keeps the part's total as it was announced, and grades
     all students by the same tests.
@@ -362,8 +376,8 @@ def _print_kept(err: Console, facts: Facts, course: Course, keys: Collection[str
     """Prints which results of earlier gradings are kept.
 
     Args:
-        keys: the submissions that are being graded now.
-        changed: the parts that were graded by other rules before.
+        keys: the roster keys of the authors who are being graded now.
+        changed: the parts whose rules have changed since they were last graded.
     """
     titles = facts.roster.titles()
     stored = [(key, part, work) for key, by_part in facts.work.items() for part, work in by_part.items()]

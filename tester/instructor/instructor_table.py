@@ -1,8 +1,8 @@
 """Reads the table [instructor] of course.toml, which holds default options for the instructor's commands.
 
-    an option  >  [instructor.2A]  >  [instructor]  >  the option's own default
+Order of precedence, highest first: the command line, [instructor.2A], [instructor], the option's built-in default.
 
-Paths are relative to course.toml. Commands remove this table from every copy of the file that they hand out.
+Paths in the table are relative to course.toml. A command that hands out a copy of course.toml first removes the table.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _ALTERNATIVES = (("hidden_seed_file", "seeds", "hidden_seed"), ("submitted", "la
 
 
 def alternatives_of(key: str) -> tuple[str, ...]:
-    """Returns the group of mutually exclusive keys that includes `key`. Setting one of them overrides the others."""
+    """Returns `key` together with the keys that it is mutually exclusive with. Setting one overrides the others."""
     return next((group for group in _ALTERNATIVES if key in group), (key,))
 
 
@@ -92,7 +92,7 @@ class InstructorTable:
         """Returns the value of `key` for `parts`, or None if the table does not set it.
 
         Raises:
-            UsageError: the value differs between the parts. The message suggests the command-line option `option`.
+            UsageError: the parts have different values. The message tells the user to pass `option`, such as `--of`.
         """
         found = {self._value(key, part) for part in parts or [""]}
         if len(found) > 1:
@@ -117,7 +117,10 @@ class InstructorTable:
 
 
 def _values(table: CourseTable) -> dict[str, Any]:
-    """Returns the validated keys and values of one table. Any key may be `false`, which means that it has no value."""
+    """Validates one table, such as [instructor.2A], and returns its values by key.
+
+    `false` means that a key is unset.
+    """
     if "hidden_seed" in table.data:
         raise table.wrong("hidden_seed", "must not be in this file; put the secret into a hidden_seed_file")
     found = {key: table.data[key] is not False and _checked(table, key) for key in KEYS if key in table.data}

@@ -1,1 +1,1 @@
-"""Reads what a course system exports: the download of a class, and its lists of students and lateness."""
+"""Reads what a course system exports: the submissions of a class, and lists of the students and of who was late."""

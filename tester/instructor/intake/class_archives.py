@@ -32,11 +32,11 @@ _DEEPEST = 2
 
 @dataclass
 class _Entry:
-    """A top-level file or folder of the class, usually one student's.
+    """A top-level file or folder in a class's archive. It usually holds one student's work.
 
     Attributes:
-        archives: the inner archives that may be the submission, as paths in the class's archive.
-        inside: each member of the entry, with its path relative to the entry.
+        archives: the paths of the nested archives that may hold the submission, relative to the class's archive.
+        inside: a (path, member) pair for everything in the entry. The path is relative to the entry.
     """
 
     is_folder: bool = False
@@ -49,11 +49,13 @@ class ClassArchive:
     """An archive that may hold the submissions of a whole class. It is opened only once.
 
     Attributes:
-        folder: the wrapper folder that contains the class, or "" if there is none.
-        names: the top-level files and folders of the class. Empty if the archive is a single submission.
+        folder: the name of the wrapper folder around the submissions, or "" if there is none.
+        names: the names of the entries, which are the files and folders at the top of the archive or of the wrapper.
+            The list is empty if the archive is a single submission.
 
     Args:
-        only_downloads: treat the archive as a class only if its entries are named as in a course system's download.
+        only_downloads: if True, the archive counts as a class only if a course system named its entries. If False,
+            several entries that hold code or archives are enough.
 
     Raises:
         Refused: the archive cannot be read.
@@ -80,7 +82,7 @@ class ClassArchive:
         return self._entries[name].is_folder
 
     def archives(self, name: str) -> list[str]:
-        """Returns the paths of the archives inside the entry `name`, or its own path if the entry is an archive."""
+        """Returns the paths of the archives in the entry `name`. If the entry is an archive, returns its own path."""
         return self._entries[name].archives
 
     def source_of(self, name: str) -> SubmissionSource:
@@ -128,7 +130,6 @@ def _is_class(entries: Mapping[str, _Entry], folder: str, *, only_downloads: boo
 
 
 def _is_code(path: str, member: Member) -> bool:
-    """Whether the file at `path` in a student's folder may be graded."""
     is_code = member.kind is FileType.FILE and path.endswith(".py")
     return is_code and any(part in PACKAGES for part in path.split("/")[:2])
 
@@ -149,7 +150,13 @@ def archives_below(source: SubmissionSource) -> list[str]:
 
 
 class _StudentFiles:
-    """One student's files in the archive `whole`. `contents` caches the files that have been read already."""
+    """A `SubmissionSource` for one student's folder in a class's archive.
+
+    Args:
+        inside: the folder's members, each with its path relative to the folder.
+        contents: the files that have been read already, by their path in the class's archive.
+        whole: the class's archive, from which any other file is read.
+    """
 
     def __init__(
         self, inside: Sequence[tuple[str, Member]], contents: Mapping[str, bytes], whole: SubmissionSource

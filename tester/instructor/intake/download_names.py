@@ -11,7 +11,10 @@ __all__ = ["is_download", "owners_in"]
 
 
 def owners_in(names: Iterable[str], folder: str = "") -> dict[str, Owner]:
-    """Maps each file or folder in `names` to its owner, if a course system named it. They all lie in `folder`."""
+    """Maps each file name in `names` to the file's owner. Names that fit no course system's pattern are left out.
+
+    `folder` is the name of the folder that contains the files.
+    """
     names = list(names)
     found = moodle.owners_in(names)
     found |= canvas.owners_in(name for name in names if name not in found)
@@ -21,7 +24,7 @@ def owners_in(names: Iterable[str], folder: str = "") -> dict[str, Owner]:
 
 
 def is_download(names: Iterable[str], folder: str = "") -> bool:
-    """Whether the entries `names` of `folder` are a course system's download.
+    """Whether a folder is a course system's download, judging by its name `folder` and the `names` of its entries.
 
     A download is treated as a class even if it has only one entry.
     """

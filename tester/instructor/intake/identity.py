@@ -1,4 +1,7 @@
-"""Describes one mention of a person, in a file name or a row of a list, and the spellings by which mentions match."""
+"""Describes a person as one file name or one row of a list mentions them.
+
+Two mentions are matched by their spellings: variants of the name, such as `ann ames` and `amesann` for "Ames, Ann".
+"""
 
 from __future__ import annotations
 
@@ -16,32 +19,43 @@ from tester.instructor.platforms.owner import Owner
 __all__ = ["CANVAS", "STEPS", "Id", "Identity", "Spelling", "identity_of", "owner_of", "spellings", "team_spelling"]
 
 Id = tuple[str, str]
-"""(kind, value), such as ("sid", "12345").
+"""An id of a student as (kind, value), such as ("sid", "12345").
 
-The kind names the column that the id came from, since a student may have a different address in each course system.
+The kind is the column that the id came from. Kinds are kept apart because a student may have, for example, a different
+e-mail address in each course system.
 """
 CANVAS = canvas.ID
 
 Spelling = tuple[int, str, str]
-"""(step, kind, text). The step is one of `STEPS`, and the kind is a key of `_MATCHING_KINDS`."""
+"""One way to write a person's name or id, as (step, kind, text).
+
+The step, one of `STEPS`, says how loose the spelling is. The kind says what the text was made from, such as "name" or
+"id". `_MATCHING_KINDS` maps each kind to the kinds that it can match.
+"""
 STEPS = range(4)
 """The four steps of matching a name, from strict to loose.
 
-0: as written. 1: without case and accents. 2: first and last name in either order. 3: joined as Canvas does, `amesann`.
+0: exactly as written.
+1: ignoring case and accents.
+2: also reading "Ames, Ann" as "Ann Ames", and ignoring the domain of an e-mail address.
+3: with the words joined as in Canvas's file names: `amesann`.
 """
 _MATCHING_KINDS = {"name": ("name", "id"), "id": ("name",), "joined": ("Canvas",), "Canvas": ("joined",)}
 
 
 @dataclass(frozen=True)
 class Identity:
-    """One mention of a person, in a file name or in a row of a list.
+    """What one file name, or one row of a list, says about a person.
 
     Attributes:
-        name, where: the person's name and the place of the mention, for messages.
+        name: the name to show in messages.
+        where: the file name, or the list and its line number, for messages.
+        names: all forms of the person's name that the mention gives.
         files: the names of the person's files in a download.
-        hints: numbers in the row that may be a submission's name. Unlike ids, they are valid only for this list.
-        participant: Moodle's participant number, which is valid for one assignment.
-        is_file: whether the mention comes from a file name, not from a list.
+        hints: the row's cells in number columns such as "ID". They help to find a submission that is named after such a
+            number. Unlike `ids`, they are not stored, since the number may mean something else in another list.
+        participant: the number that Moodle gives the person. It changes with each assignment.
+        is_file: True for a file name, False for a row of a list.
         is_trial: whether the person is Canvas's test student.
     """
 
@@ -58,19 +72,22 @@ class Identity:
 
     @property
     def marks(self) -> frozenset[Id]:
-        """The ids and the participant number, which distinguish namesakes in one list or download."""
+        """The person's ids and Moodle's participant number. They tell namesakes apart within one list or download."""
         return frozenset((*self.ids, *[("participant", self.participant)] * bool(self.participant)))
 
     @property
     def aliases(self) -> list[str]:
-        """The texts that identify this person in a row of `--names`, even if somebody else has the same name."""
+        """The texts by which a row of the `--names` file can single out this person among namesakes.
+
+        They are the person's file names, each id, and the name joined with each id, as in `wei li_12345`.
+        """
         values = [value for _, value in sorted(self.marks)]
         numbered = (f"{self.name}_{value}" for value in values)
         return [alike(text) for text in (*self.files, *map(plain_name, self.files), *numbered, *values)]
 
     @functools.cached_property
     def sought(self) -> set[Spelling]:
-        """The spellings to look up in order to find this person among the known students."""
+        """The spellings under which the roster may know this person."""
         is_numbered = self.is_file and bool(self.marks)  # then teammates or namesakes may have a file of that name
         own = {*spellings(self.names, (*(value for _, value in self.ids), *self.hints), self.files)}
         own -= {spelling for spelling in spellings((), (), self.files) if is_numbered and spelling[1] != "Canvas"}
@@ -96,12 +113,18 @@ def identity_of(taken: Taken) -> Identity:
 
 @functools.cache
 def owner_of(file: str) -> Owner:
-    """Returns a file's owner, judging by the file name alone. `system` is "" if no course system named the file."""
+    """Returns a file's owner, judging by the file name alone.
+
+    If the name fits no course system's pattern, the owner is named after the file, and has "" as its `system`.
+    """
     return owners_in([file]).get(file) or Owner(plain_name(file), "")
 
 
 def spellings(names: Iterable[str], ids: Iterable[str], files: Iterable[str]) -> Iterator[Spelling]:
-    """Yields all spellings of a person. Ids are included, since a submission may be named after one."""
+    """Yields all spellings of a person's names, ids and file names.
+
+    Ids count as spellings because a submission may be named after an id, such as a login.
+    """
     for name in names:
         yield from _of_name(name)
     for value in ids:
@@ -125,5 +148,5 @@ def _of_name(name: str) -> list[Spelling]:
 
 @functools.cache
 def team_spelling(name: str, *, is_canvas: bool = False) -> str:
-    """Normalises a team's name as Canvas or Moodle does in the name of the team's file."""
+    """Normalises a team's name the way Moodle does in file names, or the way Canvas does if `is_canvas` is True."""
     return canvas.team_spelling(name) if is_canvas else moodle.team_spelling(name)

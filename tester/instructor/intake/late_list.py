@@ -38,11 +38,14 @@ class LateList:
     """A list of who is late.
 
     Attributes:
-        lines: (row, arrival, days late) for each student. The days are 0 if the arrival has a time.
-        has_times: whether the list has timestamps, whose lateness is counted from the course's due date.
-        empty: the students whose lateness is blank, if the instructor wrote the list.
-        is_whole_class: whether a course system exported the list. It then also has students who are not being graded.
-        near_a_change: the students whose days late depend on summer time, if the course names no time zone.
+        lines: a (row, arrival, days late) triple for each student. The arrival holds the hand-in time, if the list
+            gives one. In that case the days are 0 here, and are computed later from the time.
+        has_times: whether the list gives only hand-in times, so that lateness counts from the due date in course.toml.
+        empty: the names of the students whose lateness cell is blank. Always empty for a course system's export.
+        is_whole_class: whether a course system exported the list. An export lists the whole class, so it may include
+            students who are not being graded.
+        near_a_change: the names of the students whose days late depend on a change to or from summer time. Always empty
+            if course.toml names a time zone.
         ignored: warnings about the columns and sheets that were not read.
     """
 
@@ -55,7 +58,11 @@ class LateList:
 
 
 def due_of(course: Course, option: str) -> datetime.datetime:
-    """Returns the due date of the graded parts. If there is none, raises a `UsageError` that names `option`."""
+    """Returns the due date of the parts that are being graded.
+
+    Raises:
+        UsageError: the course has no due date. The message says that the command-line option `option` needs one.
+    """
     due = course.due_date()
     if due is None:
         raise UsageError(f"{option} needs the due date: write due = … in course.toml")
@@ -65,11 +72,13 @@ def due_of(course: Course, option: str) -> datetime.datetime:
 def extension_in(
     row: SheetRow, parts: Sequence[str], course: Course, *, is_known: Callable[[float], bool] = lambda until: False
 ) -> tuple[float, float | None]:
-    """Parses a row's extension for `parts`. Returns (days, None), or (0, the new deadline in seconds since 1970).
+    """Parses the row's extension cell, which holds either a number of days or a new deadline for `parts`.
+
+    Returns (days, None) for a number of days, and (0, the deadline in seconds since 1970) for a deadline.
 
     Args:
-        is_known: returns whether an earlier command accepted this deadline. Such a deadline stays valid even if the due
-            date has since moved past it.
+        is_known: takes a deadline, and returns whether an earlier command accepted it. An accepted deadline stays valid
+            even if the due date has since been moved past it.
 
     Raises:
         UsageError: the cell is malformed, the extension ends before the due date, or the parts have no common due date.
@@ -97,7 +106,10 @@ def has_no_submission(row: SheetRow) -> bool:
 
 
 def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
-    """Returns warnings about Moodle's drafts and Canvas's late policy. `named` holds (student's name, row) pairs."""
+    """Returns warnings about work that is only a draft in Moodle, and about Canvas's own handling of late work.
+
+    `named` holds a (student's name, row) pair for each row to check.
+    """
 
     def names(has: Callable[[SheetRow], object]) -> str:
         return some([*dict.fromkeys(name for name, row in named if has(row))])
@@ -115,10 +127,12 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
 
 
 def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
-    """Yields the list in the file at `path`. If the file's encoding is unknown, yields a list for each possible one.
+    """Reads the list of who is late from the file at `path`.
+
+    Usually yields one list. If the file's encoding is unknown, yields one list for each possible encoding.
 
     Raises:
-        UsageError: the file cannot be read, a line is invalid, or it has times but the course has no due date.
+        UsageError: the file cannot be read, a line is invalid, or the list has times but the course has no due date.
     """
     for table in canvas.read_submissions(path) or read_tables(
         path,
@@ -181,8 +195,12 @@ def _span(
 ) -> tuple[datetime.datetime, float] | None:
     """Returns a student's due date and hand-in time (in seconds since 1970), or None if they are unknown.
 
-    A course system exports how late the work is, with extensions applied. In that case the student's due date is
-    computed by subtracting the lateness from the hand-in time.
+    A course system's export says how late the work is, with extensions already applied. For such a list, the student's
+    due date is the hand-in time minus that lateness.
+
+    Args:
+        source: the name of the column that gives the lateness.
+        due: the course's due date if that column holds hand-in times, or None if it holds a course system's lateness.
     """
     if due is not None:
         text = row.cells.get(source)
@@ -209,7 +227,10 @@ def _handed_in_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
 
 
 def _seconds_late(row: SheetRow, source: str) -> float:
-    """Returns the seconds late in a row of a course system's export. An empty cell means on time."""
+    """Returns the seconds late from a row of a course system's export. An empty cell means on time.
+
+    `source` is the name of the list's lateness column, which shows which course system wrote the list.
+    """
     if source == moodle.MODIFIED:
         return min(moodle.seconds_late(row), _MOST_DAYS * DAY_S)
     text = row.cells.get(source)

@@ -1,7 +1,7 @@
 """Turns the files that were read from a class into one submission for each student.
 
-A course system's download may have several files for one student, or one file for several students. Matching these
-students with the roster happens later.
+A course system's download may have several files for one student, or one file for several students. This module goes by
+the names in the download. A later step matches those names with the roster.
 """
 
 from __future__ import annotations
@@ -23,10 +23,12 @@ class Taken:
     """The result of reading one submission.
 
     Attributes:
-        committed_at: for a git repository, when its graded files were last changed, in seconds since 1970.
-        among: the class's folder or archive that contained the submission, or "" if the user named it directly.
+        committed_at: the time of the last commit to a graded file, in seconds since 1970. None if the submission is not
+            a git repository.
+        among: the path of the class's folder or archive in which the submission was found. "" if the user named the
+            submission itself on the command line.
         handed_in: the name of the submission's file or folder.
-        owners: its authors, if a course system named the file.
+        owners: the authors, according to the course system. Empty if the file is not from a course system's download.
     """
 
     result: Submission | Refusal
@@ -56,7 +58,7 @@ def one_for_each_student(read: Sequence[Taken]) -> list[Taken]:
 def one_of(files: Mapping[str, Taken]) -> Taken:
     """Chooses a student's submission from `files`, which maps each file name to the result of reading that file.
 
-    Returns a refusal if no file can be graded, or if several can and they differ.
+    Returns a refusal if no file can be graded, or if two files can be graded but contain different code.
     """
     if len(files) == 1:
         return next(iter(files.values()))
@@ -75,7 +77,7 @@ def one_of(files: Mapping[str, Taken]) -> Taken:
 
 
 def _refused(chosen: Taken, reason: str, files: Mapping[str, Taken]) -> Taken:
-    """Returns one refusal for all `files` of a student, under the name of `chosen`."""
+    """Returns a single refusal that covers all of a student's `files`. The refusal takes its names from `chosen`."""
     results = [taken.result for taken in files.values()]
     hashes = sorted(work.content if isinstance(work, Refusal) else work.digest for work in results)
     content, first = hashlib.sha256(" ".join(hashes).encode()).hexdigest(), chosen.result

@@ -2,7 +2,7 @@
 
     PATH or PATH@REV --find--> submissions --read, each in its own process--> one Submission or Refusal for each student
 
-A class may be a course system's download, unchanged: see `tester.instructor.intake.download_names`.
+A course system's download can be read as it is; `tester.instructor.intake.download_names` recognises its file names.
 A submission that cannot be graded is refused with a reason, and does not stop the others.
 """
 
@@ -53,19 +53,19 @@ __all__ = [
 ]
 
 Deadlines = Callable[[str], float | None]
-"""Maps a repository's folder name to its deadline in seconds since 1970, or to None if it has no deadline."""
+"""A function from a repository's folder name to its deadline in seconds since 1970, or to None for no deadline."""
 
 _FEW = 5
-"""An archive with fewer submissions than this gets a warning, since they may be versions of one student's work."""
+"""A class's archive with fewer submissions than this gets a warning: it may hold versions of one student's work."""
 _MOST_METADATA = 64 << 20
 _MOST_ARCHIVES = 8
 """At most this many archives of one student are opened to find the submission."""
 
 _BUNDLE = ".bundle"
 _LOOSE = (*OTHER_ARCHIVES, ".py", _BUNDLE)
-"""Endings of files that were probably handed in as work, but in a form that cannot be graded."""
+"""The extensions of files that were probably handed in as work, but in a form that cannot be graded."""
 _DOCUMENTS = (".docx", ".xlsx", ".pptx", ".odt", ".ods", ".odp")
-"""Endings of documents. They are zip files inside, but never submissions."""
+"""The extensions of office documents. Such a document is technically a zip file, but is never a submission."""
 
 
 def take_all(
@@ -74,15 +74,16 @@ def take_all(
     parts: Collection[str] = (),
     until: Deadlines = lambda name: None,
 ) -> list[Taken]:
-    """Reads all submissions that `arguments` name; returns them sorted by name.
+    """Reads all submissions at the paths in `arguments`, and returns them sorted by name.
 
     Args:
-        arguments: paths of submissions, or of folders or archives of many; for git repositories also `path@rev`.
-        parts: the parts that are graded; see `files_of`.
-        until: gives each repository's deadline. Later commits are ignored.
+        arguments: the paths from the command line. Each is one submission, or a folder or archive of many. For git
+            repositories, `path@rev` selects a revision.
+        parts: the parts that are being graded. A faulty file that these parts do not import causes no refusal.
+        until: returns the deadline of a git repository. Commits after the deadline are ignored.
 
     Raises:
-        UsageError: a path does not exist, nothing in it is a submission, or git is needed but not installed.
+        UsageError: a path does not exist or contains no submission, or git is needed but not installed.
     """
     skeleton()  # fills the cache, so that the child processes do not each build the skeleton
     read = [taken for argument in arguments for taken in _take_argument(argument, parts, until)]
@@ -141,7 +142,10 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
 
 
 def _with_upload_hash(taken: Taken, argument: Path) -> Taken:
-    """Adds the upload's hash to a refusal. `argument` is the path of the upload, or of the class that contains it."""
+    """If `taken` is a refusal, returns it with a hash of the refused files. Otherwise returns it unchanged.
+
+    `argument` is the path from the command line: either the submission itself, or the class that contains it.
+    """
     if not isinstance(taken.result, Refusal):
         return taken
     place, entry = (Path(taken.among), taken.handed_in) if taken.among else (argument, "")
@@ -160,7 +164,10 @@ def _is_class_folder(path: Path) -> bool:
 
 
 def _class_in(folder: Path) -> Path:
-    """Returns the folder that holds the class. That is `folder`, unless it only wraps a course system's download."""
+    """Returns the folder whose entries are the students' submissions.
+
+    That is `folder` itself, unless `folder` is just a wrapper around a course system's download.
+    """
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry)]
     if len(entries) != 1 or entries[0].is_symlink() or not entries[0].is_dir() or not _is_class_folder(entries[0]):
         return folder
@@ -193,7 +200,13 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
 def _owners(
     names: Collection[str], folder: str, source: Callable[[], SubmissionSource]
 ) -> dict[str, tuple[Owner, ...]]:
-    """Returns the owners of each submission in a download. Gradescope's metadata file is read from `source`."""
+    """Maps each submission in a download to its owners.
+
+    Args:
+        names: the names of the download's entries.
+        folder: the name of the download's folder.
+        source: opens the download. It is called only to read Gradescope's metadata file.
+    """
     found: dict[str, tuple[Owner, ...]] = {name: (owner,) for name, owner in owners_in(names, folder).items()}
     if METADATA in names:
         submitters = _submitters(source)
@@ -240,9 +253,9 @@ def _may_be_submitted(entry: Path) -> bool:
 
 
 def _with_owners(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
-    """Returns `taken` with its file name and its owners filled in.
+    """Returns `taken` with `handed_in` set to `name`, and with the owners that `owners` has for that name.
 
-    A submission from a nested class is returned unchanged.
+    A submission that was found in a class's folder or archive has both already, and is returned unchanged.
     """
     if taken.among:
         return taken
@@ -253,11 +266,12 @@ def _with_owners(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]
 
 
 def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bool) -> Iterator[Taken]:
-    """Reads a file that was handed in.
+    """Reads a file that was handed in. Yields one result, or one per student if the file is a class's archive.
 
     Args:
-        is_one: the file is known to be one student's.
-        is_alone: the user named the file directly, so it may be a class even if it is not a course system's download.
+        is_one: whether the file is known to hold a single student's work.
+        is_alone: whether the user named the file on the command line. If not, the file counts as a class only if it is
+            a course system's download.
     """
     if not is_archive(path) and (is_one or _is_loose(path.name)):
         yield _refusal(path.stem, _why_loose(path.name))
@@ -329,7 +343,14 @@ def _passed_over_in(path: Path) -> list[str]:
 def _take_from_archive(
     path: Path, name: str, data: dict[str, Any], archives: list[bytes], parts: Collection[str]
 ) -> Taken:
-    """Returns one student's submission from a class's archive: the folder that was read, or else an inner archive."""
+    """Returns the submission in the entry `name` of the class's archive at `path`.
+
+    If the entry has no code of its own, the submission is looked for in the entry's nested archives.
+
+    Args:
+        data: the result of `read_files` for the entry, or `{"loose": True}` if the entry is a file.
+        archives: the paths of the nested archives.
+    """
     if archives and ("loose" in data or "nothing" in data):
         return _take_inner(
             plain_name(name) if "loose" in data else name, lambda: archive_source(path, is_class=True), archives, parts
@@ -363,7 +384,10 @@ def _take_repository(path: Path, parts: Collection[str], rev: str, until: float 
 
 
 def _note_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
-    """Adds a note if the working tree differs from the graded commit: the student may have forgotten to commit."""
+    """Adds a note to `taken` if the working tree differs from the graded commit.
+
+    The student may then have forgotten to commit. `beside` is the result of reading the working tree.
+    """
     result = taken.result
     if isinstance(result, Refusal) or not (paths := differing_files(result, beside)):
         return taken
@@ -372,7 +396,7 @@ def _note_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
 
 
 def _take_student(folder: Path, parts: Collection[str]) -> Taken:
-    """Reads a student's folder. If it has no graded package, looks for the submission in the archives inside it."""
+    """Reads a student's folder. If the folder has no graded package, looks for the submission in archives there."""
     name = folder.resolve().name
 
     def look() -> dict[str, Any]:
@@ -390,10 +414,11 @@ def _take_student(folder: Path, parts: Collection[str]) -> Taken:
 def _take_inner(
     name: str, source: Callable[[], SubmissionSource], archives: Sequence[bytes], parts: Collection[str]
 ) -> Taken:
-    """Reads the archives of one student that are inside `source`, and chooses the one that is the submission.
+    """Reads one student's nested archives, and returns the one that is the submission.
 
     Args:
-        archives: their paths in `source`, as bytes, because a file name may not be valid UTF-8.
+        source: opens the folder or archive that contains the nested archives.
+        archives: the paths of the nested archives. They are bytes, because a file name may not be valid UTF-8.
     """
     found: dict[str, Taken] = {}
     for path in map(os.fsdecode, archives[:_MOST_ARCHIVES]):
@@ -409,7 +434,6 @@ def _take_inner(
 
 
 def _take(name: str, make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> Taken:
-    """Reads one submission in its own process."""
     return _taken(name, in_child(lambda: read_files(make_source, parts)))
 
 

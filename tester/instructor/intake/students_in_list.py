@@ -25,24 +25,27 @@ _OTHERS = (
     "id number", "student id", "github username", "student repository name", "roster identifier", "login id",
 )  # fmt: skip
 _NUMBERS = {column: system.NAME for system in (moodle, canvas, gradescope) for column in system.NUMBER_COLUMNS}
-"""The columns that hold the number which a course system puts into file names, each mapped to that system.
+"""Maps a column's name to the course system whose numbers it holds. The same numbers appear in downloaded file names.
 
-If a row has several columns of one system, the first with a number counts.
+If a row has several such columns for one system, the first column that holds a number is used.
 """
 WHO = frozenset((*_NAMES, *_FIRST, *_LAST, *_OTHERS, *_NUMBERS))
 """All columns that identify a student."""
 TEAM = ("team", "team name", "group", "group name")
 EXPORTED = re.compile("|".join(system.OTHER_COLUMNS for system in (moodle, canvas, gradescope, github)))
-"""Matches the other columns that course systems export. Any further column was added by hand, and gets a warning."""
+"""Matches the columns that course systems export but the lab does not need.
+
+These are ignored silently. Any other unknown column was probably added by hand, and gets a warning.
+"""
 
 _NOTHING = ("", "-", "n/a")
 
 _STUDENT = ("student", "roster identifier", "identifier")
-"""The columns that name the student in the file of `--names`: "student", and those of GitHub Classroom's lists."""
+"""The possible titles of the student column in the `--names` file. The last two come from GitHub Classroom's lists."""
 
 
 def name_in(row: SheetRow) -> str:
-    """Returns the student's name in `row`, falling back on an id or the team. Returns "" if there is none."""
+    """Returns the student's name in `row`. Without a name, returns an id, or else the team's name, or else ""."""
     both = [row.first(_FIRST), row.first(_LAST)]
     name = row.first(_NAMES) or " ".join(filter(None, both)) or row.first((*_OTHERS, *_NUMBERS, *TEAM))
     return plain(name)
@@ -76,7 +79,10 @@ def students_of(rows: Iterable[SheetRow]) -> list[SheetRow]:
 
 
 def numbers_in(row: SheetRow) -> dict[str, str]:
-    """Maps each course system to its number for the student in `row`. Moodle writes it as “Participant 123”."""
+    """Maps the name of each course system to the number that `row` gives the student in that system.
+
+    For example, Moodle's cell "Participant 123" gives {"Moodle": "123"}.
+    """
     numbers: dict[str, str] = {}
     for column, system in _NUMBERS.items():
         found = re.fullmatch(r"(?:\S+ )?(\d+)", row.cells.get(column, ""))
@@ -86,13 +92,15 @@ def numbers_in(row: SheetRow) -> dict[str, str]:
 
 
 def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) -> dict[str, str]:
-    """Reads the file of `--names`. Maps each submission's name, normalised by `alike`, to the student's name.
+    """Reads the `--names` file, which says whose work each submission is.
+
+    Returns a dict from a submission's name or id to the student's name. The keys have no case and no accents.
 
     Args:
-        warn: is called with a warning for each part of the file that is ignored.
+        warn: is called with a warning for each row, column or sheet that is ignored.
 
     Raises:
-        UsageError: the file cannot be read, or gives two students for one name.
+        UsageError: the file cannot be read, or assigns one submission to two students.
     """
 
     def student_at(columns: Sequence[str]) -> str:

@@ -1,4 +1,4 @@
-"""Hashes an upload that cannot be graded, so that a later download shows whether the student has replaced it."""
+"""Hashes handed-in files that cannot be graded, so that a later download shows whether the student replaced them."""
 
 from __future__ import annotations
 
@@ -16,12 +16,16 @@ __all__ = ["upload_hash"]
 
 
 def upload_hash(place: Path, entry: str = "") -> str:
-    """Returns the hash of the file or folder at `place`. If `place` holds a class, `entry` names the upload in it.
+    """Returns a hash of the file or folder that a student handed in.
 
-    Only paths and contents count, so a download has the same hashes whether it is zipped or unpacked.
+    Only paths and contents are hashed, so the result is the same whether a download is zipped or unpacked.
+
+    Args:
+        place: the student's file or folder, or the folder or archive of a whole class.
+        entry: if `place` holds a class, the name of the student's file or folder in it.
 
     Raises:
-        Refused: it cannot be read.
+        Refused: the files cannot be read.
     """
     try:
         files = sorted((readable(path), hashlib.sha256(content).hexdigest()) for path, content in _files(place, entry))

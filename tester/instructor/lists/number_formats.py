@@ -1,6 +1,6 @@
-"""Applies a workbook's number format to a value, so that a cell means what the sheet shows.
+"""Applies a workbook's number format to a cell's value, so that the lab reads what the user sees in the sheet.
 
-The spelling is the same in every country: ISO dates, a decimal point, a minus sign, and no thousands separators.
+The result is the same in every locale: ISO dates, a decimal point, a minus sign, and no thousands separators.
 """
 
 from __future__ import annotations
@@ -91,7 +91,10 @@ def _number(number: Decimal, tokens: list[str]) -> str:
 
 
 def _time(value: _Time, tokens: list[str]) -> str:
-    """Formats a date, a time as hh:mm:ss, or both. Units that the format hides, such as seconds, are written as 00."""
+    """Formats a date as yyyy-mm-dd, a time as hh:mm:ss, or both.
+
+    `tokens` is the cell's number format. If that format hides a unit, such as the seconds, the unit is written as 00.
+    """
     codes = _codes(tokens) or "ydhms"
     if isinstance(value, datetime.timedelta):
         date, seconds = "-" * (value.days < 0), round(abs(value.total_seconds()))

@@ -1,7 +1,7 @@
 """Makes text from submissions safe to show: a verdict may contain anything that a submission printed.
 
-plain      one line of limited length, without control characters and marks that change the writing direction
-cell       text that a spreadsheet does not treat as a formula, at whichever separator it splits the line
+`plain` makes one line of limited length. It replaces invisible characters, such as right-to-left marks.
+`cell` also keeps a spreadsheet from reading the text as a formula, whichever separator the spreadsheet uses.
 """
 
 from __future__ import annotations
@@ -23,22 +23,23 @@ _FORMULA = ("=", "+", "-", "@", "\t", "\r", "\n", "|", "%")
 _BEFORE_FORMULA = re.compile(
     r"""(?:^|[,;|\t\r\n])(?:"|[^\S\t\r\n])*(?=[=+@-]) | ^(?=[|%]) | [ :]"*(?==[^\s=]|[=+@-]\S{0,99}[(|!])""", re.VERBOSE
 )
-"""Matches where a formula could begin. Quoting is not enough, since a spreadsheet may split at another separator.
+"""Matches each place in a text where a spreadsheet could see the start of a formula.
 
-After a space or a colon the pattern is narrower, so that prose such as `late -5` stays unchanged.
+Quoting a cell is not enough, since a spreadsheet may split the line at another separator, such as `;` or a space. After
+a space or a colon the pattern matches fewer cases, so that prose such as `late -5` stays unchanged.
 """
 
 
 def plain(text: str, longest: int = LONGEST) -> str:
-    """Returns `text` as one line of at most `longest` characters, without invisible characters."""
+    """Returns `text` as one line of at most `longest` characters. Invisible characters become U+FFFD."""
     line = re.sub(r"\s*[\r\n]+\s*", " ", visible(text[: 4 * longest])).strip()
     return line if len(line) <= longest and len(text) <= 4 * longest else line[: longest - 1].rstrip() + "…"
 
 
 def plain_lines(data: bytes, most: int) -> tuple[str, bool]:
-    """Decodes at most `most` bytes of a file, keeping its line breaks but no invisible characters.
+    """Decodes the first `most` bytes of `data`. Keeps the line breaks, but replaces invisible characters with U+FFFD.
 
-    Returns the text, and whether that is the whole file.
+    Returns the text, and whether all of `data` was used.
     """
     text = data[:most].decode("utf-8", "replace").replace("\r\n", "\n").replace("\r", "\n")
     return visible(text), len(data) <= most
@@ -63,9 +64,9 @@ def unescaped(text: str) -> str:
 
 
 def csv_text(lines: Iterable[Iterable[str]]) -> str:
-    """Returns CSV text with formulas escaped.
+    """Returns `lines` as CSV text, with formulas escaped as by `cell`.
 
-    Negative numbers and Moodle's `-` stay as they are, except in the first column.
+    Outside the first column, negative numbers and a lone `-` (Moodle's empty value) are not escaped.
     """
     out = io.StringIO()
     csv.writer(out, lineterminator="\n").writerows(

@@ -1,4 +1,4 @@
-"""Reads lists as spreadsheets and course systems write them: CSV in any encoding and with any separator, and workbooks.
+"""Reads tables from Excel workbooks, and from CSV files in any encoding and with any separator.
 
     late.csv --read_tables--> Table: columns, rows with their line numbers
 
@@ -27,7 +27,7 @@ from tester.instructor.lists.workbook import NOT_CALCULATED, read_workbook
 __all__ = ["SheetRow", "Table", "list_bytes", "read_tables"]
 
 _Lines = Iterator[tuple[int, list[str]]]
-"""The number of each line, from 1, with its cells."""
+"""Yields (line number, cells) for each line. The numbers start at 1."""
 
 _MOST_BYTES = 64 << 20
 _HEADER_LINES = 20
@@ -42,7 +42,10 @@ _ERROR = re.compile(r"#(N/A|NAME\?|(DIV/0|NULL|NUM|REF|VALUE|SPILL|CALC|ERROR|UN
 
 
 class _Cells(UserDict[str, str]):
-    """A row's cells. Reading an error value raises `UsageError`, so that #N/A is never taken for a team's name."""
+    """A row's cells by column name.
+
+    Reading a cell that holds a spreadsheet error raises `UsageError`, so that #N/A is never taken for a team's name.
+    """
 
     where = ""
 
@@ -61,9 +64,9 @@ class SheetRow:
     """A row of a table.
 
     Attributes:
-        where: the file and the line, for messages.
-        cells: the stripped text of each named column.
-        written: the cells as they are in the file, one for each column.
+        where: the file and the line number, for messages: `late.csv, line 3`.
+        cells: maps each name in `Table.columns` to the cell's text, stripped of white space.
+        written: the cells exactly as they are in the file, in the order of the columns.
     """
 
     where: str
@@ -83,7 +86,8 @@ class Table:
         columns: the column names as lower-case words: `Lateness (H:M:S)` becomes `lateness h m s`.
         written: the column names as they are in the file.
         other_sheets: the names of a workbook's sheets that were not read.
-        numbers: each column's position in a workbook, from 1. `columns` omits a workbook's empty columns.
+        numbers: for a workbook, the position in the sheet of each of `columns`, from 1. The positions may have gaps,
+            because empty columns are left out. Empty for a CSV file.
     """
 
     columns: tuple[str, ...]
@@ -93,7 +97,10 @@ class Table:
     numbers: tuple[int, ...] = ()
 
     def ignored(self, path: Path, is_known: Callable[[str], bool]) -> list[str]:
-        """Returns a warning that lists what was ignored: other sheets, and unknown columns that are not empty."""
+        """Returns a list with one warning that names the ignored sheets and columns, or [] if nothing was ignored.
+
+        A column counts as ignored if it has content and `is_known` returns False for its name.
+        """
         names = [
             f"column {plain(self.written[at])!r}" if column else f"column {number}, which has no name"
             for at, (column, number) in enumerate(zip(self.columns, self.numbers or itertools.count(1), strict=False))
@@ -110,12 +117,14 @@ class Table:
 
 
 def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bool], expected: str) -> Iterator[Table]:
-    """Yields the table in the file at `path`. If the file's encoding is unknown, yields a table for each possible one.
+    """Reads the table in the file at `path`.
+
+    Usually yields one table. If the file's encoding is unknown, yields one table for each possible encoding.
 
     Args:
-        option: the command-line option that names the file, for messages.
-        is_header: returns whether a row with these cells is the header.
-        expected: the columns that the header must have, for messages.
+        option: the command-line option that gave `path`, such as `--teams`, for messages.
+        is_header: takes a row's cells, normalised like `Table.columns`, and returns whether the row is the header.
+        expected: describes the required columns, such as "name,team", for the error about a missing header.
 
     Raises:
         UsageError: the file cannot be read, or has no header.
@@ -144,7 +153,7 @@ def list_bytes(path: Path, option: str) -> bytes:
 
 
 def _from_csv(text: str) -> Iterator[_Lines]:
-    """Parses `text` once for each separator that it may use. Yields a lazy iterator over the rows of each attempt."""
+    """Yields one lazy parse of `text` for each possible separator, such as a comma or a semicolon."""
     declared = re.match(r"sep=(.)\r?\n", text, re.IGNORECASE)  # Excel's own line, which names the separator
     for separator in [declared[1]] if declared else _SEPARATORS:
         yield enumerate(

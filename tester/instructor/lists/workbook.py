@@ -1,6 +1,7 @@
 """Reads the first visible sheet of an Excel workbook as the text that it shows.
 
-Reading time depends only on that sheet's non-empty cells. Other sheets are read up to their first non-empty cell.
+The time taken depends only on the number of non-empty cells in that sheet. Other sheets are read only far enough to
+tell whether they are empty.
 """
 
 from __future__ import annotations
@@ -18,16 +19,17 @@ from tester.instructor.lists.number_formats import formatted
 __all__ = ["NOT_CALCULATED", "Sheet", "read_workbook"]
 
 NOT_CALCULATED = "#UNCALCULATED!"
-"""The text of a formula whose result was not saved."""
+"""The text that stands in for a formula whose result was not saved in the workbook."""
 
 
 @dataclass(frozen=True)
 class Sheet:
-    """The rows and columns of a sheet that have content. Both are numbered from 1.
+    """The content of a sheet, without its empty rows and columns. Rows and columns are numbered from 1.
 
     Attributes:
-        lines: maps each row number to the row's text in each of `columns`.
-        others: the names of the other sheets that are not empty.
+        lines: maps each row number to the row's cells, one for each of `columns`.
+        columns: the numbers of the columns that have content.
+        others: the names of the workbook's other sheets, except empty ones.
     """
 
     lines: dict[int, list[str]]

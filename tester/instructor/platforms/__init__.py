@@ -1,1 +1,1 @@
-"""The lab's assumptions about each course system's formats. These modules do not depend on a term or a grading."""
+"""The lab's assumptions about the formats of each course system. These modules use no stored state of a term."""

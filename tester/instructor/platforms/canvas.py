@@ -2,7 +2,8 @@
 
     mullerzoe_LATE_12346_678902_hand-in.zip     a downloaded file: 12346 is the student's ID, 678902 the file's
 
-A team's file has the ID of one member. A report is uploaded under the name of the submitted file.
+Canvas names a team's file with the ID of one member. A report for a student must be uploaded under the same name as the
+student's downloaded file.
 Source: `Tardiness` and `apply_late_policy` in Canvas's app/models/submission.rb.
 """
 
@@ -43,16 +44,20 @@ __all__ = [
 
 NAME = "Canvas"
 ID = "canvas user id"
-"""The roster's label for Canvas's user ID. A student's ID in Canvas never changes."""
+"""The column name, and the kind of id, for Canvas's user ID. A student's user ID never changes."""
 NUMBER_COLUMNS = (ID, "id", "user id")
 OTHER_COLUMNS = r"(canvas )?group id"
 """A pattern for exported columns that say nothing about a student's identity or lateness."""
 SECONDS_LATE, DEDUCTED, UNCOUNTED = "seconds late", "points deducted", "late without a time"
-"""The column names that `_cells_of_entry` gives to fields of Canvas's list of submissions."""
+"""The names of three columns in the table that `read_submissions` returns.
+
+`DEDUCTED` holds the points that Canvas's own late policy took off. `UNCOUNTED` is "yes" if the instructor set the
+status Late but entered no time.
+"""
 POINTS_POSSIBLE = "points possible"
 """The first cell of the gradebook row that holds each assignment's maximum points."""
 TEST_STUDENT = "studenttest"
-"""The test student's name in a download."""
+"""The name that Canvas's test student has in the file names of a download."""
 LATE_POLICY = (
     "in the gradebook's settings, under Late Policies, switch off 'Automatically apply deduction to late submissions'"
 )
@@ -66,7 +71,7 @@ _ANONYMOUS_FILE = re.compile(
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
-    """Returns the owner of each file in `names` that is named as in a Canvas download."""
+    """Maps each file name in `names` to the file's owner. Names that do not fit Canvas's pattern are left out."""
     owners, files = {}, []
     for name in names:
         if found := _ANONYMOUS_FILE.fullmatch(readable(name)):
@@ -78,9 +83,10 @@ def owners_in(names: Iterable[str]) -> dict[str, Owner]:
 
 
 def joined_names(name: str) -> list[str]:
-    """Returns the possible spellings of a student's `name` in a file name: last name first, without spaces.
+    """Returns the ways in which Canvas may write `name` in a file name: last name first, and without spaces.
 
-    Unless `name` has a comma, the last name could begin at any word, so each rotation of the words is returned.
+    For example, "ames, ann" gives `amesann`. Without a comma, the last name could begin at any word, so every rotation
+    of the words is returned: "ann ames" gives `annames` and `amesann`.
     """
     words = name.split()
     return [re.sub(r"\W", "", "".join(words[at:] + words[:at])) for at in range(1 if "," in name else len(words))]
@@ -96,9 +102,10 @@ def is_gradebook(columns: Collection[str]) -> bool:
 
 
 def is_test_student(name: str, row: SheetRow) -> bool:
-    """Whether `row` is Canvas's test student.
+    """Whether `row`, whose student is called `name`, is Canvas's test student.
 
-    Its name may be translated, so a SHA-1 login with no SIS ID counts too.
+    The name "Test Student" may be translated. So a row also counts if its login is a SHA-1 hash and its SIS ID is
+    empty.
     """
     login = row.first(("sis login id", "login id"))
     is_hash = re.fullmatch(r"[0-9a-f]{40}", login) is not None and row.cells.get("sis user id") == ""
@@ -106,20 +113,27 @@ def is_test_student(name: str, row: SheetRow) -> bool:
 
 
 def is_assignment(column: str) -> bool:
-    """Whether a gradebook column is an assignment: its title then ends in a number in parentheses."""
+    """Whether a gradebook column belongs to an assignment. Such a title ends in a number, as in `Lab 2A (1234)`."""
     return re.fullmatch(r".*\(\d+\)\s*", column, re.DOTALL) is not None
 
 
 def columns_to_upload(gradebook: Table, assignment: int) -> list[int]:
-    """Returns the indexes of the gradebook columns to upload: those that identify the student, then `assignment`.
+    """Returns the indexes of the gradebook columns to upload.
 
-    Other assignments are left out, since their grades may have changed since the export.
+    These are the columns that identify the student, followed by the column at index `assignment`. Other assignments are
+    left out, since their grades may have changed in Canvas since the export.
     """
     return [*range(gradebook.columns.index("section") + 1), assignment]
 
 
 def steps(gradebook: Table, assignment: int, *, has_reports: bool, has_deductions: bool) -> list[str]:
-    """Returns the instructor's steps for an upload, in order. Canvas applies its late policy to imports too."""
+    """Returns instructions, in order, that tell the instructor how to upload the grades to Canvas.
+
+    Args:
+        assignment: the index of the gradebook column with the points.
+        has_deductions: whether the lab has deducted points for lateness. Canvas's own late policy must then be switched
+            off, since it also applies to imported grades.
+    """
     is_posted_by_hand = any(row.written[assignment].strip() and not any(row.written[:2]) for row in gradebook.rows[:2])
     found = [
         has_deductions and f"{LATE_POLICY}, or late work is charged twice",
@@ -131,9 +145,10 @@ def steps(gradebook: Table, assignment: int, *, has_reports: bool, has_deduction
 
 
 def read_submissions(path: Path) -> list[Table]:
-    """Parses an assignment's submissions as saved from Canvas's API. Returns one table, or [] for other files.
+    """Parses a JSON file that holds an assignment's submissions, as saved from Canvas's API.
 
-    The API sends the list in pages, and the file may hold several pages in a row.
+    Returns a list with one table, or [] if the file is in another format. The API sends the submissions in pages, and
+    the file may hold several pages one after the other.
     """
     rows: list[SheetRow] = []
     try:
@@ -151,11 +166,12 @@ def read_submissions(path: Path) -> list[Table]:
 
 
 def _cells_of_entry(entry: dict[str, Any]) -> dict[str, str]:
-    """Converts a submission from Canvas's API into cells, following `Tardiness` in Canvas's app/models/submission.rb.
+    """Converts one submission from Canvas's API into the cells of a row.
 
-    Canvas fills in `seconds_late` even if the work is excused, or has the status Extended, None, Missing or a custom
-    one. So only `late` says whether the work is late. `seconds_late` is measured from the due date, except under the
-    status Late, where it is the time that the instructor entered.
+    The rules follow `Tardiness` in Canvas's app/models/submission.rb. Canvas fills in `seconds_late` even if the work
+    is excused, or has the status Extended, None or Missing, or a custom status. So only the field `late` says whether
+    the work is late. `seconds_late` normally counts from the due date. Under the status Late, it is instead the
+    duration that the instructor entered.
     """
     status, at = entry.get("late_policy_status"), entry.get("submitted_at")
     is_waived = entry.get("late") is False or status not in (None, "late")

@@ -2,9 +2,11 @@
 
     ds-2a_submissions_2026_10_02_T_08_30_00/ds-2a-zoe     a repository: the classroom, the assignment, the account
 
-Classroom, assignment and account may all contain hyphens, so only the name of the download's folder shows where the
-account begins. If that folder is renamed, a student gets a different name in each assignment. The format in which
-Classroom 50 accepts points is in `tester.course.check.classroom50_result`.
+A repository's name joins the classroom, the assignment and the student's account with hyphens. All three may contain
+hyphens themselves, so the lab uses the name of the download's folder to find where the account begins. If that folder
+is renamed, the whole name of the repository is used, and a student then has a different name in each assignment.
+
+`tester.course.check.classroom50_result` writes the points in Classroom 50's format.
 """
 
 from __future__ import annotations
@@ -24,11 +26,13 @@ from tester.instructor.platforms.owner import Owner
 __all__ = ["ROSTER", "all_new", "names_in_roster", "owners_in", "write_autograder"]
 
 ROSTER = frozenset(("username", "first name", "last name"))
-"""Columns of Classroom 50's roster.csv and scores.csv."""
+"""The columns by which Classroom 50's roster.csv and scores.csv are recognised."""
 
 
 def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
-    """Maps each account, normalised by `alike`, to the student's name. Namesakes get their account appended.
+    """Maps each account, without case and accents, to the student's name.
+
+    If two students have the same name, each gets the account appended: `Wei Li (wli2)`.
 
     Raises:
         UsageError: an account has two names.
@@ -48,9 +52,13 @@ def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
 
 
 def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
-    """Returns a warning if none of `names` is among the names of `earlier` gradings.
+    """Returns a warning if a download has no student in common with earlier gradings, or else [].
 
-    The students are then probably the same as before, under different names.
+    Probably the students are the same, and only their names in the download have changed.
+
+    Args:
+        names: the roster keys of the students in the download.
+        earlier: the roster keys of the students who were graded before.
     """
     endings = {name.rpartition("-")[2] for name in earlier}
     is_like_one = any(name.rpartition("-")[2] in endings for name in names)
@@ -106,10 +114,13 @@ if __name__ == "__main__":
 
 
 def write_autograder(tree: Path, out: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
-    """Writes Classroom 50's autograder.py for the students' tree `tree` into the folder `out`; returns its path.
+    """Writes Classroom 50's autograder.py into the folder `out`, and returns the file's path.
+
+    `tree` is the folder with the students' copy of the lab, as `tester release` wrote it.
 
     Raises:
-        UsageError: as for `github.write_workflow`.
+        UsageError: `tree` is not a copy of the lab or is too old, a part does not exist, or a different autograder.py
+            exists and `force` is False.
     """
     options = github.check_options(tree, parts, runs, needs="classroom50_result.py")
     return github.write_new(

@@ -2,9 +2,9 @@
 
     lab-2a-submissions/lab-2a-zoe     a repository in a download: the assignment, then the account
 
-    push --> tester check --github --> plain GitHub Actions: a status beside the commit
-                                   --> Classroom 50: result.json, which it publishes and collects
-                                   --> GitHub Classroom, which is retired: its reporter
+    push --> tester check --github --> plain GitHub Actions: shows the points as a status beside the commit
+                                   --> Classroom 50: publishes and collects result.json
+                                   --> GitHub Classroom (retired): gets the points through its reporter action
 
 Workflows use public seeds, since students can read and change everything that runs in their repositories. The code that
 runs there is `tester.course.check`. Sources: the documentation of GitHub Actions and of the reporter in `_CLASSROOM`.
@@ -42,7 +42,7 @@ OTHER_COLUMNS = r"assignment (name|url)|(starter code|student repository) url|po
 """A pattern for exported columns that say nothing about a student's identity or lateness."""
 
 PLAIN_WORKFLOW, WORKFLOW = map(Path, WORKFLOWS)
-"""The paths of the two workflows. GitHub Classroom looks for its workflow at `WORKFLOW`."""
+"""The paths of the workflow for plain GitHub Actions, and of the workflow for GitHub Classroom."""
 
 _SET_UP_MINUTES = 5
 
@@ -129,9 +129,14 @@ jobs:
 
 
 def owners_in(names: Iterable[str], folder: str, ending: str = "-submissions") -> dict[str, Owner]:
-    """Returns the owner of each repository in `names`, if `folder` is the assignment's name followed by `ending`.
+    """Maps each repository in `names` to its owner, whose name is what follows the assignment's name.
 
-    `ending` is a regular expression.
+    For example, in the folder `lab-2a-submissions`, the repository `lab-2a-zoe` belongs to `zoe`.
+
+    Args:
+        folder: the name of the folder that contains the repositories.
+        ending: a regular expression for what follows the assignment's name in `folder`. If `folder` does not end with
+            it, the result is empty.
     """
     assignment, count = re.subn(f"{ending}$", "-", readable(folder))
     own = [name for name in names if count and readable(name).startswith(assignment)]
@@ -141,10 +146,15 @@ def owners_in(names: Iterable[str], folder: str, ending: str = "-submissions") -
 
 
 def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
-    """Writes a workflow into the students' tree and returns its path. `file` is `PLAIN_WORKFLOW` or `WORKFLOW`.
+    """Writes a workflow into `tree`, and returns the workflow's path.
+
+    Args:
+        tree: the folder with the students' copy of the lab, as `tester release` wrote it.
+        file: which workflow to write: `PLAIN_WORKFLOW` or `WORKFLOW`.
 
     Raises:
-        UsageError: `tree` is not a students' tree of this version, it has another workflow, or a part does not exist.
+        UsageError: `tree` is not a copy of the lab or is too old, a part does not exist, or a different workflow exists
+            at that path and `force` is False.
     """
     text, needs = (_CLASSROOM, "github_report.py") if file == WORKFLOW else (_PLAIN, "classroom50_result.py")
     options = " ".join(["", *check_options(tree, parts, runs, needs=needs)])
@@ -153,10 +163,14 @@ def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, m
 
 
 def check_options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list[str]:
-    """Returns the options for `tester check`.
+    """Returns the command-line options with which an autograder calls `tester check`.
+
+    Args:
+        tree: the folder with the students' copy of the lab, as `tester release` wrote it.
+        needs: the file name of a module that the autograder needs in `tree`.
 
     Raises:
-        UsageError: `tree` is not a students' tree, or it is too old to have the module named in `needs`.
+        UsageError: `tree` is not a copy of the lab, or is too old to have that module.
     """
     if marker_in(tree) is None:
         raise UsageError(f"{tree} is no students' tree: it has no {MARKER}; make one with tester release")

@@ -47,13 +47,17 @@ NUMBER_COLUMNS = ("submission id",)
 OTHER_COLUMNS = r"sections?( name)?|total score|max points|submission (time|count)|view count|.* pts"
 """A pattern for exported columns that say nothing about a student's identity or lateness."""
 LATENESS = "lateness h m s"
-"""The column that says how late a submission is. It respects extensions."""
+"""The exported column that says how late a submission is. Gradescope has already subtracted any extension."""
 MOST_MINUTES, DEFAULT_CPUS = 40, 0.5
-"""The longest time limit of an autograder, and the CPUs that it gets by default."""
+"""The longest time limit that Gradescope allows an autograder, and the number of CPUs that it gives one by default."""
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
-    """Returns a placeholder owner for each submission folder in `names`. The real owners are in `METADATA`."""
+    """Maps each submission folder in `names` to a placeholder owner that is named after the folder.
+
+    A folder's name, such as `submission_439103359`, does not reveal the students. They are listed in the file
+    `METADATA`.
+    """
     found = {name: match for name in names if (match := re.fullmatch(r"submission_(\d+)", readable(name)))}
     return {name: Owner(match[0], NAME, match[1]) for name, match in found.items()}
 
@@ -85,7 +89,7 @@ class _Submission(msgspec.Struct):
 
 
 def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
-    """Parses `submission_metadata.yml`. Maps each folder to the (name, e-mail address, SID) of its students.
+    """Parses submission_metadata.yml. Maps each folder to a (name, e-mail address, student ID) for each author.
 
     Raises:
         Refused: the file is malformed.
@@ -104,10 +108,10 @@ def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
 
 
 def days_late(metadata: Path, zone: datetime.tzinfo | None = None) -> float:
-    """Returns the days late according to Gradescope's submission_metadata.json, or 0 if they are unknown.
+    """Returns how many days late a submission is, or 0 if that is unknown.
 
-    If there are several due dates, for several students or for an extension, the latest one counts. Days are counted
-    in the local time of `zone`.
+    `metadata` is the path of Gradescope's submission_metadata.json. That file may have several due dates, because of
+    team members or extensions. The latest one counts. Days are counted in the local time of `zone`.
     """
     try:
         data = json.loads(metadata.read_text(encoding="utf-8"))

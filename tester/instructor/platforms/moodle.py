@@ -2,7 +2,8 @@
 
     Zoë Müller_123457_assignsubmission_file     a folder of the download; the number changes with each assignment
 
-Teams and participants are numbered separately. Moodle skips a grade above the maximum.
+Moodle numbers teams and participants separately, so a team and a student can have the same number. When it imports a
+worksheet, Moodle skips any grade above the maximum.
 Source: `process_import_grades` in Moodle's mod/assign/feedback/offline/locallib.php, and `get_user_grade` and
 `update_grade` in mod/assign/locallib.php.
 """
@@ -52,7 +53,11 @@ OTHER_COLUMNS = (
 """A pattern for exported columns that say nothing about a student's identity or lateness."""
 GRADE, MAXIMUM, COMMENT = "grade", "maximum grade", "feedback comments"
 STATUS, MODIFIED = "status", "last modified submission"
-"""Worksheet columns. `STATUS` has the lateness, and respects extensions. `MODIFIED` has no offset from UTC."""
+"""Two columns of the grading worksheet.
+
+`STATUS` says how late the work is, with any extension already subtracted. `MODIFIED` is the hand-in time, without a
+time zone.
+"""
 
 _FOLDER = re.compile(r"(?P<student>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+(?:_.*)?", re.DOTALL)
 _ANONYMOUS = "Participant"
@@ -62,10 +67,10 @@ _UNITS_S = {"year": 365 * DAY_S, "week": 7 * DAY_S, "day": DAY_S, "hour": 3600.0
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
-    """Returns the owner of each file or folder in `names` that is named as in a Moodle download.
+    """Maps each file name in `names` to the file's owner. Names that do not fit Moodle's pattern are left out.
 
-    If Moodle hides the names, it calls every student Participant, in the site's language. Their numbers are then
-    appended to tell them apart.
+    With anonymous marking, Moodle calls every student "Participant", in the site's language. Each owner's name then
+    gets the number appended, as in `Participant 123`.
     """
     found = {name: match for name in names if (match := _FOLDER.fullmatch(readable(name)))}
     owners = {name: Owner(match["student"], NAME, match["number"] or "") for name, match in found.items()}
@@ -85,7 +90,7 @@ def is_worksheet(columns: Collection[str]) -> bool:
 
 
 def has_scale(worksheet: Table) -> bool:
-    """Whether the assignment is graded on a scale of words. Moodle then skips numbers."""
+    """Whether the assignment is graded on a scale of words. Moodle then ignores uploaded grades that are numbers."""
     return "scale" in worksheet.columns
 
 
@@ -117,7 +122,8 @@ def modified_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
 def seconds_late(row: SheetRow) -> float:
     """Returns the seconds late in a status such as `Submitted for grading - 1 day 2 hours late`.
 
-    Moodle shows only the two largest units, and drops the rest. One second is added to make up for that.
+    Moodle shows only the two largest units, and drops the rest. One second is added to stand for the dropped rest, so
+    that work which is `1 day late` counts as more than one day late.
     """
     found = _LATE.search(row.cells.get(STATUS, ""))
     if found is None:
@@ -126,13 +132,13 @@ def seconds_late(row: SheetRow) -> float:
 
 
 def report_name(student: str, number: str) -> str:
-    """Returns the name under which Moodle gives a feedback file to the participant or team with `number`."""
+    """Returns the file name that makes Moodle deliver a report to the participant or team with `number`."""
     name = " ".join(re.findall(r"[^\W_]+", student))[:60] or _ANONYMOUS  # Moodle splits at _ and /
     return f"{name}_{number}_assignsubmission_file_report.zip"
 
 
 def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool) -> list[str]:
-    """Returns the instructor's steps for an upload, in order.
+    """Returns instructions, in order, that tell the instructor how to upload the grades to Moodle.
 
     The worksheet must be uploaded before the reports. Moodle skips a row if its grade was saved after the worksheet was
     downloaded, and uploading reports saves a grade for each student who had none.

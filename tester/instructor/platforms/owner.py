@@ -12,11 +12,12 @@ class Owner:
     """The student, or the group of students, who made a submission.
 
     Attributes:
-        student: the name, as the course system writes it.
-        system: `Moodle`, `Canvas`, `Gradescope` or `GitHub`.
-        number: tells students of the same name apart within one download; "" if the system has none there.
-        is_late: the system marks the submission as late.
-        also: the e-mail address and the student's number at the university, as far as they are known.
+        student: the author's name, as the course system writes it.
+        system: "Moodle", "Canvas", "Gradescope" or "GitHub"; "" if the file is not from a course system.
+        number: the course system's number for the author, such as Canvas's user ID. It tells namesakes apart within one
+            download. "" if the download has no numbers.
+        is_late: whether the course system marks the submission as late.
+        also: the student's (e-mail address, student ID), if known. Only Gradescope's downloads give them.
     """
 
     student: str

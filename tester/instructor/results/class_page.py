@@ -23,7 +23,7 @@ from tester.report.failures.failure_kinds import alike
 __all__ = ["REPORT", "class_page"]
 
 REPORT = "report.html"
-"""The name of a student's page, in submissions/<name>."""
+"""The file name of a student's page. The file is in the folder submissions/<name>."""
 
 _BINS = 10
 _HARDEST = 8
@@ -40,9 +40,10 @@ def class_page(
     """Returns the class's page as HTML.
 
     Args:
-        everybody: the scores, sorted by name. Canvas's test student is listed, but left out of the statistics.
+        everybody: the scores of all students, sorted by name. If Canvas's test student is among them, the page lists
+            that student but leaves them out of the statistics.
         course: the course's name.
-        missing: maps a student's name to the parts without a submission.
+        missing: maps a student's name to the parts for which the student handed in nothing.
     """
     scores = [score for score in everybody if not score.is_trial]
     sections = [
@@ -118,9 +119,9 @@ def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 
 def _quartiles(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal, Decimal]:
-    """Returns the minimum, the three quartiles and the maximum.
+    """Returns the minimum, the lower quartile, the median, the upper quartile and the maximum of `totals`.
 
-    All are actual totals, except that the median may lie between two.
+    Each value is one of `totals`, except that the median may lie halfway between two of them.
     """
     ordered = sorted(totals)
     last = len(ordered) - 1
@@ -289,9 +290,9 @@ def _total(score: SubmissionScore) -> Markup:
 
 
 def _share(tests: Sequence[TestScore]) -> float | None:
-    """Returns the mean pass rate of `tests`, or None if no run counts.
+    """Returns the mean of the pass rates of `tests`, or None if none of them has a pass rate.
 
-    Each test has the same weight regardless of its number of runs, since a failing test gets fewer runs.
+    Every test has the same weight. Weighting by runs would inflate the rate, since a failing test gets fewer runs.
     """
     shares = [len(test.passed) / max(test.counted, 1) for test in tests if test.counted or test.never_starts]
     return statistics.fmean(shares) if shares else None

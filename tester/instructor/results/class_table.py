@@ -53,7 +53,10 @@ def _table(
 
 
 def grade_cells(score: SubmissionScore) -> dict[str, str]:
-    """Returns the uploaded grades by column title, for the parts whose points are scaled or capped."""
+    """Maps a column title, such as `2A grade of 10`, to the student's grade as it is uploaded to the gradebook.
+
+    A grade is included only if it was scaled or capped. Any other grade equals the points, and needs no column.
+    """
     return {
         f"{' '.join(grade.scale.parts)} grade of {shown(grade.scale.most(grade.of))}": shown(grade.value)
         for grade in score.grades

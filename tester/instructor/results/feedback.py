@@ -1,4 +1,4 @@
-"""Builds each student's feedback: a comment and a report. The course system delivers a report by its file name.
+"""Builds each student's feedback: a comment and a report. A report's file name tells the course system who gets it.
 
     Ann Ames_501_assignsubmission_file_report.zip    Moodle reads the number: a participant's, or a team's
     amesann_101_9001_hand-in.zip                     Canvas reads the numbers of the student and of the submitted file
@@ -26,15 +26,16 @@ from tester.instructor.results.class_page import REPORT
 __all__ = ["Reports", "name_for_canvas", "name_for_moodle", "with_summary"]
 
 _SUMMARY = re.compile(r"\[Points: [^\[\]]*\]")
-"""The brackets mark our part of a comment, so that a later upload replaces only that."""
+"""Matches the summary of points that the lab adds to a comment. A later upload replaces only this bracketed text."""
 
 
 class Reports:
     """Collects the students' reports for one upload. `files` maps each report's file name to its content.
 
     Args:
-        scores: the scores of the whole class.
-        name_for: returns the file name that the course system expects for a student's report.
+        grades: the folder with the results of `tester grade`.
+        scores: the scores of the whole class. They reveal which submissions several students share.
+        name_for: returns the file name that the course system expects for a student's report, or "" if it is unknown.
     """
 
     def __init__(
@@ -62,11 +63,10 @@ class Reports:
 
 
 def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_report: bool = False) -> str:
-    """Returns `comment` with a summary of the points.
+    """Returns the feedback comment `comment` with a summary such as `[Points: 2A 18 of 20.]`.
 
-    An earlier summary is replaced; otherwise the summary is appended.
-
-    The summary has only numbers and the names of parts. So it is safe as HTML, and in a spreadsheet.
+    The summary replaces an earlier summary, or is appended if there is none. It contains no text from a submission, so
+    it is safe in HTML and in a spreadsheet.
     """
     terms = [f"{part.part} {shown(part.points)} of {shown(part.of)}" for part in score.parts]
     terms += [f"late -{shown(score.deduction)}"] if score.deduction else []
@@ -81,10 +81,11 @@ def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_repo
 
 
 def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
-    """Returns the report's file name for a row of the grading worksheet, or "" if Moodle's number is unknown.
+    """Returns the report's file name for a row of Moodle's grading worksheet, or "" if the needed number is unknown.
 
-    For teams, Moodle expects the number from its download: the team's, or in older versions each member's. A member's
-    number in the worksheet cannot be used, since it could equal the number of another team.
+    The name must contain Moodle's number for the recipient. For a single student, that number is in the row. For a
+    team, it is taken from the name of the downloaded file, which has the team's number (in older versions of Moodle,
+    the member's). The number in a member's row must not be used, since Moodle could take it for another team's number.
     """
     who, number = name_in(row), numbers_in(row).get("Moodle", "")
     if moodle.is_for_teams(row):
@@ -94,7 +95,7 @@ def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
 
 
 def name_for_canvas(row: SheetRow, score: SubmissionScore) -> str:
-    """Returns the report's file name, which must equal that of the student's file in Canvas's download.
+    """Returns the report's file name for Canvas. It must be the name that the student's file had in Canvas's download.
 
     Returns "" if the work did not come from such a download. Canvas passes a team's report on to all members.
     """
@@ -102,7 +103,11 @@ def name_for_canvas(row: SheetRow, score: SubmissionScore) -> str:
 
 
 def _report_of(grades: Path, score: SubmissionScore, name: str) -> bytes:
-    """Packs a student's report in the archive format of `name`. Raises `UsageError` if the report cannot be read."""
+    """Returns a student's report as an archive. The extension of the file name `name` selects zip or tar.
+
+    Raises:
+        UsageError: the report cannot be read from `grades`, the folder with the results.
+    """
     folder = grades / "submissions" / score.name
     if not (folder / REPORT).is_file():
         raise UsageError(f"there is no {folder / REPORT}; repeat the last tester grade command, which writes it")
@@ -112,5 +117,5 @@ def _report_of(grades: Path, score: SubmissionScore, name: str) -> bytes:
 
 
 def _files(score: SubmissionScore) -> list[str]:
-    """Returns a list with the file name of the student's first submission, or [] if all points were set by hand."""
+    """Returns a list with one file name, that of the student's first submission. Returns [] if there is none."""
     return [part.submission.handed_in for part in score.parts if part.submission.digest][:1]

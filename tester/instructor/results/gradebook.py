@@ -42,15 +42,15 @@ class Filled:
     """A course system's list of students, with the points filled in.
 
     Attributes:
-        lines: the header, then the rows of the students who get points.
+        lines: the cells of the file to upload: the header, then a row for each student who gets points.
         column: the name of the column with the points.
         count: the number of students who get points.
         left_out: a message for each student whose points or report could not be written.
-        notes: warnings about points that were written.
-        reports: the students' reports, by the file names that the course system expects.
-        missing: the students who have neither a submission nor points by hand.
+        notes: warnings that did not stop any points from being written.
+        reports: maps each report's file name, as the course system expects it, to the report's content.
+        missing: the names of the students who have neither a submission nor points set by hand.
         unrun: messages about work that gets 0 because it never ran.
-        steps: the instructor's next steps in the course system.
+        steps: instructions that tell the instructor how to upload the files to the course system.
     """
 
     lines: tuple[tuple[str, ...], ...]
@@ -100,21 +100,25 @@ def fill(
     names: Path | None = None,
     missing_as_zero: bool = False,
 ) -> Filled:
-    """Returns the list `gradebook` with the points of `parts` filled in. Moodle's comments also get a summary.
+    """Reads a course system's list of students, and returns it with the points of `parts` filled in.
+
+    In a Moodle worksheet, each student's feedback comment also gets a summary of the points.
 
     Args:
-        gradebook: the file that the course system exported.
-        grades: the folder with the results of the gradings.
-        column: the name of the column for the points, or "" for the column that is named after the part.
-        most: the maximum to scale the points to, or None to leave them unscaled.
-        teams: a list of teams, needed if neither the grading nor the gradebook has them.
+        gradebook: the path of the list that the course system exported.
+        grades: the folder with the results of `tester grade`.
+        column: the name of the column for the points. "" selects Moodle's column Grade, or in other lists the column
+            whose name contains the part's name.
+        most: the grade that full points are scaled to, or None to leave the points unscaled.
+        teams: the path of a list of teams. It is needed only if neither the grading nor the gradebook knows the teams.
         with_reports: whether to pack the reports of the students who get points.
-        course, names: see `Upload`.
-        missing_as_zero: whether a student without a submission gets 0, if the student's cell is empty.
+        course: the path of the course file, or None for the file that the grading used.
+        names: the path of the `--names` file, which says which student a row or a submission belongs to.
+        missing_as_zero: whether to write 0 into the empty cells of students without a submission.
 
     Raises:
-        UsageError: the grading, a part or the column does not exist; the column has a different maximum; a row fits
-            several students; or reports are requested for a list that is not from Moodle or Canvas.
+        UsageError: the results, a part or the column does not exist; the column's maximum differs from that of the
+            points; a row fits several students; or reports are requested for a list that is not from Moodle or Canvas.
     """
     with open_grading(grades) as store:
         upload = Upload(store, parts, course, names)
@@ -218,7 +222,10 @@ def _with_cell(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
 
 
 def _why_kept(row: SheetRow, at: int) -> str:
-    """Returns why a student's cell must not be overwritten, or "" if it may. Canvas marks excused students with EX."""
+    """Returns the reason why the cell at index `at` must not be overwritten, or "" if it may be overwritten.
+
+    A cell is kept if Moodle has locked it, or if it holds text, such as Canvas's EX for an excused student.
+    """
     text = row.written[at].strip()
     if moodle.is_locked(row):
         return "Moodle says that the grade cannot be changed"
@@ -232,9 +239,10 @@ def _number(text: str) -> Decimal | None:
 
 
 def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
-    """Returns a warning for each Canvas file that has the student's ID but another name.
+    """Returns a warning for each Canvas file whose name combines this student's ID with somebody else's name.
 
-    Such a file may be a team's work, since Canvas names a team's file with the ID of one member.
+    Such a file may be a team's work, since Canvas names a team's file with the ID of one member. `handle` is the
+    student's name in the roster.
     """
     return [
         f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
@@ -265,7 +273,10 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
 
 
 def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
-    """Raises `UsageError` unless the course system grades this assignment in points, with the maximum `of`."""
+    """Raises `UsageError` unless the course system expects a number of points out of `of` in the column `at`.
+
+    `heads` holds Canvas's row "Points Possible", if the table has one.
+    """
     if moodle.is_worksheet(table.columns) and moodle.has_scale(table):
         raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")
     texts = [row.written[at] for row in heads] or [row.cells.get(moodle.MAXIMUM, "") for row in table.rows[:1]]
@@ -279,7 +290,7 @@ def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal
 
 
 _FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_zero")
-"""The options that course.toml can supply. `teams` is not among them, since the grading has stored the teams."""
+"""The options that course.toml can supply. `teams` is left out, since `tester grade` has already stored the teams."""
 
 
 def register(app: typer.Typer) -> None:

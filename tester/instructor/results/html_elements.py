@@ -36,7 +36,9 @@ def table(
     """Returns a table in which the first cell of each row is the row's heading.
 
     Args:
-        stacked: on narrow screens, show the cells of a row below each other; otherwise the table scrolls.
+        foot: the cells of a footer row, if any.
+        stacked: what happens on a narrow screen. If True, a row's cells are shown one below the other. If False, the
+            table scrolls sideways.
     """
     head = tag("tr", *(tag("th", column.title, scope="col", class_=column.kind or None) for column in columns))
     content = [tag("caption", caption), tag("thead", head), tag("tbody", *(_row(row, columns) for row in rows))]
@@ -67,7 +69,7 @@ def badge(text: str, kind: str) -> Markup:
 
 
 def link(text: str, *path: str, fragment: str = "") -> Markup:
-    """Returns a link to a file. `path` holds the names of the folders and the file, relative to the page."""
+    """Returns a link to a file. `path` holds the components of the file's path, relative to the page."""
     target = "/".join(name if name == ".." else quote(name, safe="") for name in path)
     return tag("a", text, href=target + (f"#{quote(fragment)}" if fragment else ""))
 
@@ -77,7 +79,7 @@ def anchor(test: TestScore) -> str:
 
 
 def points(test: TestScore) -> Markup:
-    """Formats a test's points, such as `3.33 of 5`. A badge replaces points that are pending."""
+    """Formats a test's points, such as `3.33 of 5`. If the points are not known yet, shows the badge "pending"."""
     of = tag("span", f" of {shown(test.of)}", class_="of")
     return join([badge("pending", "doubt") if test.points is None else shown(test.points), of])
 

@@ -3,9 +3,11 @@
     with ResultsWriter(out) as tree:
         tree.write("class.csv", b"…")
 
-`made.json` lists the written files with their hashes. The next writer removes the listed files that it does not write
-again, unless somebody has edited them. While files are being written, the list is in `made.log`, so it survives if the
-process is killed. An edited file is copied into `kept-edits/` before it is replaced.
+`made.json` lists the written files with their hashes. The next writer uses that list to remove outdated files: those
+that it does not write again. It keeps an outdated file that somebody has edited. Before it overwrites an edited file,
+it saves a copy in `kept-edits/`.
+
+A writer also appends each new hash to `made.log` at once, so that the list survives if the process is killed.
 """
 
 from __future__ import annotations
@@ -39,10 +41,12 @@ def is_edited(out: Path, path: str) -> bool:
 
 
 class ResultsWriter:
-    """Writes result files below `out`. When its `with` block ends normally, outdated files of ours are removed.
+    """A context manager that writes result files into the folder `out`.
+
+    When the `with` block ends without an exception, it removes the earlier result files that were not written again.
 
     Args:
-        on_kept: is called with the path of each edited file that is replaced, and the path of its backup.
+        on_kept: is called as `on_kept(file, backup)` for each file that somebody has edited, before it is overwritten.
 
     Raises:
         UsageError: `out` cannot be written when the block is entered or left.
@@ -63,11 +67,11 @@ class ResultsWriter:
         return self
 
     def write(self, path: str, content: bytes) -> None:
-        """Writes `content` into the file `path`, which is relative and uses /.
+        """Writes `content` into the file `path`. The path is relative to the results folder, with / as separator.
 
         Raises:
             UsageError: the file cannot be written.
-            HarnessError: the path leads out of the folder, or was already written.
+            HarnessError: the path leads out of the folder, or this writer has already written it.
         """
         if not _is_inside(path) or path in (MADE, _LOG) or path in self._now:
             raise HarnessError(f"{path!r} is not a valid path for a new result file")
@@ -84,7 +88,7 @@ class ResultsWriter:
             raise self._refused(error) from error
 
     def keep_others(self) -> None:
-        """Keeps the earlier result files that this writer has not written. Otherwise they are removed as outdated."""
+        """Keeps all earlier result files, so that leaving the `with` block does not remove them as outdated."""
         for path in self._before.keys() - self._now.keys():
             digests = sorted(self._before[path])
             self._now[path] = next((sha for sha in digests[1:] if not _is_edited(self._out / path, [sha])), digests[0])
@@ -123,7 +127,10 @@ class ResultsWriter:
 
 
 def _written(out: Path) -> dict[str, set[str]]:
-    """Returns the hashes that earlier writers recorded for each path. A missing or invalid list counts as empty."""
+    """Maps each result file's path to the hashes that earlier writers recorded for it.
+
+    The hashes come from made.json and made.log. If either file is missing or invalid, it is ignored.
+    """
     found: dict[str, set[str]] = {}
     with contextlib.suppress(FileNotFoundError, ValueError, LookupError, TypeError, AttributeError):
         for path, digest in json.loads((out / MADE).read_text(encoding="utf-8"))["files"].items():
@@ -141,7 +148,7 @@ def _is_edited(file: Path, digests: Collection[str]) -> bool:
 
 
 def keep_copy(file: Path, wanted: Path) -> Path:
-    """Copies `file` to `wanted`, and adds a number to the name if that path exists.
+    """Copies `file` to the path `wanted`. If that path exists, a number is added to the name, as in `class-2.csv`.
 
     Returns the copy's path, or raises `OSError`.
     """

@@ -37,10 +37,10 @@ __all__ = [
 ]
 
 MOST_KINDS = 3
-"""The most kinds of failure that are described for one test. Each kind is shown with one run."""
+"""At most this many kinds of failure are described for one test. Each kind is shown with one example run."""
 
 _MOST_REPORT = 12_000
-"""The most bytes of a report in results.json."""
+"""A failing run's report is cut off after this many bytes in results.json."""
 
 _COMMON = {
     "output_format": "text",
@@ -51,9 +51,9 @@ _COMMON = {
 }
 
 _NOT_YET_SEEN = frozenset(VISIBILITIES) - {"visible"}
-"""The visibilities under which Gradescope hides a test.
+"""The values of `visibility` for which Gradescope hides a test from students, for now or for good.
 
-Gradescope always shows the overall output, so that output must not reveal these tests.
+Students always see the top-level `output`, so that text must not reveal these tests.
 """
 
 _FAULT = (
@@ -66,7 +66,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     """Returns the content of results.json for a submission. A test whose points are pending has no score.
 
     Args:
-        reports: the reports of failing runs. Only the first report of each test is included.
+        reports: maps each failing run to its report.txt. For each test, only the first failing run's report is used.
     """
     seen = score.without(_NOT_YET_SEEN)
     lines = [points_sentence(seen, score)]
@@ -125,7 +125,10 @@ def refusal_json(refusal: Refusal, of: Decimal) -> dict[str, Any]:
 
 
 def fault_json(fault: str) -> dict[str, Any]:
-    """Returns the results after the autograder itself failed. Gradescope needs a score, so a dummy test has one."""
+    """Returns the content of results.json for the case that the autograder itself failed with the error `fault`.
+
+    Gradescope requires a score, so the results include a dummy test with 0 points.
+    """
     output, failed = f"{_FAULT}: {plain(fault)}", {"score": 0.0, "max_score": 0.0, "status": "failed", "tags": []}
     return {
         **_COMMON,
@@ -136,15 +139,18 @@ def fault_json(fault: str) -> dict[str, Any]:
 
 
 def points_sentence(seen: SubmissionScore, score: SubmissionScore) -> str:
-    """Formats the total of `seen`, which is `score` without the tests that are hidden from the student."""
+    """Returns a text such as `18 of 20 points`, counting only the tests that the student may see.
+
+    `score` is the full score, and `seen` is the same score without the hidden tests.
+    """
     which = "" if len(seen.tests) == len(score.tests) else " in the tests that are shown"
     return f"{shown(seen.total)} of {shown(seen.of)} points{which}"
 
 
 def why_no_points(score: SubmissionScore) -> str:
-    """Returns a sentence with the commonest verdict, if tests failed and no test earned points.
+    """Returns a sentence that explains a score of 0 by quoting the commonest verdict.
 
-    Otherwise returns "".
+    Returns "" if some test earned points, or if no run failed.
     """
     found = kinds(failure for test in score.tests for failure in test.failed)
     if score.earned or not found:
@@ -154,7 +160,7 @@ def why_no_points(score: SubmissionScore) -> str:
 
 
 def exception_sentences(score: SubmissionScore) -> Iterator[str]:
-    """Yields a sentence for each late submission, for the slip days left, and for each change by the instructor."""
+    """Yields sentences that explain late deductions, the slip days left, and points that the instructor changed."""
     for late in score.lateness:
         what = "" if len(late.parts) == len(score.parts) else f"{', '.join(late.parts)}: "
         taken = f"{shown(late.deduction)} of {shown(late.earned)} points are deducted"
@@ -172,7 +178,7 @@ def exception_sentences(score: SubmissionScore) -> Iterator[str]:
 
 
 def grade_sentences(score: SubmissionScore) -> Iterator[str]:
-    """Yields a sentence for each uploaded grade that differs from the points because it is scaled or capped."""
+    """Yields a sentence for each grade that was scaled or capped, such as `2A: 18 of 20 points are 9 of 10 in …`."""
     for grade in score.grades:
         most = grade.scale.most(grade.of)
         if grade.is_cut or most != grade.of:

@@ -1,4 +1,4 @@
-"""Groups similar failures: those that break one rule at one place (see tester.report.failures.failure_kinds)."""
+"""Groups similar failures. Two failures are similar if they break the same rule at the same place."""
 
 from __future__ import annotations
 
@@ -32,9 +32,10 @@ def kinds(failures: Iterable[Outcome]) -> list[SimilarFailures]:
 
 
 def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
-    """Groups the tests whose runs all fail in the same way. Every other failing test forms a group of its own.
+    """Groups the failing tests, so that a failure which many tests share can be shown once.
 
-    For example, if the code does not even start, all tests form one group.
+    Tests share a group if every run of each of them fails with the same kind of verdict. For example, if the code does
+    not even start, all tests form one group. Any other failing test is alone in its group.
     """
     found: dict[object, list[TestScore]] = {}
     for test in tests:

@@ -26,7 +26,7 @@ from tester.parts import PARTS
 __all__ = ["failure_folder", "refusal_page", "student_page", "verdict_badge"]
 
 _MOST_REPORT = 48_000
-"""The most bytes of a report on the page; the whole report is in its own file."""
+"""A failing run's report is cut off after this many bytes on the page. The whole report is in a file of its own."""
 
 _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "history.html": "clients' history"}
 
@@ -49,7 +49,8 @@ def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Ma
 
     Args:
         course: the course's name.
-        artefacts: the saved files of failing runs, by name. The page links to them in failures/<failure_folder>.
+        artefacts: maps each failing run to its saved files, as {file name: content}. The page links to these files, and
+            expects them in failures/<test>-seed-<n>/.
     """
     name = plain(score.original)
     seen = score.without({"hidden"})

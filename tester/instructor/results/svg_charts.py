@@ -1,4 +1,4 @@
-"""Draws bars and histograms as SVG in the page's colours. The page also gives their numbers as text."""
+"""Draws bars and histograms as inline SVG. The page's CSS sets their colours, and its text repeats their numbers."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def histogram(counts: Sequence[int], edges: Sequence[str], *, label: str) -> Mar
     """Draws a histogram with a column for each count.
 
     Args:
-        edges: the labels at the edges of the columns; one more than there are columns.
+        edges: the labels for the boundaries between the columns. There must be `len(counts) + 1` of them.
         label: the description for screen readers.
     """
     width, height, gap, foot, margin = 34, 84, 4, 16, 14

@@ -1,4 +1,4 @@
-"""The tables that `tester grade` prints: the points, and for a dry run the submissions."""
+"""Builds the tables that `tester grade` prints: a table of points, or in a dry run a table of submissions."""
 
 from __future__ import annotations
 

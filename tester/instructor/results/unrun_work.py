@@ -1,6 +1,6 @@
 """Finds work that gets no points because it never ran: a package is missing, or the code cannot be started.
 
-Such a zero is often a mistake in packing, so every command shows it with its cause.
+The student has often just packed the files wrongly, so every command points out such a zero and its cause.
 """
 
 from __future__ import annotations
@@ -32,30 +32,34 @@ _IMPORT_ERRORS = ("ImportError", "ModuleNotFoundError", "SyntaxError", "Indentat
 def unrun_causes(score: SubmissionScore, parts: Collection[str] = ()) -> list[str]:
     """Returns a text such as "2A, 2B: the cause" for each cause that kept parts from running.
 
-    Only `parts` are checked, or all parts if it is empty.
+    If `parts` is not empty, only those parts are checked.
     """
     return _by_cause((part.part, _cause(part)) for part in _of_tests(score, parts))
 
 
 def foreseen_causes(score: SubmissionScore, parts: Collection[str]) -> list[str]:
-    """Like `unrun_causes`, but reads the source without running it.
+    """Like `unrun_causes`, but predicts the causes from the source code, without running it.
 
-    It misses runtime errors such as a misspelt name.
+    The prediction misses errors that appear only at run time, such as a misspelt name.
     """
     return _by_cause((part.part, _absent(part) or _foreseen(part)) for part in _of_tests(score, parts))
 
 
 def unrun_lines(causes: Iterable[tuple[SubmissionScore, list[str]]], title: str = "never ran") -> list[str]:
-    """Returns the lines to print about work that never ran: one for each student and cause, then the remedy.
+    """Returns the lines to print about work that never ran, or [] if there is no such work.
 
-    Returns [] if there are no causes.
+    `causes` pairs each student's score with the result of `unrun_causes`. There is a line for each student and cause. A
+    last line tells the instructor how to repair such work.
     """
     lines = [plain(f"{title}: {score.original}, {cause}") for score, texts in causes for cause in texts]
     return [*lines, REMEDY] if lines else []
 
 
 def _of_tests(score: SubmissionScore, parts: Collection[str]) -> Iterator[PartScore]:
-    """Yields the scores of `parts` whose points come from tests, and were not set by hand. Empty `parts` means all."""
+    """Yields the score of each of `parts`, or of all parts if `parts` is empty.
+
+    Skips a part if it has no submission or no tests, or if the instructor has set its points by hand.
+    """
     chosen = (part for part in score.parts if not parts or part.part in parts)
     return (part for part in chosen if part.submission.digest and part.allowed.points is None and part.tests)
 

@@ -32,13 +32,13 @@ __all__ = ["Upload"]
 
 
 class Upload:
-    """Computes the points of `parts` under the current rules, for a gradebook.
+    """Computes the points of `parts` for an upload to a gradebook, using the current rules in the course file.
 
     Nothing is saved until the method `store` is called. Warnings are collected in `notes`.
 
     Args:
-        course: the course file, if it has moved since the grading.
-        names: the list of `--names`.
+        course: the path of the course file, or None for the file that the grading used.
+        names: the path of the `--names` file, which says which student a row or a submission belongs to.
 
     Raises:
         UsageError: a part was not graded, or a file is invalid.
@@ -64,16 +64,20 @@ class Upload:
         apply_names(self.matcher)
         self.points = Points()
         self.students: list[Student | None] = []
-        """The student of each row. Set by `match`."""
+        """The roster entry for each row of the gradebook, or None for a row without one. Set by `match`."""
 
     def match(self, rows: Sequence[SheetRow], teams: Path | None) -> list[dict[str, str]]:
-        """Matches the gradebook's rows with the roster, and computes `points`.
+        """Finds the student of each of the gradebook's `rows`, and sets `self.points`.
 
-        Returns a dict for each row. It maps each part to the roster key under which the row's points or refusal are
-        stored: the student's key, or the key of the student's team.
+        Returns a dict {part: roster key} for each row. The key says where to find the row's points for that part: it is
+        the student's own key, or the key of the student's team. A part with neither points nor a refusal is left out.
+
+        Args:
+            teams: the path of a list of teams, or None to use the teams that the grading and the gradebook know.
 
         Raises:
-            UsageError: `Matcher.find` fails, two rows are the same student, or `teams` contradicts the grading.
+            UsageError: it is unclear which student a row means, two rows mean the same student, or `teams` contradicts
+                the teams that were graded.
         """
         facts, matcher = self._facts, self.matcher
         of_teams = () if teams is None else read_teams(teams, matcher)
@@ -105,21 +109,21 @@ class Upload:
         return found
 
     def graded(self) -> dict[tuple[str, str], str]:
-        """Maps each (key, part) of this upload that has points or a refusal to the student's name."""
+        """Maps (roster key, part) to the student's name, for all points and refusals in the parts of this upload."""
         scores, refused = self.points.scores.items(), self.points.refused.items()
         found = {(key, part): work.original or work.name for key, works in refused for part, work in works.items()}
         found |= {(key, part.part): score.original for key, score in scores for part in score.parts if part.is_graded}
         return {(key, part): plain(name) for (key, part), name in found.items() if part in self._parts}
 
     def obstacle(self, key: str, part: str) -> str:
-        """Returns why the points of `key` in `part` cannot be uploaded, or "" if they can."""
+        """Returns why a student's points in `part` cannot be uploaded, or "" if they can. `key` is the roster key."""
         if part in self.points.refused.get(key, {}):
             return "refused, so there are no points"
         is_pending = any(scored.unresolved for scored in self.points.scores[key].parts if scored.part == part)
         return "some points are pending; repeat the grading" if is_pending else ""
 
     def score(self, keys: dict[str, str]) -> SubmissionScore:
-        """Returns a row's score in the parts of this upload. `keys` is the row's result from `match`."""
+        """Returns a row's score in the parts of this upload. `keys` is the dict that `match` returned for the row."""
         scores = {part: self.points.scores[keys.get(part) or min(keys.values())] for part in sorted(self._parts)}
         parts = (scored for part, score in scores.items() for scored in score.parts if scored.part == part)
         return SubmissionScore(tuple(scored for scored in parts if scored.part in keys or not scored.is_graded))
@@ -128,7 +132,7 @@ class Upload:
         self._facts.set_scale(scale)
 
     def store(self) -> None:
-        """Saves what was learnt from the lists. If points or rules have changed, rewrites the tables and reports."""
+        """Saves the updated roster and rules. Rewrites the result files if they are now out of date."""
         before = self._facts.shown
         self.notes += changes(self._facts, self.points, ())
         now, self._facts.shown = self._facts.shown, before
@@ -146,7 +150,10 @@ class Upload:
             write_roster(self._facts, self.course, self._out, self._note_edit)
 
     def _page_details(self) -> tuple[object, ...]:
-        """Returns what a gradebook can change on the pages apart from points: names, missing work and test students."""
+        """Returns the details on the result pages, other than points, that reading a gradebook can change.
+
+        These are the students' names, who has handed in nothing, and who is Canvas's test student.
+        """
         facts = self._facts
         trials = [key for key, student in facts.roster.students.items() if student.is_trial]
         return facts.roster.titles(), missing_students(facts, self.course.parts), trials

@@ -59,7 +59,7 @@ def write(
     """Writes all results below `out`, and removes outdated ones; returns the points.
 
     Args:
-        on_kept: see `ResultsWriter`.
+        on_kept: is called as `on_kept(file, backup)` for each file that somebody has edited, before it is overwritten.
 
     Raises:
         UsageError: `out` cannot be written.

@@ -4,5 +4,8 @@
                                                                           +--> derive --> tables, reports, uploads
     course.toml, exceptions.csv -----------------------> today's rules ---+       '--> what has changed, and why
 
-A command changes the facts in memory, and stores them only when all its input has been understood.
+The roster lists the students and the teams. It gives each one a key that never changes, the roster key. A student's
+"work" in a part is either a submission or a refusal.
+
+A command changes the facts in memory, and stores them only after all its input has proved valid.
 """

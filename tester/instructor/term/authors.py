@@ -20,12 +20,12 @@ __all__ = ["by_author"]
 
 
 def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
-    """Returns the submissions by their author's roster key, and enrols unknown students.
+    """Maps each author's roster key to the author's submission. Unknown students are added to the roster.
 
     If an author has several submissions, at most one is graded.
 
     Raises:
-        UsageError: `Matcher.find` fails, two namesakes cannot be told apart, or a team member also handed in alone.
+        UsageError: it is unclear which student a file belongs to, or a member of a team also handed in work alone.
     """
     students, identities = matcher.facts.roster.students, [identity_of(taken) for taken in download]
     known = {alike(name): who for who in students.values() if who.key in matcher.facts.work for name in who.names}
@@ -59,7 +59,10 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
 
 
 def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
-    """If `identity` comes from a team's file, returns the roster entry that holds the team's work. Otherwise None."""
+    """Returns the roster entry of the team that handed in a file, or None if the file is not a team's.
+
+    `identity` is what the file's name says about its author.
+    """
     given = [matcher.names[alias] for alias in (*identity.aliases, alike(identity.name)) if alias in matcher.names][:1]
     roster, author = matcher.facts.roster, None
     for part in matcher.parts:

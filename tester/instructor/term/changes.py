@@ -1,6 +1,7 @@
-"""Lists the points that have changed since the last command showed them: the student, both values, and the cause.
+"""Lists the points that have changed since they were last shown to the instructor.
 
-The shown points are stored, so a change is also listed if the command that caused it was interrupted.
+Each message names the student, the old and the new points, and the cause. The points that were last shown are stored in
+`Facts.shown`. So if a command changes points but is interrupted, the next command still lists the change.
 """
 
 from __future__ import annotations
@@ -26,9 +27,10 @@ _DEDUCTION = "late deduction"
 
 
 def recall_shown(facts: Facts, store: Store) -> list[str]:
-    """Fills in `facts.shown`, which a database in the older format 2 lacks.
+    """Computes `facts.shown` if the database is in the older format 2, which did not store it.
 
-    Returns a warning for each total that differs from the one that the older release wrote to class.json.
+    Returns a warning for each student whose total now differs from the total that the older release wrote to
+    class.json.
     """
     if store.fact("shown") or not facts.work:
         return []
@@ -46,9 +48,9 @@ def recall_shown(facts: Facts, store: Store) -> list[str]:
 
 
 def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
-    """Returns a message for each part whose points differ from `facts.shown`, and updates `facts.shown` to `points`.
+    """Returns a message for each student and part whose points have changed, and updates `facts.shown` to `points`.
 
-    A student's first points in a part of `graded` do not count as a change.
+    `graded` holds the parts that this command grades. A student's first points in such a part are not a change.
     """
     before, facts.shown, messages, titles = facts.shown, {}, [], facts.roster.titles()
     for key, score in points.scores.items():
@@ -76,9 +78,10 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
 
 
 def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:
-    """Returns a warning for each part whose due date has moved, if some students' days late cannot be recomputed.
+    """Returns a warning for each part whose due date has moved while some students' days late stay the same.
 
-    That is the case if a list gave only their days late, and no hand-in time.
+    The days cannot be recomputed if a list gave only a number of days, and no hand-in time. `before` and `now` are the
+    course's old and new rules.
     """
     titles, warnings = facts.roster.titles(), []
     for part in (part for part in before.due if now.due_at(part) != before.due_at(part)):

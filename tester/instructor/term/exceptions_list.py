@@ -1,4 +1,4 @@
-"""Reads the instructor's list of exceptions, which lies beside course.toml: extensions, and points set by hand.
+"""Reads exceptions.csv beside course.toml, in which the instructor grants extensions and sets points by hand.
 
 name,part,extension,points,adjustment,reason
 Ann Lee,2A,2,,,                                     two more days
@@ -41,7 +41,10 @@ _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_EFFECTS, *_REASON))
 
 
 def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> list[str]:
-    """Replaces `facts.exceptions` with the list beside `course_file`, if there is such a list. Returns warnings."""
+    """Replaces `facts.exceptions` with the content of the exceptions file beside `course_file`. Returns warnings.
+
+    If there is no such file, the stored exceptions stay.
+    """
     path = _beside(course_file)
     if path is None:
         kept = "there is no exceptions.csv beside --course, so the exceptions of the last grading stay"
@@ -51,10 +54,10 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
 
 
 def _beside(course: Path | None) -> Path | None:
-    """Returns the path of the exceptions list beside the course file `course`, or None if there is no list.
+    """Returns the path of the exceptions file in the folder of the course file `course`, or None if there is none.
 
     Raises:
-        UsageError: there are two lists.
+        UsageError: the folder has both exceptions.csv and exceptions.xlsx.
     """
     found = [] if course is None else [path for path in course.parent.iterdir() if path.name.lower() in _FILES]
     if len(found) > 1:
@@ -156,9 +159,10 @@ class _Names:
                 keys["row", alike(student.name)].append(key)
 
     def meant_by(self, row: SheetRow) -> list[str]:
-        """Returns the roster keys of the students that `row` refers to.
+        """Returns the roster keys of the students that `row` refers to, or [] if the name is unknown.
 
-        If the row names a team or a team's file, these are the team's members in this part.
+        A row may name a team, or a team's file. The result is then the keys of the members, or the team's own key if
+        the team is graded like one student.
         """
         keys, name, identity = self._keys, name_in(row), identity_in(row)
         team = keys["team", team_spelling(name)] or keys["Canvas's team", team_spelling(name, is_canvas=True)]

@@ -1,4 +1,4 @@
-"""The stored facts of a term, apart from its runs. Each command derives the points from these facts anew."""
+"""Holds what is stored about a term, except the results of runs. Each command computes the points from these facts."""
 
 from __future__ import annotations
 
@@ -32,14 +32,19 @@ Exceptions = dict[str, dict[str, Allowance]]
 """The extensions and points that the instructor has granted, by roster key and then by part."""
 
 SECOND = "~"
-"""Marks a second submission: if a student has two in one command, the refusal of the second is stored as `KEY~2`.
+"""The separator in the key of a student's extra submission. No roster key contains it.
 
-No roster key contains `~`.
+If one command finds two submissions of a student, the second is refused, and is stored under the key `KEY~2`.
 """
 
 
 class Shown(msgspec.Struct, frozen=True):
-    """A student's points in a part as a command last showed them, with the values that they were derived from."""
+    """A student's points in one part, as they were last shown to the instructor.
+
+    Attributes:
+        name: the student's name.
+        causes: the inputs that led to the points, such as {"slip days": "1"}. They are used to explain a later change.
+    """
 
     name: str
     points: Decimal
@@ -51,10 +56,12 @@ class Facts:
     """The stored state of a term. `work`, `exceptions`, `shown` and `replaced` are indexed by roster key, then by part.
 
     Attributes:
-        replaced: the fingerprints of earlier uploads that the stored work has replaced; see `repairs`.
-        scales: how points become the grades that are uploaded. Invariant: a part is in at most one scale.
-        dates: for each part, the due dates under which it has been graded.
-        contested: an error message for each (key, part) that got two submissions in this command. It is not stored.
+        replaced: the fingerprints of the student's uploads that a repair by the instructor has replaced. They keep such
+            an upload from displacing the repair when the same download is graded again.
+        scales: the rules that convert points into gradebook grades. Invariant: a part is in at most one scale.
+        dates: maps each part to all due dates that it has been graded with, in seconds since 1970.
+        contested: maps (roster key, part) to an error message if merging two roster entries left the student with two
+            submissions for the part. This field is not stored.
     """
 
     roster: Roster = field(default_factory=Roster)
@@ -100,7 +107,7 @@ class Facts:
             self.work.pop(key, None)
 
     def move(self, source: Student, target: Student, parts: Iterable[str]) -> None:
-        """Moves the work in `parts` from `source` to `target`, along with its file names and Moodle's numbers."""
+        """Moves the work in `parts` from `source` to `target`. The file names and Moodle's numbers move with it."""
         for part in list(parts):
             work, marks = self.work[source.key][part], self.replaced.get(source.key, {}).get(part)
             self.drop(source.key, [part])
@@ -113,7 +120,10 @@ class Facts:
                 target.files.append(work.handed_in)
 
     def set_scale(self, scale: Scale) -> None:
-        """Records how some parts are uploaded, replacing any earlier scale that covers one of them."""
+        """Records `scale`, which converts the points of `scale.parts` into one grade in the gradebook.
+
+        Any earlier scale that has a part in common with the new one is removed.
+        """
         others = [other for other in self.scales if {*other.parts}.isdisjoint(scale.parts)]
         self.scales = sorted([*others, scale], key=lambda other: other.parts)
 
@@ -123,7 +133,10 @@ class Facts:
             raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
 
     def merge(self, source: Student, target: Student) -> None:
-        """Merges the roster entry `source` into `target`. If both have different work for a part, it is `contested`."""
+        """Merges the roster entry `source` into `target`, and removes `source`.
+
+        If the two have different work for a part, the conflict is recorded in `contested`.
+        """
         own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
         for part in own.keys() & others.keys():
             if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
@@ -147,9 +160,10 @@ class Facts:
         self.roster.remove(source)
 
     def counted(self) -> dict[str, dict[str, Work]]:
-        """Returns a copy of `work` in which the work of each shared team is moved to its members.
+        """Returns the work that counts for each student, by roster key and then by part.
 
-        A member who has work of their own for that part keeps it.
+        The result is a copy of `work`, with one difference. If a team's work counts for each member (`Team.is_shared`),
+        it appears under the members' keys instead of the team's. A member's own work for the part takes precedence.
         """
         found = {key: dict(works) for key, works in self.work.items()}
         for part, teams in self.roster.teams.items():
@@ -160,9 +174,9 @@ class Facts:
         return {key: works for key, works in found.items() if works}
 
     def _build_old_roster(self, keys: Iterable[str], ids: dict[str, list[str]], course: Course) -> None:
-        """Builds the roster for a database in the older format 2.
+        """Builds the roster for a database in the older format 2, which had none.
 
-        Each name becomes one student, so no points change.
+        Each of the stored `keys` becomes one student, so nobody's points change.
         """
         holders = Counter((part, work.handed_in) for works in self.work.values() for part, work in works.items())
         teams: dict[tuple[str, str], Team] = {}

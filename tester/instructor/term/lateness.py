@@ -1,7 +1,9 @@
 """Finds out when each submission was handed in, from a list or from the dates of a repository's commits.
 
-name,days_late            name,timestamp
-student-42,1.5            student-42,2026-10-02T08:30:00+02:00      with due in course.toml
+A list gives either the days late, or the hand-in time. A hand-in time is compared with `due` in course.toml.
+
+    name,days_late            name,timestamp
+    student-42,1.5            student-42,2026-10-02T08:30:00+02:00
 """
 
 from __future__ import annotations
@@ -32,13 +34,14 @@ _MOST_HINTS = 10
 """At most this many unknown names get a "did you mean" hint, since each hint searches the whole class."""
 
 Times = dict[str, tuple[Arrival, float]]
-"""Maps an author's key to (arrival, days late). The days are used only if the arrival has no time."""
+"""Maps an author's roster key to (arrival, days late). The days are used only if the arrival has no hand-in time."""
 
 
 def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, download: Mapping[str, Taken]) -> Times:
-    """Returns the hand-in time of each submission in `download`, according to `late_list`, which was read from `path`.
+    """Returns the hand-in time of each submission in `download`, according to `late_list`.
 
-    The list may also name students of the roster who are not in `download`.
+    The list may also name students who are in the roster but not in `download`. `path` is the list's file, for
+    messages. Warnings are appended to `matcher.notes`.
 
     Raises:
         UsageError: rows contradict each other, or a student who is late cannot be found.
@@ -122,8 +125,8 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
 def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:
     """Whether the student seems to have handed in `taken` after the course system's list was exported.
 
-    There are two signs of that: the row shows no submission, or the row's time belongs to a stored submission with
-    different files.
+    There are two signs of that. Either the student's `row` shows no submission, or the row's time is that of the stored
+    submission `before`, whose files differ from those of `taken`.
     """
     if not isinstance(taken.result, Submission):
         return False
@@ -133,7 +136,7 @@ def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None
 
 
 def _authors(matcher: Matcher, download: Mapping[str, Taken]) -> Callable[[str], str]:
-    """Returns a function that finds an author's key from the name of a team or a file. It gives "" for unknown names.
+    """Returns a function from the name of a team or a file to the author's roster key, or to "" for an unknown name.
 
     The function searches `download` first, then the stored work.
     """
@@ -174,10 +177,12 @@ def by_commit(course: Course, download: Mapping[str, Taken], warnings: list[str]
 
 
 def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
-    """Returns a warning about submissions that a course system marks as late, but whose days late are unknown.
+    """Checks `submissions`, whose days late are unknown, for a course system's late mark, such as Canvas's `_LATE_`.
+
+    Returns a warning that names the marked submissions, or [] if there are none.
 
     Raises:
-        UsageError: the course deducts points for lateness.
+        UsageError: a submission is marked as late, and the course deducts points per day, so the days are needed.
     """
     late = [plain(taken.original) for taken in submissions if any(owner.is_late for owner in taken.owners)]
     if not late:
@@ -191,7 +196,7 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
 
 
 def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
-    """Returns a warning if a course system counts lateness from an earlier due date than the course does."""
+    """Returns a warning if the course system counts lateness from a due date before the one in course.toml."""
     due = course.due_at(course.parts[0])
     timed = (entry for entry in work if isinstance(entry, Submission) and entry.arrival.at is not None)
     # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
@@ -205,9 +210,9 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
 
 
 def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
-    """Returns a warning that the students `names` may be counted late wrongly, since the course names no time zone.
+    """Returns a warning that the days late of the students in `names` may be wrong, as the course has no time zone.
 
-    Returns [] if the course deducts no points for lateness.
+    Returns [] if `names` is empty, or if the course deducts no points for lateness.
     """
     if not names or not course.late.percent_per_day:
         return []
@@ -218,7 +223,7 @@ def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
 
 
 def _future_due_date(course: Course, *, is_anybody_late: bool) -> list[str]:
-    """Returns a warning if the due date is in the future, since it was then probably copied from the example course."""
+    """Returns a warning if the due date is in the future. Such a date was probably copied from the example course."""
     due = course.due_date()
     if due is None or due.timestamp() <= time.time():
         return []

@@ -1,9 +1,13 @@
 """Finds the student whom a file name or a row of a list refers to. All downloads and lists are matched here.
 
-    --names --> ids, and Moodle's number in this part --> names: exact matches first, then similar spellings
+The evidence is tried in this order:
 
-Once an id has matched a student, no other row of the same list can match that student. So namesakes with ids are told
-apart automatically. A mention that fits two students, or contradicts a known id, is an error.
+1. the `--names` file;
+2. ids, including Moodle's participant number for this part;
+3. names, first exactly and then by similar spellings.
+
+Once one row has matched a student by id, a namesake's row in the same list cannot match that student. So namesakes with
+ids are told apart automatically. It is an error if a file name or a row fits two students, or contradicts a known id.
 """
 
 from __future__ import annotations
@@ -25,10 +29,12 @@ __all__ = ["Matcher", "near"]
 
 
 class Matcher:
-    """Matches files and rows that concern `parts` with the roster in `facts`. Warnings are collected in `notes`.
+    """Matches file names and rows of lists with the students in `facts.roster`. Warnings are collected in `notes`.
 
     Args:
-        names: the list of `--names`, which maps a text, normalised by `alike`, to the student's name.
+        parts: the parts that the files and lists are about. Teams and Moodle's numbers differ from part to part.
+        names: the content of the `--names` file, as `read_names` returns it. It maps a file name, a name or an id to
+            the student's name.
     """
 
     def __init__(self, facts: Facts, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
@@ -59,7 +65,10 @@ class Matcher:
     def record(
         self, identities: Sequence[Identity], *, enrols: bool, among: Collection[str] = ()
     ) -> list[Student | None]:
-        """Like `find`, but also adds new names and ids to the roster. With `enrols`, unknown students are added too."""
+        """Like `find`, but also stores the names and ids from `identities` in the students' roster entries.
+
+        If `enrols` is True, unknown students are added to the roster.
+        """
         self.refresh()
         found = self.find(identities, among=among)
         self._check_namesakes(identities, found)
@@ -78,15 +87,16 @@ class Matcher:
         return found
 
     def find(self, identities: Sequence[Identity], *, among: Collection[str] = ()) -> list[Student | None]:
-        """Returns the student for each identity, or None if unknown.
+        """Returns the student for each identity, or None for an identity that fits nobody.
 
         All identities must come from one list or download.
 
         Args:
-            among: the keys of the students to prefer if a name fits several.
+            among: the roster keys of the students to prefer if a name fits several.
 
         Raises:
-            UsageError: an identity fits two students, two people fit one student, or an id contradicts the roster.
+            UsageError: an identity fits two students, two different people fit one student, or an id contradicts the
+                roster.
         """
         found = [self._by_names_list(identity, identity.aliases) for identity in identities]
         taken = {student: identity for student, identity in zip(found, identities, strict=True) if student}
@@ -107,9 +117,9 @@ class Matcher:
         return [student and joined.get(student, student) for student in found]
 
     def called(self, name: str, holders: Collection[Student]) -> Student | None:
-        """Returns the student that a `name` in `--names` refers to, or None.
+        """Returns the roster entry for `name`, a student's name from the `--names` file, or None if there is none.
 
-        If the name fits several students, those in `holders` are preferred.
+        If the name fits several students, the students in `holders` are preferred.
         """
         if name in self._by_title and self._by_title[name].key in self.facts.roster.students:
             return self._by_title[name]
@@ -119,7 +129,7 @@ class Matcher:
         return self._one(found.intersection(holders) or found, identity)
 
     def rename(self, student: Student, name: str) -> Student:
-        """Gives `student` a name from `--names`."""
+        """Gives `student` the `name` that the `--names` file assigns. Later downloads do not change that name."""
         if self._by_title.get(student.name) is student:
             del self._by_title[student.name]
         student.name, student.is_named, self._by_title[name] = readable(name), True, student
@@ -159,7 +169,7 @@ class Matcher:
         return student
 
     def _holders(self, identity: Identity) -> list[Student]:
-        """Returns the students who have one of the ids of `identity`, or its participant number."""
+        """Returns the students who share an id, or Moodle's participant number, with `identity`."""
         found = {
             student
             for mark in identity.marks
@@ -206,10 +216,14 @@ class Matcher:
         return self._one([student for student in fitting if student.key in among] or fitting, identity)
 
     def _join_work(self, student: Student, identity: Identity, taken: dict[Student, Identity]) -> None:
-        """Gives a listed `student` the work that was handed in under one of the student's ids, such as a login.
+        """Gives `student` any work that was handed in under one of the student's ids, such as a login.
 
-        Until a list revealed that id, the work had a roster entry of its own. That entry is merged into `student`.
-        Nothing happens if `student` has work already.
+        Until a list linked that id to the student, the work had a roster entry of its own. That entry is merged into
+        `student`. Nothing happens if `student` has work already.
+
+        Args:
+            identity: the list's row for `student`.
+            taken: maps each student who has been matched in this list to the matching row.
         """
         if student.key in self.facts.work or student.is_named or identity.is_file or not identity.ids:
             return
@@ -220,10 +234,10 @@ class Matcher:
             self.facts.merge(other, student)
 
     def _join_names(self, taken: Mapping[Student, Identity]) -> dict[Student, Student]:
-        """Merges two roster entries of one student, where one entry has only an id and the other only a name.
+        """Merges pairs of roster entries that are really one student: one entry has only an id, the other only a name.
 
-        Such pairs arise when one list has only ids and another only names. The entry with the name stays. Returns a
-        dict from each removed entry to the entry that stays.
+        Such a pair arises when one list has only ids and another only names. A row in `taken` that has both reveals the
+        pair. The entry with the name stays. Returns a dict from each removed entry to the entry that stays.
         """
         nameless: dict[Student, Student] = {}
         for student, identity in taken.items():
@@ -269,9 +283,9 @@ class Matcher:
     # -------------------------------------------------------------- errors
 
     def _check_namesakes(self, identities: Sequence[Identity], found: Sequence[Student | None]) -> None:
-        """Raises `UsageError` if a list reveals that two students share a name that files were matched by.
+        """Raises `UsageError` if a list shows that a roster entry may mix the work of two students with the same name.
 
-        The files stored for one of the students may then have different authors.
+        That can happen if several files were matched to the entry by name alone, before the namesake was known.
         """
         pairs = [(row, student) for row, student in zip(identities, found, strict=True) if not row.is_file]
         new = {row.name for row, student in pairs if student is None and row.marks}
@@ -314,17 +328,18 @@ def near(name: str, names: Iterable[str]) -> str:
 
 
 def _comparable(mark: Id) -> Id:
-    """Returns the id without its kind, so that an address or a login matches in any column.
+    """Returns `mark` with its kind set to "", so that an e-mail address or a login matches whatever its column is.
 
-    Canvas's and Moodle's numbers keep their kind.
+    Canvas's IDs and Moodle's numbers keep their kind, since they are meaningful only within that system.
     """
     return mark if mark[0] in (CANVAS, "participant") else ("", mark[1])
 
 
 def _conflict(some: Collection[Id], others: Collection[Id]) -> str:
-    """Returns a kind of id on which `some` and `others` disagree: both have ids of that kind, but none in common.
+    """Returns a kind of id, such as "email", on which `some` and `others` disagree, or "" if there is none.
 
-    Returns "" if there is no such kind. Canvas's ID is preferred among several, since that ID never changes.
+    They disagree on a kind if both have ids of that kind, but share none of them. If they disagree on several kinds,
+    one of which is Canvas's ID, that kind is returned, since Canvas's ID never changes.
     """
     kinds = ({kind for kind, _ in some} & {kind for kind, _ in others}) - {mark[0] for mark in some if mark in others}
     return CANVAS if CANVAS in kinds else min(kinds, default="")
@@ -338,16 +353,20 @@ def _differ(first: Identity, second: Identity) -> bool:
 
 
 def _listed_name(student: Student, line: Identity) -> str:
-    """Returns the name to store as the student's `listed_name`.
+    """Returns the new `listed_name` of `student`, given the student's row `line` in a list.
 
-    That is the name in `line`. The stored name stays if `line` has only an ID, or only some words of the stored name.
+    That is normally the name in the row. The old name is kept if the row has only an id, or if the row's name adds no
+    word to the old name.
     """
     is_id = not line.names or any(alike(line.name) == value for _, value in student.ids) or "@" in line.name
     return student.listed_name if is_id or _words(line.name) <= _words(student.listed_name) else readable(line.name)
 
 
 def _is_renamed(student: Student, name: str) -> bool:
-    """Whether `--names` has given the student another name. `Wei Li (wei@example.edu)` is still Wei Li."""
+    """Whether the `--names` file has given `student` a name other than `name`.
+
+    An appended id does not count: `Wei Li (wei@example.edu)` is still Wei Li.
+    """
     return student.is_named and student.name not in (name, *(f"{name} ({value})" for _, value in student.ids))
 
 

@@ -1,7 +1,9 @@
-"""Recovers teams from a database in the older format 2, which stored only a copy of the team's work for each member.
+"""Recovers teams from a database in the older format 2.
 
-In that format, a team of one looks like a student whom `--names` has renamed, and a team on GitHub has only the name of
-its repository. A later list of teams resolves both cases.
+That format stored no teams, only a copy of the work per member.
+
+Two cases cannot be recovered from the database alone. A team with one member looks like a student who was renamed with
+`--names`. A team on GitHub is known only by the name of its repository. A later list of teams resolves both cases.
 """
 
 from __future__ import annotations
@@ -20,10 +22,10 @@ __all__ = ["name_old_teams", "names_of_copies"]
 
 
 def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
-    """Finds the students who may hold a copy of a team's work in `part`, since the file is not named after them.
+    """Finds the students who may hold a copy of a team's work in `part`. Their files are not named after them.
 
-    Maps each such student's key to the possible names of the team. For example, if the files are `lab-2a-team-red` and
-    `lab-2a-team-blue`, the first team may be called `red`, `team-red`, and so on.
+    Maps the roster key of each such student to the possible names of the team. For example, if the files are
+    `lab-2a-team-red` and `lab-2a-team-blue`, the first team may be called `red`, `team-red`, and so on.
     """
     work = {key: works[part] for key, works in facts.work.items() if part in works and works[part].handed_in}
     common = os.path.commonprefix([copy.handed_in for copy in work.values()])  # noqa: RUF071 (these are no paths)
@@ -37,7 +39,11 @@ def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
 
 
 def name_old_teams(facts: Facts, teams: TeamNames, listed: Iterable[Identity]) -> None:
-    """Restores the members of `teams`: a `listed` student who holds a copy of a team's work joins that team."""
+    """Restores team memberships from a list of teams.
+
+    `teams` holds the teams in the list, and `listed` holds the students in it. A listed student joins a team if the
+    student's stored work is a file that is named after that team.
+    """
     sought = {spelling for identity in listed for spelling in identity.sought}
     for part in sorted({part for works in facts.work.values() for part in works}):
         stored = facts.roster.teams_in(part)

@@ -1,4 +1,4 @@
-"""Derives lateness, slip days, penalties and points from the facts and the rules. All outputs use this one result."""
+"""Computes lateness, slip days, penalties and points. Every table, report and upload takes its points from here."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from tester.instructor.term.facts import Facts, Work
 __all__ = ["Outcomes", "Points", "derive", "missing_students", "without_work"]
 
 Outcomes = Callable[[str], Sequence[Outcome]]
-"""Returns the runs of the submission with the given digest."""
+"""A function that takes a submission's digest, and returns the outcomes of that submission's runs."""
 
 
 @dataclass
 class Points:
-    """The points of a term, indexed by roster key and sorted by name.
+    """The points of a term. Both dicts are indexed by roster key, and sorted by the student's name.
 
     Attributes:
-        scores: the scores of the students who have a submission or points by hand.
-        refused: each student's refusals by part, except in parts whose points the instructor has set.
+        scores: the score of each student who has a submission, or points that the instructor has set by hand.
+        refused: each student's refused submissions, by part. A part is left out if its points were set by hand.
     """
 
     scores: dict[str, SubmissionScore] = field(default_factory=dict)
@@ -75,7 +75,10 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
 
 
 def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
-    """Returns the keys of students with no work for any of `parts`, alone or in a team, and no points by hand."""
+    """Returns the roster keys of the students who have handed in nothing for any of `parts`, alone or in a team.
+
+    Students with points set by hand are left out.
+    """
     done = {key for key, works in facts.work.items() if not works.keys().isdisjoint(parts)}
     done |= {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in done}
     done |= {key for key, own in facts.exceptions.items() for part in parts if part in own and own[part].is_by_hand}

@@ -62,10 +62,13 @@ class ClassInput:
 def read_class(
     err: Console, facts: Facts, request: ClassInput, course: Course, term: Course, outcomes: Outcomes
 ) -> dict[str, Taken]:
-    """Adds the command's submissions and lists to `facts`. Returns the submissions by key. Warnings go to `err`.
+    """Adds the command's submissions and lists to `facts`, and prints warnings to `err`.
+
+    Returns the submissions by their author's roster key.
 
     Args:
-        term: `course`, extended by the parts that were graded before.
+        course: the rules of the parts that are being graded now.
+        term: the rules of those parts and of all parts that were graded before.
 
     Raises:
         UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
@@ -94,7 +97,10 @@ def read_class(
 def record_download(
     facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Course, outcomes: Outcomes
 ) -> tuple[dict[str, Taken], list[str]]:
-    """Records the author and the hand-in time of each submission. Returns the submissions by key, and warnings."""
+    """Records the author and the hand-in time of each submission in `facts`.
+
+    Returns the submissions by their author's roster key, and a list of warnings.
+    """
     warnings: list[str] = []
     names = {} if request.names_file is None else read_names(request.names_file, warnings.append)
     matcher = Matcher(facts, course.parts, names)
@@ -145,7 +151,7 @@ def record_download(
 def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
     """Reads the list of late students.
 
-    Of the possible encodings, it picks the one in which the most names are known.
+    If the file's encoding is unknown, picks the encoding in which the most names match a known student or a submission.
     """
     files = {spelling for who in map(identity_of, taken) for spelling in spellings(who.names, (), who.files)}
 
@@ -157,9 +163,12 @@ def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Tak
 
 
 def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[SheetRow]) -> None:
-    """Records the students and teams in the command's lists. `of_system` holds the rows that a course system exported.
+    """Adds the students and teams from the command's lists to the roster.
 
-    Call it before matching the download, since the lists are needed to tell namesakes apart and to recognise teams.
+    Call this before matching the download, since the lists are needed to tell namesakes apart and to recognise teams.
+
+    Args:
+        of_system: the rows of the `--submitted` list if a course system exported that list. Otherwise empty.
     """
     of_teams = () if request.teams is None else read_teams(request.teams, matcher)
     claim_work(matcher.facts, of_teams or of_system)
@@ -190,7 +199,10 @@ def _record_work(
     course: Course,
     repairs: Repairs,
 ) -> list[str]:
-    """Puts the download into `facts`. Warns of each submission that is replaced, since the new one may be older."""
+    """Stores the submissions of `download` in `facts`.
+
+    Returns a warning for each stored submission that is replaced, since the replacement may be an older version.
+    """
     before, titles = facts.counted(), facts.roster.titles()
     is_timed = request.submitted is not None or request.late_by_commit or request.at_deadline
     needed = {key for key, student in facts.roster.students.items() if student.is_listed or student.is_team}
@@ -227,9 +239,15 @@ def _record_work(
 def _timed(
     work: Work, time: tuple[Arrival, float], same: Submission | None, due: float | None, former: Sequence[float]
 ) -> Work:
-    """Returns `work` with its hand-in time. `same` is the stored submission with the same files, if there is one.
+    """Returns `work` with its hand-in time set from `time`, which is (arrival, days late).
 
-    If the time has not changed, the stored arrival is kept, with the due date that it was recorded under.
+    If the same files are already stored with the same time, their stored arrival is reused. It remembers the due date
+    that applied when the time was first recorded.
+
+    Args:
+        same: the student's stored submission if it has the same files as `work`, or else None.
+        due: the part's current due date, in seconds since 1970.
+        former: all due dates that the part has been graded with.
     """
     arrival, days = time
     if same is not None and time == (structs.replace(same.arrival, due_then=None), same.days_late):
@@ -245,9 +263,10 @@ def _version(work: Work, course: Course) -> str:
 
 
 def _later_deadlines(due: float, course: Course, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
-    """Maps a repository's folder name to its extended deadline, for students with an extension in all graded parts.
+    """Maps a repository's folder name to its extended deadline, in seconds since 1970.
 
-    A team's repository has the latest deadline of its members.
+    A student's repository is included only if the student has an extension in every part that is being graded. A team's
+    repository gets the latest deadline of any member.
     """
     found: dict[str, float] = {}
     teams = facts.roster.teams_in(course.parts[0])

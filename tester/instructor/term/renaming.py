@@ -1,8 +1,11 @@
-"""Applies the list of `--names` to the students who are in the roster already.
+"""Applies the `--names` file to the students who are in the roster already.
 
-A row renames a student, or merges two roster entries that are one student. A row can also split an entry, so that only
-the files or the id in that row go to the row's student. That happens if the row names only some of the entry's files,
-or if another row gives the entry's current name to a student.
+Each row of that file assigns a file name, a name or an id to a student. A row can have one of three effects:
+
+- It renames a roster entry.
+- It merges two entries that are really one student.
+- It splits an entry, so that only the file or the id in the row moves to the row's student. This happens if the row
+  covers only some of the entry's files, or if another row still uses the entry's current name for a student.
 """
 
 from __future__ import annotations
@@ -23,10 +26,12 @@ __all__ = ["apply_names"]
 
 
 def apply_names(matcher: Matcher) -> None:
-    """Applies `matcher.names` to the roster and the stored work. All rows apply at once, so students can swap work.
+    """Applies the rows of the `--names` file (`matcher.names`) to the roster and the stored work.
+
+    All rows take effect together, so two rows can swap the work of two students.
 
     Raises:
-        UsageError: the lines contradict each other.
+        UsageError: the rows contradict each other.
     """
     facts, wanted = matcher.facts, {*matcher.names.values()}
     holders: dict[str, set[Student]] = defaultdict(set)
@@ -65,7 +70,8 @@ def apply_names(matcher: Matcher) -> None:
 def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) -> Student:
     """Moves the work of `holder` in `parts` to a new roster entry, and returns that entry.
 
-    The names, files and ids that belong to the work move with it.
+    The names, files and ids that belong to the work move with it. `alias` is the file name or id by which the `--names`
+    file refers to the work.
     """
     new = facts.roster.enrol(f"the author of {alias}")
     facts.move(holder, new, parts)
@@ -81,7 +87,7 @@ def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) ->
 
 
 def _author(work: Work) -> str:
-    """Returns a label for the author that is the same in every part: Canvas's ID, or else the name or login."""
+    """Returns a label for the author of `work`: Canvas's ID, or else the name or login. It is the same in all parts."""
     owner = owner_of(work.handed_in)
     return owner.number if owner.system == "Canvas" else alike(work.original)
 

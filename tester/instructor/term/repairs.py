@@ -1,10 +1,11 @@
 """Keeps the instructor's repair of a submission until the student hands in something new.
 
-    the download: refused  -->  the repair, graded alone: counts  -->  the same download again: the repair stays
+For example, a student's upload is refused. The instructor fixes a copy and grades it alone. If the whole download is
+then graded again, the fixed copy still counts.
 
-A submission that replaces an upload is a repair if the upload earned nothing, or if the submission did not come from a
-download. The replaced upload is remembered, so that it cannot displace the repair later. In all other cases the
-download that is graded last counts, so grading the wrong download can be undone.
+A new submission counts as a repair in two cases: the upload that it replaces earned no points, or the new submission
+did not come from a download. The replaced upload is then remembered, so that it cannot displace the repair later. In
+all other cases the most recently graded download counts, so grading the wrong download can be undone.
 """
 
 from __future__ import annotations
@@ -24,11 +25,11 @@ __all__ = ["Repairs"]
 
 
 class Repairs:
-    """Keeps and records repairs during one command, which grades `parts`.
+    """Protects stored repairs, and records new ones, during one command that grades `parts`.
 
     Args:
-        earns_nothing: returns whether a stored submission has no points in a part.
-        is_single: whether the command names just one path.
+        earns_nothing: takes a stored submission and a part, and returns whether the submission has 0 points there.
+        is_single: whether the command line gives only one path to grade.
     """
 
     def __init__(
@@ -36,12 +37,13 @@ class Repairs:
     ) -> None:
         self._facts, self._parts, self._earns_nothing, self._is_single = facts, parts, earns_nothing, is_single
         self._kept: dict[tuple[str, str], Submission] = {}
-        """The repairs that stay in place, by (key, part)."""
+        """Maps (roster key, part) to the stored repair that `keep` has chosen over the student's upload."""
 
     def keep(self, download: dict[str, Taken]) -> list[str]:
-        """Replaces each upload in `download` that has a stored repair with that repair. Returns a message for each.
+        """Changes `download` in place: where a student's upload was repaired earlier, the repair takes its place.
 
-        An upload that is graded on its own is never replaced, which lets the instructor withdraw a repair.
+        Returns a message for each such student. An upload that is graded on its own is never swapped for its repair.
+        That lets the instructor withdraw a repair.
         """
         messages = []
         for key, taken in download.items():
@@ -59,13 +61,14 @@ class Repairs:
         return messages
 
     def record(self, key: str, part: str, taken: Taken, new: Work, *, is_timed: bool) -> Work:
-        """Returns the work to store for `taken`, and remembers what it replaces.
+        """Returns the work to store for the student `key` in `part`. If it is a repair, remembers the replaced upload.
 
         A repair inherits the upload's file name, since the course system needs that name to deliver the report.
 
         Args:
-            new: the work of `taken`, with its hand-in time.
-            is_timed: whether the command gives hand-in times. If not, a repair keeps the time of the upload.
+            taken: the submission as it was read.
+            new: the same submission, with its hand-in time filled in.
+            is_timed: whether the command was given hand-in times. If not, a repair keeps the time of the upload.
         """
         old = self._facts.work.get(key, {}).get(part)
         if repair := self._kept.get((key, part)):
@@ -95,7 +98,10 @@ class Repairs:
 
 
 def _fingerprint(work: Work) -> str:
-    """Returns a fingerprint of an upload. Refusals from earlier releases have no hash, so their file name is used."""
+    """Returns a text by which the same upload can be recognised later, normally a hash of its files.
+
+    Earlier releases stored no hash for a refusal. The file name is used in that case.
+    """
     if isinstance(work, Submission):
         return digest_of(own_files(work.files))
     return work.content or f"refused {work.handed_in}"

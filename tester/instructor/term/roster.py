@@ -14,18 +14,21 @@ __all__ = ["Roster", "Student", "Team"]
 
 
 class Student(Struct, omit_defaults=True, eq=False):
-    """A student, or a team as an author, with all names, ids and files seen in downloads and lists.
+    """An entry of the roster: a student, or a team that has handed in work.
+
+    The entry collects all names, ids and file names that downloads and lists have used for the student.
 
     Attributes:
-        key: identifies the entry, and never changes.
-        name: the name in the downloads, or from `--names`; see `Roster.handles`.
-        listed_name: the name in the latest list of the class; see `Roster.titles`.
-        participants: Moodle's participant numbers for each part.
-        is_named: whether `--names` has set `name`. Otherwise the name follows the downloads.
+        key: the roster key. It identifies the entry, and never changes.
+        name: the name in the downloads, unless the `--names` file has set another. Folders and seeds are based on it.
+        listed_name: the name in the latest list of the class, or "" if no list gave one. The results prefer this name.
+        participants: maps each part to the participant numbers that Moodle gave the student in that part.
+        is_named: whether the `--names` file has set `name`. If so, downloads no longer change it.
         is_listed: whether the student appears in a list. A listed student stays in the roster even without work.
-        is_team: whether the entry holds a team's work, and is not a person.
-        is_trial: whether this is Canvas's test student, with which instructors try an assignment.
-        old_title: the student's name in a database of the older format 2, which used the key as the folder's name.
+        is_team: whether the entry stands for a team rather than a person.
+        is_trial: whether this is Canvas's test student, an account that instructors use to try an assignment.
+        old_title: the student's name in a database of the older format 2, or "" for a newer entry. While the student
+            has this name, the folder of results is named after `key`, as it was in that format.
     """
 
     key: str
@@ -59,9 +62,9 @@ class Team(Struct, omit_defaults=True):
 
     Attributes:
         members: the roster keys of the members.
-        author: the key under which the team's work is stored; "" if it has none.
-        is_shared: whether that work counts as each member's own. If not, the team is treated like one student, with its
-            own row in the results and its own slip days.
+        author: the roster key under which the team's work is stored, or "" if the team has handed in nothing.
+        is_shared: whether the team's work counts as each member's own. If False, the team is graded like one student,
+            with its own row in the results and its own slip days.
     """
 
     name: str
@@ -70,9 +73,9 @@ class Team(Struct, omit_defaults=True):
     is_shared: bool = False
 
     def is_called(self, name: str, file: str = "") -> bool:
-        """Whether `name` is this team's name.
+        """Whether `name` is this team's name, ignoring the characters that a course system drops from file names.
 
-        Both names are normalised by the rules of the system that named `file`.
+        Canvas's rules apply if `file` is a file name from Canvas. Otherwise Moodle's rules apply.
         """
         is_canvas = owner_of(file).system == "Canvas"
         return team_spelling(name, is_canvas=is_canvas) == team_spelling(self.name, is_canvas=is_canvas)
@@ -99,18 +102,24 @@ class Roster(Struct):
         return {key: team for team in self.teams.get(part, ()) for key in team.members}
 
     def titles(self) -> dict[str, str]:
-        """Maps each key to the name shown in all results.
+        """Maps each roster key to the unique name that all results show for the student.
 
-        A name from a list is preferred to one from a file name, such as `amesann`.
+        A name from a list of the class is preferred to a name from a file, such as `amesann`.
         """
         return self._unique(lambda who: who.name if who.is_named or who.is_team else who.listed_name or who.name)
 
     def handles(self) -> dict[str, str]:
-        """Maps each key to the name that folders and seeds are made from. A later list does not change that name."""
+        """Maps each roster key to the unique name from which the student's results folder and seeds are derived.
+
+        Unlike the names from `titles`, these do not change when a list spells a student's name differently.
+        """
         return self._unique(lambda student: student.name)
 
     def _unique(self, name_of: Callable[[Student], str]) -> dict[str, str]:
-        """Maps each key to a unique name. Namesakes after the first get an id or a number appended."""
+        """Maps each roster key to `name_of(student)`, made unique.
+
+        If a name is already taken, an id or a number is appended: `Wei Li (2)`.
+        """
         found: dict[str, str] = {}
         for student in sorted(self.students.values(), key=lambda student: (student.is_team, not student.is_named)):
             name, marks = name_of(student), itertools.chain((value for _, value in student.ids), itertools.count(2))

@@ -1,4 +1,4 @@
-"""Finds teams by their names, in a time that does not grow with the class."""
+"""Indexes teams by name, so that looking one up takes the same time in a class of any size."""
 
 from __future__ import annotations
 
@@ -44,7 +44,10 @@ class TeamNames:
 
 
 class TeamIndex:
-    """An index of a roster's teams. While it is in use, only its methods may add teams and authors."""
+    """An index of a roster's teams, by part and name.
+
+    While the index is in use, add teams and their roster entries only through its methods, or it will be out of date.
+    """
 
     def __init__(self, roster: Roster) -> None:
         self._roster = roster
@@ -62,9 +65,10 @@ class TeamIndex:
         return team
 
     def of_file(self, part: str, names: Collection[str], file: str, notes: list[str]) -> Team | None:
-        """Like `TeamNames.of_file`, for `part`. A team that this part lacks is copied from another part.
+        """Returns the team that handed in `file` for `part`, or None. `names` are possible names of the file's author.
 
-        Earlier parts are searched first, starting with the nearest.
+        If `part` has no such team but another part does, the team is copied from there. Earlier parts are searched
+        first, starting with the nearest. If the members are copied too, a warning is appended to `notes`.
         """
         if (team := self._names[part].of_file(names, file) or self._names[part].of_file([file], file)) is not None:
             return team
@@ -85,7 +89,8 @@ class TeamIndex:
     def author_of(self, team: Team, name: str, entry: Student | None = None) -> Student:
         """Returns the roster entry that holds the work of `team`. Teams of the same name share one entry across parts.
 
-        If there is no such entry yet, `entry` becomes it. Without `entry`, a new entry called `name` is enrolled.
+        If the team has no entry yet, the student's entry `entry` is turned into the team's. If `entry` is None too, a
+        new entry called `name` is added to the roster.
         """
         author = self._authors.get(team_spelling(team.name)) or entry or self._roster.enrol(name)
         author.is_team, author.names, author.ids = True, [team.name], []

@@ -1,6 +1,6 @@
 """Records who is in which team in a part.
 
-    name,team                 or Moodle's worksheet, or Canvas's export of a group set
+A list of teams has the columns name,team. Moodle's worksheet and Canvas's export of a group set also work.
 
 A list replaces only the teams that it names, and only in the parts of the current command. All other teams stay.
 """
@@ -26,7 +26,10 @@ __all__ = ["best_reading", "claim_work", "read_teams", "set_teams"]
 
 
 def best_reading(tables: Iterable[Table], matcher: Matcher) -> Table:
-    """Given one file's table in several encodings, returns the one in which the most rows match a known student."""
+    """Returns the table in which the most rows match a known student.
+
+    `tables` holds the same file, decoded with each possible encoding.
+    """
     return max(tables, key=lambda table: sum(matcher.knows(identity_in(row)) for row in table.rows))
 
 
@@ -43,9 +46,10 @@ def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
 
 
 def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
-    """Finds stored work that is named after a team in `rows` but was credited to a student, and moves it to the team.
+    """Moves stored work from a student to a team, if the work's file is named after a team in `rows`.
 
-    Call it before the rows are matched, because Canvas names a team's file with the ID of one member.
+    Canvas names a team's file with the ID of one member. So while the team was unknown, its work may have been credited
+    to that member alone. Call this before the rows are matched with the roster.
     """
     names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
     people = {alike(text) for who in map(identity_in, rows) for text in (*who.names, *(id[1] for id in who.ids))}
@@ -88,14 +92,18 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
 def set_teams(
     matcher: Matcher, rows: Sequence[SheetRow], students: Sequence[Student | None], *, replaces: str
 ) -> list[str]:
-    """Records the teams of a list. Returns a message for each student who keeps a stored team despite the list.
+    """Records the teams that the `rows` of a list give.
+
+    Returns a message for each student whose team was not changed, because `replaces` forbids the change.
 
     Args:
-        students: the student of each row.
-        replaces: which stored teams the list replaces: "all", "unshared" or "none". "all" also makes its teams shared.
+        students: the roster entry for each row, or None for an unknown student.
+        replaces: which stored teams the list may change: "all", "none", or "unshared" for only the teams that are
+            graded like one student. With "all", the work of each listed team also counts for each member
+            (`Team.is_shared`).
 
     Raises:
-        UsageError: a student is in two teams.
+        UsageError: the list puts a student in two teams.
     """
     listed: dict[str, str] = {}
     for row, student in zip(rows, students, strict=True):

@@ -1,6 +1,7 @@
-"""Finds the course file of earlier gradings, and applies its current rules to the parts that were graded with it.
+"""Applies the current content of the course file to the parts that were graded with that file earlier.
 
-A part that was graded with another file, or with none, keeps its stored rules. No part's number of runs changes.
+So an edit to course.toml changes the points without a new grading. A part that was graded with another file, or with
+none, keeps its stored rules. The number of runs of an earlier part never changes.
 """
 
 from __future__ import annotations
@@ -24,11 +25,11 @@ _FACT = "course file"
 
 
 class CourseFile(msgspec.Struct):
-    """Where the course's file was, and the parts that it governs.
+    """The stored record of where the course file is, and of the parts that were graded with it.
 
     Attributes:
-        places: the file's path relative to the results folder, then its absolute path. The relative path still works if
-            the whole course is moved.
+        places: two paths of the file: one relative to the results folder, then the absolute one. The relative path
+            still works if the whole course is moved. Empty if no course file was used.
     """
 
     places: list[str] = []
@@ -43,13 +44,19 @@ class CourseFile(msgspec.Struct):
         return cls([path], [part for part, late in earlier["late_of"].items() if late == earlier["late"]])
 
     def find(self, out: Path) -> Path | None:
-        """Returns the current path of the course file, or None if there was no file or it is gone."""
+        """Returns the current path of the course file, or None if there was no file or it is gone.
+
+        `out` is the results folder.
+        """
         paths = [out.resolve() / place for place in self.places]
         paths += [folder / path.name for path in paths[:1] for folder in (out.resolve().parent, Path())]
         return next((path.resolve() for path in paths if path.is_file()), None)
 
     def after(self, path: Path | None, out: Path, graded: Collection[str]) -> CourseFile:
-        """Returns the updated record after the parts `graded` have been graded with the course file at `path`."""
+        """Returns an updated copy of this record: the parts in `graded` now belong to the course file at `path`.
+
+        `path` is None if they were graded without a course file. `out` is the results folder.
+        """
         if path is None:
             return CourseFile(self.places, sorted({*self.parts} - {*graded}))
         kept = self.parts if self.find(out) in (None, path.resolve()) else ()
@@ -64,11 +71,12 @@ class CourseFile(msgspec.Struct):
 def with_todays_rules(
     store: Store, graded: Course, path: Path | None, governed: Collection[str]
 ) -> tuple[Course, list[str]]:
-    """Returns the current rules of all parts, including those graded earlier, and warnings.
+    """Returns the current rules of all parts, including the parts that were graded earlier, and a list of warnings.
 
     Args:
         graded: the rules of the parts that are being graded now.
-        governed: the parts that the file at `path` applies to.
+        path: the path of the course file, or None if there is none.
+        governed: the parts that take their rules from that file.
     """
     stored = stored_course(store)
     whole = graded.with_parts_of(stored.as_json())
