@@ -1,20 +1,22 @@
 """The sandbox for graded submissions: hosts run in child processes that can reach nothing but the supervisor's socket.
 
-    supervisor --bubblewrap--> fork server: Python and labrpc read-only, no network, no environment, ids of its own
-                                 └─clone─> child: its own namespaces, then limits, no capabilities, few system calls
-                                             └─> only now the submission's code
+The supervisor is the process that runs the test. It starts a fork server, a Python process that forks the children.
 
-    bubblewrap.py         the files that the fork server sees
-    namespaces.py         gives a child namespaces of its own, and mounts in them
-    seccomp.py            the system calls that a child may make
-    confinement.py        the rights that a child gives up, in order, before the submission's code runs
-    audit_hook.py         ends a child that tries something forbidden, and names what it tried
+    supervisor --bubblewrap--> fork server: sees only Python and labrpc, read-only; no network, no environment
+                                 └─clone─> child: gets its own namespaces and resource limits, loses its privileges
+                                             └─> only now does the submission's code run
 
-Where the kernel refuses namespaces, a child may not open any file:
+    bubblewrap.py         restricts which files the fork server sees
+    namespaces.py         puts a child in new Linux namespaces, with a private /tmp and an empty /proc
+    seccomp.py            restricts which system calls a child may make
+    confinement.py        applies the restrictions to a new child, in the right order
+    audit_hook.py         ends a child that tries something forbidden, and reports what it tried
 
-    modules_in_memory.py  lets it import modules without opening files
-    own_user.py           if it runs as root, switches it to an unprivileged user and an empty root folder
-    landlock.py           makes the kernel deny it all files, as a second layer
+If the kernel refuses to create namespaces, a child may not open any file. Three more modules handle that case:
+
+    modules_in_memory.py  lets the child import modules without opening files
+    own_user.py           switches a child that runs as root to an unprivileged user and an empty root folder
+    landlock.py           makes the kernel deny the child all file access, as a second line of defence
 
 The supervisor checks everything that a child sends; see `labrpc.virtual.untrusted_child`. docs/sandbox.md lists the
 threats and the defences against them.

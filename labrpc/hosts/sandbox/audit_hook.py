@@ -1,9 +1,9 @@
-"""An audit hook that ends a child at once when it tries something forbidden, such as opening a socket.
+"""An audit hook that ends a sandboxed process when it tries something forbidden, such as opening a socket.
 
-    audit event --> a line that names the operation, and the stack, on standard error --> exit status 120
+The hook writes the operation's name and the Python stack to standard error, and exits with status 120.
 
-The hook is not a security boundary. Code that makes system calls without Python's functions is stopped by the kernel,
-but gets a less helpful error message.
+The hook only provides a helpful error message; it is not a security boundary. If code bypasses Python's functions and
+makes system calls itself, the kernel stops it.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def end(operation: str) -> None:
 def operation_in(written: str) -> str:
     """Returns the description of the forbidden operation that ended a child, or "" if there was none.
 
-    `written` is the child's standard error.
+    `written` is the text that the child wrote to standard error.
     """
     for line in reversed(written.splitlines()):
         if line.startswith(_MARK.decode()):

@@ -1,10 +1,12 @@
-"""Builds the bubblewrap command that lets the fork server see only Python, labrpc and labrpc's dependencies.
+"""Builds the bubblewrap command that starts the fork server, the process that forks all sandboxed children.
 
     bwrap ... --ro-bind STDLIB STDLIB --tmpfs STDLIB/site-packages --ro-bind .../greenlet /lab/greenlet ... python -I
 
-All of these are read-only. The fork server cannot see other installed packages (raft, kvraft, tester), home folders,
-submissions or results. The command works with the system's Python, with a Python in a home folder that has a virtual
-environment, and in a container.
+The fork server sees only Python, labrpc and labrpc's dependencies, all read-only. It cannot see other installed
+packages (raft, kvraft, tester), home folders, submissions or results.
+
+The command works with the system's Python, with a virtual environment whose Python lies in a home folder, and in a
+container.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ _INSTALLED = ("site-packages", "dist-packages")
 
 
 def unavailable() -> str:
-    """Returns why bubblewrap is unavailable, or "" if it is installed. Even if installed, it may fail to run."""
+    """Returns why bubblewrap is unavailable, or "" if it is installed. An installed bubblewrap may still fail."""
     if sys.platform != "linux":
         return f"bubblewrap needs Linux, and this is {sys.platform}"
     if shutil.which("bwrap") is None:
@@ -45,7 +47,8 @@ def environment() -> dict[str, str]:
 def command(code: str) -> list[str]:
     """Returns the command that runs the Python source `code` under bubblewrap, in new namespaces and unprivileged.
 
-    Run it with `environment()`. Inherited file descriptors stay open. labrpc is in `LAB`, not on Python's path.
+    Run the command with the variables of `environment()`. Inherited file descriptors stay open. To import labrpc,
+    `code` must first add `LAB` to `sys.path`.
     """
     python = os.path.realpath(getattr(sys, "_base_executable", sys.executable))
     bwrap = [shutil.which("bwrap") or "bwrap", "--unshare-all", "--uid", _ID, "--gid", _ID, "--hostname", "lab"]
@@ -84,7 +87,10 @@ def _interpreter(python: Path) -> list[Path]:
 
 
 def _libraries() -> list[Path]:
-    """Returns the paths of the system's shared libraries. It avoids /usr/lib itself, which holds Python packages."""
+    """Returns the paths of the system's shared libraries.
+
+    The folder /usr/lib as a whole is not among them, because it also holds Python packages.
+    """
     multiarch = sysconfig.get_config_var("MULTIARCH") or ""
     folders = [Path("/usr/lib") / multiarch] if multiarch and (Path("/usr/lib") / multiarch).is_dir() else []
     folders += [Path("/lib") / multiarch] if folders and not Path("/lib").is_symlink() else []
@@ -97,7 +103,7 @@ def _linked_folders() -> list[Path]:
 
 
 def packages() -> dict[str, Path]:
-    """Returns the folders of labrpc, its dependencies and their bundled shared libraries, by name."""
+    """Maps the names of labrpc and its dependencies to their folders. Includes folders such as `greenlet.libs`."""
     found = {"labrpc": Path(labrpc.__file__).parent}
     for name in _NEEDED:
         spec = importlib.util.find_spec(name)

@@ -1,10 +1,17 @@
-"""Takes rights away from a child before the submission's code runs, in as many steps as this machine supports.
+"""Takes rights away from a sandboxed child process before it runs the submission's code.
 
-    fork into namespaces -> ids -> mounts -> descriptors -> limits -> capabilities -> no new privileges -> system calls
-    fork without them --------> descriptors -> limits -> a user of its own -> Landlock -> ... -> fewer system calls
+A child goes through these steps, as far as this machine supports them:
 
-Each step takes something away for good, so no step depends on a later one. Where the kernel refuses namespaces, a
-stricter system call filter replaces them: a child cannot open any file, and imports modules from memory.
+    1. It is forked into new namespaces. There it maps its user and group ids, and mounts a private /tmp.
+    2. It closes inherited file descriptors, and sets its resource limits.
+    3. It drops its capabilities, and the right to gain new privileges.
+    4. It installs the filter for system calls.
+
+Each step is irreversible. So a step comes only after all steps that need the rights which it takes away.
+
+If the kernel refuses to create namespaces, step 1 is a plain fork. Step 3 then also switches to an unprivileged user
+and applies Landlock, and step 4 uses a stricter filter. Such a child cannot open any file, and imports modules from
+memory.
 """
 
 from __future__ import annotations
@@ -28,7 +35,10 @@ MEMORY_BYTES = 1 << 30
 """The limit on a child's address space."""
 
 CPU_SECONDS = 600
-"""The limit on a child's CPU time. It is a backstop: the wall time limits on steps and runs apply much earlier."""
+"""The limit on a child's CPU time.
+
+It is only a backstop: the supervisor's wall time limits end a child much earlier.
+"""
 
 _FILE_BYTES = 4 << 20
 """The limit on the size of each file that a child writes, including its standard error."""
@@ -50,16 +60,16 @@ _MAX_OOM_SCORE = "1000"
 
 
 class Confinement:
-    """Confines the children of this process. The fork server creates one, which probes what this machine supports.
+    """Confines the children of this process. The constructor tries out which protections this machine supports.
 
     Args:
-        view: why bubblewrap could not restrict the files that this process sees, or "" if it did.
+        view: "" if bubblewrap restricts which files this process sees. Otherwise, the reason why it does not.
     """
 
     def __init__(self, view: str) -> None:
         self._user, self._group = os.getuid(), os.getgid()
         self.no_namespaces = view or namespaces.unavailable()
-        """Why children have no namespaces of their own, or "" if they have."""
+        """The reason why children cannot get their own namespaces, or "" if they can."""
         self.has_files = not self.no_namespaces or bool(seccomp.unavailable())
         """Whether children may open files."""
         self.can_import_files = self.has_files and not Path(os.__file__).is_relative_to("/tmp")
@@ -79,10 +89,10 @@ class Confinement:
         return os.fork() if self.no_namespaces else namespaces.fork()
 
     def enter(self, keep: int) -> None:
-        """Called in the child: gives up all rights, and closes all descriptors except 0 to 2 and `keep`.
+        """Gives up all rights, and closes all file descriptors except 0 to 2 and `keep`. Call it in the new child.
 
         Raises:
-            OSError: a step failed, although it had worked during the probe.
+            OSError: a step failed, although it had worked when the constructor tried it.
         """
         os.setsid()  # a signal to its process group must not reach its siblings
         with contextlib.suppress(OSError):
@@ -106,7 +116,7 @@ class Confinement:
         }
 
     def _try_steps(self) -> dict[str, str]:
-        """Tries each step in a throwaway child. Returns, for each step, why it failed, or "" if it worked."""
+        """Tries each of `_steps` in a throwaway child. Maps each step's name to its error, or to "" if it worked."""
         failed = {"limits": "", "capabilities": "", "system calls": seccomp.unavailable()}
         read_end, write_end = os.pipe()
         pid = self.fork()

@@ -22,10 +22,10 @@ _TCP_SINCE, _SCOPES_SINCE = 4, 6
 
 
 def refuse_everything() -> None:
-    """Permanently forbids this process to open files. Files that are open stay usable.
+    """Permanently forbids this process to open files. Files that are already open stay usable.
 
     Raises:
-        OSError: the kernel has no Landlock, or this process may still gain privileges.
+        OSError: the kernel has no Landlock, or this process has not yet set PR_SET_NO_NEW_PRIVS.
     """
     version = _system_call(_CREATE_RULES, None, 0, _ASK_VERSION)
     files = (1 << _FILE_RIGHTS[min(version, len(_FILE_RIGHTS) - 1)]) - 1

@@ -14,7 +14,10 @@ _CLONE = {"x86_64": 56, "aarch64": 220}
 
 @functools.cache
 def _libc() -> ctypes.PyDLL:
-    """Loads the C library, which Windows lacks. Calls keep the GIL, so that no other thread runs during `clone`."""
+    """Loads the C library on first use, since Windows has none.
+
+    Calls through `PyDLL` keep the GIL, so no other thread runs during `clone`.
+    """
     library = ctypes.PyDLL(None, use_errno=True)
     library.syscall.restype = ctypes.c_long
     return library

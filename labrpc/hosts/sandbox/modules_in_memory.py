@@ -1,8 +1,9 @@
 """Keeps the standard library and labrpc in memory, so that a child can import them even if it may not open files.
 
-    files of the standard library, labrpc and its packages --install()--> bytes in the fork server --fork--> import
+The fork server calls `install`, which reads the modules of the standard library, of labrpc and of its dependencies.
+Each child inherits these bytes when it is forked.
 
-C extensions cannot be loaded from memory, so those of the standard library are imported in advance.
+C extensions cannot be loaded from memory, so `install` imports the standard library's extensions in advance.
 """
 
 from __future__ import annotations

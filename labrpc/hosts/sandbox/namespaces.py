@@ -1,6 +1,7 @@
-"""Gives a child namespaces of its own: it sees no other process, has no network, and can write in one small folder.
+"""Puts a child process in new Linux namespaces.
 
-It is process 1 of its pid namespace, so everything that it might start ends with it.
+There the child sees no other process, has no network, and can write only to a small /tmp. It is process 1 of its pid
+namespace, so the kernel ends all of its descendants when it exits.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ def fork() -> int:
 
 
 def unavailable() -> str:
-    """Tries to give a child namespaces of its own. Returns why this machine cannot, or "" if it can."""
+    """Returns why this machine cannot put a child in new namespaces, or "" if it can. Forks to find out."""
     user, group = os.getuid(), os.getgid()
     try:
         pid = fork()
@@ -51,14 +52,14 @@ def unavailable() -> str:
 
 
 def map_ids(user: int, group: int) -> None:
-    """Called in a child after `fork`: gives it the ids of its parent, `user` and `group`, and no others."""
+    """Maps `user` and `group`, the parent's ids, into the child's user namespace. Call it in the child after `fork`."""
     write_setting("/proc/self/setgroups", "deny")
     write_setting("/proc/self/gid_map", f"{group} {group} 1")
     write_setting("/proc/self/uid_map", f"{user} {user} 1")
 
 
 def cover_mounts() -> None:
-    """Called in a child after `map_ids`: gives it a small /tmp of its own, in memory, and an empty /proc."""
+    """Mounts a small /tmp in memory, and hides /proc behind an empty folder. Call it in the child after `map_ids`."""
     call("mount", None, b"/", None, ctypes.c_ulong(_RECURSIVE | _PRIVATE), None)
     _mount_memory("/tmp", _NO_SETUID | _NO_DEVICES | _NO_EXEC, f"size={TEMPORARY_BYTES},nr_inodes=1000,mode=700")
     _mount_memory("/proc", _NO_SETUID | _NO_DEVICES | _NO_EXEC | _READ_ONLY, "size=4096,nr_inodes=1,mode=500")

@@ -1,7 +1,7 @@
 """Switches a child that runs as root to an unprivileged user of its own, with an empty folder as its file system.
 
-Docker's default privileges suffice for this. Without them a child keeps its user, and only the system call filter
-keeps it away from files and processes.
+The switch needs some privileges; Docker's defaults suffice. If they are missing, the child keeps its user. Then only
+the system call filter keeps the child away from files and other processes.
 """
 
 from __future__ import annotations
@@ -16,7 +16,10 @@ from labrpc.hosts.sandbox.libc import call
 __all__ = ["is_available", "take"]
 
 _FIRST, _COUNT = 61184, 4336
-"""A range of user IDs that no account has: systemd reserves it for dynamic users. It exists in containers too."""
+"""The first number and the size of a range of user IDs that no account has.
+
+systemd reserves this range for dynamic users. The IDs are valid in containers too.
+"""
 
 _PR_SET_PDEATHSIG = 1
 

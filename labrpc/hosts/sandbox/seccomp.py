@@ -48,7 +48,7 @@ With other values, `prlimit64` could change another process's limits, and `fcntl
 """
 
 _MACHINES = {"x86_64": (0, 0xC000003E), "aarch64": (1, 0xC00000B7)}
-"""For each architecture: its column of numbers in the tables above, and its AUDIT_ARCH constant."""
+"""Maps each architecture to (which of a call's two numbers in the tables above applies, its AUDIT_ARCH constant)."""
 
 _LOAD, _EQUAL, _AT_LEAST, _RETURN = 0x20, 0x15, 0x35, 0x06
 _NUMBER_AT, _MACHINE_AT, _ARGUMENTS_AT = 0, 4, 16
@@ -72,7 +72,7 @@ def unavailable() -> str:
 
 
 def prepare(*, has_files: bool) -> None:
-    """Assembles the filter, so that processes forked from this one need not."""
+    """Builds and caches the filter before a fork, so that the children need not each build it."""
     if not unavailable():
         _filters(has_files)
 
@@ -81,7 +81,8 @@ def refuse_the_rest(*, has_files: bool) -> None:
     """Permanently restricts this process to the system calls listed above.
 
     Args:
-        has_files: whether it may open and change files. That is safe only if it cannot see other processes' files.
+        has_files: whether the process may still open and change files. Pass True only if it cannot see the files of
+            other processes.
 
     Raises:
         OSError: the kernel refuses.

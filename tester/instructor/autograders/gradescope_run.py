@@ -2,7 +2,8 @@
 
     submission/, submission_metadata.json --> tester grade, in a process with a time limit --> results/results.json
 
-If the autograder itself fails, results.json reports that failure. Only the instructor sees the printed output.
+If the autograder itself fails, results.json reports that failure. Gradescope shows this program's printed output only
+to the instructor.
 """
 
 from __future__ import annotations
@@ -32,10 +33,10 @@ from tester.instructor.results.write_results import write
 __all__ = ["main", "run"]
 
 NAME = "submission"
-"""The fixed name of every submission here. Gradescope itself keeps track of who handed it in."""
+"""The name under which every submission is graded. Gradescope itself keeps track of who handed it in."""
 
 _RESERVE_S = 60.0
-"""Time that is reserved for starting, stopping and writing results."""
+"""The part of Gradescope's time limit that is kept free for starting, stopping and writing the results."""
 _STOPPING_S = 30.0
 _GRADED = (0, 1)
 _NOT_COPIED = {".git"}
@@ -86,9 +87,10 @@ def run(root: Path) -> dict[str, Any]:
 
 
 def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
-    """Derives a secret for this submission's students, and returns its file. Returns `secret` if they are unknown.
+    """Writes a secret for hidden seeds that is specific to the submitting students. Returns the path of its file.
 
-    All submissions have the same name here, so with one secret they would all get the same seeds.
+    Seeds are made from the secret and the submission's name. All submissions have the same name here, so with the
+    course's `secret` alone they would all get the same seeds. If `metadata` names no students, returns `secret`.
     """
     users = users_in(metadata)
     if users is None:
@@ -99,7 +101,10 @@ def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
 
 
 def _run_with_timeout(command: Sequence[str], limit_s: float) -> int:
-    """Runs `command` and returns its exit code. After `limit_s` seconds it gets SIGTERM, then SIGKILL if needed."""
+    """Runs `command` and returns its exit code, or `STOPPED` if the time limit cut it short.
+
+    After `limit_s` seconds the process gets SIGTERM, and then SIGKILL if it does not end.
+    """
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as process:
         try:
             return process.wait(limit_s)

@@ -1,10 +1,14 @@
-"""Builds the autograder zip that an instructor uploads to Gradescope.
+"""Builds the autograder zip that an instructor uploads to Gradescope. The zip contains:
 
-    setup.sh, run_autograder      called by Gradescope: once to build the image, then for each submission
-    settings.json, fault.json     what to grade, and the result to show if the autograder is killed
-    course.toml, secret           the course's rules, and the secret from which hidden seeds are made
-    tests/labs/                   the tests of the course's own parts, if it has any
-    requirements.txt, raftlab/    this program with the graded tests and the skeleton, and its exact dependencies
+    setup.sh            run by Gradescope once, to build the image
+    run_autograder      run by Gradescope for each submission
+    settings.json       what to grade, and the time limit
+    fault.json          the result to show if the autograder is killed
+    course.toml         the course's rules
+    secret              the secret from which hidden seeds are made
+    tests/labs/         the tests of the parts that the course has added, if any
+    raftlab/            this program, with the graded tests and the skeleton
+    requirements.txt    the dependencies of this program
 
 The same inputs give the same bytes. The zip does not contain the reference solution, so submissions cannot find it.
 """
@@ -36,7 +40,7 @@ from tester.instructor.results.results_json import as_bytes, fault_json
 __all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip"]
 
 LEAST_MINUTES = 3
-"""With less time, hardly anything would be graded."""
+"""The lowest time limit that is accepted. With less time, hardly anything would be graded."""
 
 _FIXED_TIME = (1980, 1, 1, 0, 0, 0)
 _CODE = (("labrpc", "*"), ("raftlab", "*.py"), ("tester", "*"), ("tests/labs", "*.py"))
@@ -52,10 +56,10 @@ class AutograderSettings:
     """How the autograder grades a submission.
 
     Attributes:
-        parts: the parts to grade; if empty, those in the course's file, or all.
-        runs: the number of runs of each test; None means as in the course's file.
-        minutes: Gradescope's time limit for a submission. Runs that are not made by then are unresolved.
-        workers: the number of parallel runs; None means as many as the container has CPUs and memory for.
+        parts: the parts to grade. If empty, course.toml decides; by default all parts are graded.
+        runs: how often each test is run. If None, course.toml decides.
+        minutes: Gradescope's time limit for a submission. Runs that do not fit in that time are reported as unresolved.
+        workers: the number of parallel runs. If None, the container's CPUs and memory decide.
     """
 
     parts: tuple[str, ...] = ()
@@ -89,9 +93,9 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
     """Returns the bytes of the autograder zip.
 
     Args:
-        course: the file with the course's rules.
-        secret: the file with the secret for hidden seeds.
-        root: the folder with the project's packages; None means that of the running program.
+        course: the path of course.toml.
+        secret: the file that holds the secret for hidden seeds.
+        root: the folder that holds the project's packages. By default, the running program is packed.
 
     Raises:
         UsageError: a file cannot be read or is invalid, or the project is incomplete.

@@ -1,6 +1,7 @@
-"""The gallery: pages that explain typical mistakes, each with its verdict, its shrunk run and a timeline.
+"""The gallery: pages that explain typical mistakes. Each page shows a verdict, a shrunk run and its timeline.
 
-    entries.toml + tests/mutants --catch, shrink--> NAME.json --replay--> NAME.md, NAME.svg, README.md
+    entries.toml + tests/mutants --search, shrink--> NAME.json --replay--> NAME.md, NAME.svg, README.md
 
-Only the search takes long. The saved runs, NAME.json, are small, and all pages can be made from them again.
+Searching for a failing run and shrinking it is slow. So the shrunk run is saved in a small file, NAME.json, from which
+its page can be made again quickly.
 """

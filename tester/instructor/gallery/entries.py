@@ -16,10 +16,10 @@ class GalleryEntry(Struct, frozen=True, forbid_unknown_fields=True):
     """The description of one mistake in entries.toml.
 
     Attributes:
-        mutant: the name of its file in tests/mutants.
-        name: the mistake in a few words.
-        test: the graded test that catches it.
-        seed: the first seed to try, chosen for a run that is easy to read.
+        mutant: the name of the file in tests/mutants that makes the mistake.
+        name: the mistake in a few words, used as the page's title.
+        test: the graded test that catches the mistake.
+        seed: where the search for a failing seed starts. Choose a seed whose run is easy to read.
         look: what to look for in the timeline.
         mend: how to correct the mistake.
     """

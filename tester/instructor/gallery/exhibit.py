@@ -1,6 +1,6 @@
-"""Finds a failing run of a mistake, shrinks it, and replays it to collect what its page shows.
+"""Finds a run in which a mutant fails, shrinks the run, and replays it to collect the content of a gallery page.
 
-The budget for shrinking counts runs, not seconds, so the result is the same on every machine.
+Shrinking stops after a fixed number of runs, not after a time, so the result is the same on every machine.
 """
 
 from __future__ import annotations
@@ -46,13 +46,13 @@ _LATER_S = 30.0
 
 @dataclass(frozen=True)
 class Exhibit:
-    """The content of a mistake's page.
+    """The content of one gallery page.
 
     Attributes:
         kept: the shrunk run.
-        detail: where the code under test failed, if it raised an error.
-        left: a phrase that describes how much of the original run remains after shrinking.
-        story: the remaining faults and decisions, each in a sentence.
+        detail: the traceback or the list of threads, if the code under test raised an error or got stuck.
+        left: a phrase that says how much of the original run remains after shrinking.
+        story: a sentence for each fault or decision that remains after shrinking.
         picture: the lines of the timeline.
     """
 
@@ -70,11 +70,11 @@ class Exhibit:
 
 
 def catch(entry: GalleryEntry, solution: Path, progress: Progress) -> ShrunkRun:
-    """Finds the first seed under which `entry.test` fails on `solution`; returns the shrunk run.
+    """Finds the first seed under which `entry.test` fails on `solution`. Returns that run, shrunk.
 
     Raises:
-        UsageError: the test passes under all seeds.
-        CannotShrink: the run does not fail again.
+        UsageError: the test passes under all of the `SEEDS` seeds that are tried.
+        CannotShrink: the failing run passes when it is repeated.
     """
     seeds = range(entry.seed, entry.seed + SEEDS)
 
@@ -98,7 +98,7 @@ def catch(entry: GalleryEntry, solution: Path, progress: Progress) -> ShrunkRun:
 
 
 def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun) -> Exhibit | None:
-    """Replays the saved run; returns None if it no longer fails."""
+    """Replays the shrunk run `kept`, and returns the content of its page. Returns None if it no longer fails."""
     run = Run(kept.seed, Options(solution=solution), plan=kept.plan(recorded=True))
     test = graded_test(kept.test)
     with attempt(test, run) as made:

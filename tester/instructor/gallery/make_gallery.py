@@ -32,15 +32,17 @@ _ENTRIES = FOLDER / "entries.toml"
 def make_gallery(
     out: Console, err: Console, *, names: list[str], folder: Path | None, search: bool, check: bool
 ) -> int:
-    """Writes the pages, or with `check` compares them. Returns the exit code: 1 if `check` finds outdated pages.
+    """Writes the gallery's pages. Returns the exit code.
 
     Args:
-        names: the mutants to show; empty means all.
+        names: the mutants whose pages are written; empty means all.
         folder: the folder of the pages and saved runs; None means docs/gallery.
-        search: whether to search for new failing runs even where a saved run still fails.
+        search: whether to search for a new failing run even if the saved run still fails.
+        check: whether to write nothing, and return 1 if the existing pages are out of date.
 
     Raises:
-        UsageError: a mutant does not exist, does not fit the reference or is not caught, or a saved run is damaged.
+        UsageError: a saved run is damaged, or a mutant does not exist, cannot be applied to the reference, or passes
+            its test.
     """
     if search and check:
         raise UsageError("--search writes new pages, but --check only compares them; use only one of the two")
@@ -76,7 +78,7 @@ def make_gallery(
 
 
 def _from_saved_run(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path) -> Exhibit | None:
-    """Replays the saved run and returns its exhibit. Returns None if none is saved for this test, or it now passes."""
+    """Replays the mutant's saved run. Returns None if no run of `entry.test` is saved, or if the run now passes."""
     file = folder / f"{mutant.name}.json"
     kept = ShrunkRun.load(file) if file.exists() else None
     return None if kept is None or kept.test != entry.test else replay(entry, mutant, solution, kept)

@@ -1,4 +1,4 @@
-"""Writes the gallery's pages, in Markdown and SVG. The same exhibits always give the same pages."""
+"""Renders the gallery's pages as Markdown and SVG. The output depends only on the given `Exhibit`s."""
 
 from __future__ import annotations
 
@@ -80,10 +80,10 @@ The first pytest command repeats the whole failing run. The second repeats the s
 
 
 def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
-    """Returns the Markdown page and the SVG timeline of an exhibit, by file name.
+    """Returns {file name: text} for the Markdown page and the SVG timeline of one mistake.
 
     Args:
-        difference: the mistake as a diff.
+        difference: the diff between the reference and the mutant.
     """
     entry, mutant, kept = exhibit.entry, exhibit.mutant, exhibit.kept
     page = _PAGE.format(

@@ -1,12 +1,14 @@
 """The kill matrix: which graded tests catch which mutants, under how many seeds, and how soon.
 
-    tests/mutants --plant--> worker processes: tests × seeds --a line a run--> .raftlab/mutants/runs.jsonl
-                                                                                 |
-                                              table, JSON, docs/mutants.md <-----+
+    tests/mutants --> worker processes run tests × seeds --> .raftlab/mutants/runs.jsonl, one line for each run
+                                                                 |
+                              table, JSON, docs/mutants.md <-----+
 
-A mutant counts as caught if a test of its own part fails under one of the seeds. Results are stored with a hash of
-the code, so a command that was interrupted can resume.
+A mutant is a copy of the reference with one mistake, and belongs to one part of the lab. It counts as caught if a test
+of that part fails under some seed. Results are cached under a hash of the code, so an interrupted command can resume.
 
-`false_alarms.py` looks for false positives in the same way: it runs the tests on correct solutions, and none may fail.
-`tune_runs.py` derives from the mutants how many runs of each test a grading needs.
+Two more commands use the same workers and cache:
+
+    false_alarms.py  runs the tests on correct solutions, where no test may fail
+    tune_runs.py     computes from the mutants how often a grading should run each test
 """

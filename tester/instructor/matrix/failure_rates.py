@@ -1,9 +1,13 @@
-"""Chooses the runs that measure how often each test fails on a mutant. Most mutants are easy to catch and get few runs.
+"""Chooses the runs that measure how often each test fails on a mutant.
 
-             seed 1   2   3   4   5 …
-test_a            .   .                   the search: all tests, up to the first seed that fails
-test_b            .   x   .   x   .  …    a test that has failed is repeated, for its rate
-test_c            .   .
+All tests run under seed 1, then under seed 2, and so on, up to the first seed under which a test fails. Only a test
+that has failed runs under further seeds, to measure its failure rate. Most mutants are easy to catch, so they need few
+runs. In this example, "." is a pass and "x" is a failure:
+
+    seed     1   2   3   4   5 …
+    test_a   .   .
+    test_b   .   x   .   x   .  …
+    test_c   .   .
 """
 
 from __future__ import annotations
@@ -20,7 +24,7 @@ __all__ = ["Rate", "RateRuns"]
 _FAILURES, _MOST_REPEATS = 3, 7
 """A test that has failed is repeated until it has `_FAILURES` failures, but at most `_MOST_REPEATS` times."""
 _EASY_RUNS = 4
-"""A mutant is easy if a test fails `_FAILURES` times within this many seeds. The remaining tests are then skipped."""
+"""If a test fails `_FAILURES` times within this many seeds, the mutant is easy, and its other tests are skipped."""
 
 
 class Rate(NamedTuple):
@@ -32,10 +36,7 @@ class RateRuns(PlannedRuns[Mutant]):
     """The runs that measure a mutant's failure rates. Each run is chosen from the results of the earlier ones."""
 
     def missing(self, known: Known) -> list[Group]:
-        """Returns the runs that may still be needed.
-
-        Some of them may be skipped, depending on the results of others.
-        """
+        """Returns the runs that may still be needed. This is an upper bound: a result may make later runs needless."""
         is_complete = all(run in known for run in self._chosen(lambda: known))
         return [[] if is_complete else [run for run in self.groups[self.planted.part] if run not in known]]
 
@@ -43,7 +44,10 @@ class RateRuns(PlannedRuns[Mutant]):
         return ((self.planted.part, *run) for run in self._chosen(known) if run not in known())
 
     def rates(self, known: Known) -> dict[str, Rate]:
-        """Returns the failure rate of each test that catches the mutant. Runs outside this plan are ignored."""
+        """Returns the failure rate of each test that catches the mutant.
+
+        Only the runs that this plan chooses count, even if `known` has further results.
+        """
         verdicts: dict[str, list[bool]] = {}
         for test, seed in self._chosen(lambda: known):
             verdicts.setdefault(test, []).append(bool(known[test, seed].verdict))

@@ -1,11 +1,11 @@
 """`tester false-alarms`: runs the graded tests on correct solutions, where every failure is a false positive.
 
-    the reference, tests/correct --plant--> worker processes: tests × seeds --a line a run--> .raftlab/false-alarms
-                                                                                                |
-                                      table, page (--out), record of passed runs (--record) <---+
+    the reference, tests/correct --> worker processes run tests × seeds --> cache in .raftlab/false-alarms
+                                                                                |
+                      table, page (--out), record of passed runs (--record) <---+
 
-The table and the page show all results for the current code, including those of earlier commands. With --record, they
-also include results from other machines.
+Each correct solution is called a design. The table and the page show all cached results for the current code, including
+results of earlier commands. With --record, they also include results from other machines.
 """
 
 from __future__ import annotations
@@ -100,7 +100,10 @@ def register(app: typer.Typer) -> None:
 _KEPT = Path(".raftlab") / "false-alarms"
 
 _SEEDS_A_JOB = 10
-"""The most seeds in one job. Small jobs let all designs progress evenly, and let the workers finish together."""
+"""The most seeds that a worker is given at a time.
+
+With small jobs, all designs progress evenly, and all workers finish at about the same time.
+"""
 
 _PAGE = """\
 # False positives: the graded tests on correct solutions
@@ -125,10 +128,10 @@ class _Tally:
     """The results of one part's tests on one design."""
 
     seeds: Sequence[int]
-    """For each test, the number of seeds it has run under."""
+    """For each test, the number of seeds under which it has run."""
     failed: Sequence[StoredRun]
     carried_over: int
-    """How many of the runs were made under an earlier judge."""
+    """How many of the runs passed under an earlier version of the judge, and were not repeated; see --carry-over."""
 
     @property
     def cell(self) -> str:
@@ -191,7 +194,10 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
 
 
 def _keep_a_copy(err: Console, record_file: Path, outdated: int) -> None:
-    """Backs up the record before its outdated runs are removed, since they may have taken hours. Prints the path."""
+    """Backs up `record_file`, and prints the path of the copy.
+
+    The `outdated` runs are about to be removed from the record, and they may have taken hours to make.
+    """
     content = record_file.read_bytes()
     copy = _KEPT / f"record-{hashlib.sha256(content).hexdigest()[:8]}.json"
     copy.write_bytes(content)

@@ -1,9 +1,9 @@
-"""Caches the results of runs on disk, so that they need not be repeated. Each result is a line of JSON:
+"""Caches the results of runs on disk, so that the runs need not be repeated. Each result is a line of JSON:
 
     .raftlab/mutants/runs.jsonl     {"solution": "double-vote", "schedule": "mix", "key": "…", "test": …, "seed": 2, …}
 
-The key consists of hashes of the judge, the solution and the test's file. A line with another key is outdated, and is
-ignored. So is a line that is incomplete because the process was killed.
+The "key" consists of hashes of the judge, the solution and the test's file. A line is ignored if its key differs from
+that of the current code, or if the line is incomplete because the writing process was killed.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ __all__ = ["Known", "Results", "StoredRun", "Subject"]
 
 
 class StoredRun(Result, frozen=True):
-    """The result of a test under a seed.
+    """The result of running one test under one seed.
 
     Attributes:
-        carried_over: whether the run passed under an earlier, stricter judge, and has not been repeated since.
+        carried_over: whether the run passed under an earlier, stricter version of the judge, and was not repeated.
     """
 
     test: str
@@ -34,7 +34,7 @@ class StoredRun(Result, frozen=True):
 
 
 Subject = tuple[str, str]
-"""The pair (solution name, schedule) under which results are stored."""
+"""What is being tested, as (solution name, schedule). Results are stored separately for each subject."""
 
 Known = Mapping[tuple[str, int], StoredRun]
 """The known results of one subject, by (test, seed)."""
@@ -44,9 +44,9 @@ class Results:
     """A cache of run results that is stored in `file`.
 
     Args:
-        keys: the current cache key of each subject. Stored results with a different key are dropped.
-        tests: the current cache key of each test, with the same effect.
-        fresh: the subjects whose runs are to be repeated. Their old results count until new ones replace them.
+        keys: for each subject, a hash of the current solution and judge. Results with another hash are dropped.
+        tests: for each test, a hash of its current file. Results with another hash are dropped too.
+        fresh: the subjects whose runs must be repeated. `known` returns an old result until a new one replaces it.
     """
 
     def __init__(
@@ -87,17 +87,17 @@ class Results:
         return self.keys[subject] + self.tests.get(trial.test, "")
 
     def known(self, subject: Subject) -> Known:
-        """Returns all results of `subject`, including those that are to be repeated."""
+        """Returns all results of `subject`. For a `fresh` subject, this includes old results."""
         with self._lock:
             return dict(self._known[subject])
 
     def done(self, subject: Subject) -> Known:
-        """Returns the results of `subject` that need not be repeated."""
+        """Returns the results of `subject` that need not be repeated. For a `fresh` subject, only new results count."""
         with self._lock:
             return dict(self._repeated.get(subject, self._known[subject]))
 
     def assume(self, subject: Subject, trials: Iterable[StoredRun]) -> None:
-        """Adds results from another machine, without writing them to `file`. Results made here take precedence."""
+        """Adds results from another machine, without writing them to `file`. They never replace a known result."""
         with self._lock:
             for trial in trials:
                 self._known[subject].setdefault((trial.test, trial.seed), trial)

@@ -113,10 +113,13 @@ _REPORTS = RESULTS.with_name("reports.json")
 
 
 def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
-    """Makes and prints the kill matrix; returns the exit code: 0 if every mutant is caught, 1 if some survive.
+    """Runs the graded tests on the mutants, and prints which tests catch which.
+
+    Returns:
+        The exit code: 1 if a mutant survives without being marked `survives`, 130 if Ctrl-C was pressed, else 0.
 
     Raises:
-        UsageError: a mutant, part or schedule does not exist, or a mutant does not fit the reference.
+        UsageError: a mutant, part or schedule does not exist, or a mutant cannot be applied to the reference.
         HarnessError: a run ended in an error that is not a verdict.
     """
     names, parts, schedule, folder = request.names or [], request.part or [], request.schedule, request.folder
@@ -191,7 +194,7 @@ def check_arguments(parts: Sequence[str], schedule: str, *files: Path | None) ->
 
 
 def command_words(command: str, names: Sequence[str], parts: Sequence[str], runs: int, schedule: str) -> list[str]:
-    """Returns the words of the `tester` command line that selects these runs."""
+    """Returns a command line as a list of words, such as `tester mutants double-vote --part 2A --runs 20`."""
     return [
         *("tester", command, *names),
         *(word for part in parts for word in ("--part", part)),

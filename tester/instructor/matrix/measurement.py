@@ -1,4 +1,4 @@
-"""Where a page's figures come from: the command, the commit and the machine."""
+"""Describes how a generated page's figures were measured: with which command, at which commit, on which machine."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class Measurement:
     """The command, code version and machine of one measurement, each as Markdown text.
 
     Attributes:
-        code: the commit, or the version of an installed package.
+        code: the git commit, or raftlab's version number outside a git checkout.
     """
 
     command: str
@@ -29,7 +29,7 @@ class Measurement:
 
     @classmethod
     def here(cls, root: Path, command: Iterable[str]) -> Measurement:
-        """Describes a measurement of the code in `root` that begins now on this machine."""
+        """Returns the description for running `command` on this machine, with the code that is now in `root`."""
         cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
         machine = f"{platform.system()}, {cores} core{'s' * (cores != 1)}, Python {platform.python_version()}"
         return cls(f"`{shlex.join(command)}`", _code(root), machine)

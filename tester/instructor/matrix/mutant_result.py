@@ -20,7 +20,7 @@ __all__ = ["Catch", "MutantResult", "first_catch"]
 
 @dataclass(frozen=True)
 class Catch:
-    """The first failing run, its verdict, and the CPU time in seconds of all runs up to it."""
+    """The first run in which a mutant fails. `cpu_s` is the CPU time of this run and of all runs before it."""
 
     trial: StoredRun
     verdict: Verdict
@@ -29,14 +29,14 @@ class Catch:
 
 @dataclass(frozen=True)
 class MutantResult:
-    """The results of one mutant.
+    """The results of the runs on one mutant.
 
     Attributes:
-        runs: the number of seeds for each test.
+        runs: the number of seeds that were planned for each test.
         full: whether the runs continued after the first failure.
-        own: the runs of the tests of the mutant's own part, in the planned order.
-        others: for each other part, the runs of its tests.
-        report: the figures of its first failure's report, if they were measured.
+        own: the results of the tests in the part that the mutant belongs to, in the planned order.
+        others: the results of the other parts' tests, by part.
+        report: the figures of the report that the first failure prints, or None if they were not measured.
     """
 
     mutant: Mutant
@@ -49,7 +49,7 @@ class MutantResult:
 
     @classmethod
     def of(cls, plan: PlannedRuns[Mutant], known: Known) -> MutantResult:
-        """Collects the results of `plan` from `known`. The plan's first group must be the mutant's own part."""
+        """Collects the results of `plan` from `known`. The mutant's own part must come first in `plan.groups`."""
         parts = plan.counted(known)
         own = parts.pop(next(iter(parts)))
         return cls(plan.planted, plan.runs, plan.full, own, parts, plan.schedule)
@@ -69,12 +69,12 @@ class MutantResult:
 
     @property
     def tests(self) -> dict[str, tuple[int, int]]:
-        """Maps each failing test of the mutant's own part to (failures, first failing seed), most failures first."""
+        """Maps each failing test in `own` to (number of failures, first failing seed), most failures first."""
         return _by_test(self.own)
 
     @property
     def tests_of_other_parts(self) -> dict[str, dict[str, tuple[int, int]]]:
-        """Maps each other part that catches the mutant to its failing tests, in the same form as `tests`."""
+        """Like `tests`, for each other part that catches the mutant: {part: {test: (failures, first seed)}}."""
         found = {part: _by_test(trials) for part, trials in self.others.items()}
         return {part: tests for part, tests in found.items() if tests}
 

@@ -1,6 +1,6 @@
-"""Writes the page of `tester mutants --out`, and the table for the terminal.
+"""Renders the results of `tester mutants`: a table for the terminal, and a Markdown page for `--out`.
 
-The same measurement always gives the same text. docs/mutants.md is this page without the lists of mutants.
+The same results always give the same text. docs/mutants.md is such a page, without the sections that list each mutant.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ each mutant and schedule, so a difference of a few runs means little.
 
 
 def rates(findings: Sequence[MutantResult]) -> list[tuple[str, int, int, int]]:
-    """Returns a row (part, mutants, caught, caught under seed 1) for each part that has mutants.
+    """Returns a row for each part that has mutants: (part, number of mutants, number caught, caught under seed 1).
 
     If there are several parts, a last row "all" has the totals.
     """
@@ -88,7 +88,10 @@ def rates(findings: Sequence[MutantResult]) -> list[tuple[str, int, int, int]]:
 
 
 def report_summaries(findings: Sequence[MutantResult]) -> dict[str, ReportSummary]:
-    """Summarises the failure reports of the caught mutants, by part and for "all". Returns {} if none was measured."""
+    """Maps each part to a summary of its mutants' failure reports. The key "all" covers all parts.
+
+    Returns {} if no report was measured.
+    """
     caught = [each for each in findings if each.catch] if _has_reports(findings) else []
     groups = {name: [each.report for each in caught if name in ("all", each.mutant.part)] for name in (*PARTS, "all")}
     return {name: ReportSummary.of(reports) for name, reports in groups.items() if reports}

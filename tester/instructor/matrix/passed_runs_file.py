@@ -1,14 +1,17 @@
-"""Reads and writes a record of passed runs, so that other machines need not repeat them. It is small enough to commit.
+"""Reads and writes the file of `tester false-alarms --record`, which lists the runs that have passed.
+
+The file is small enough to commit, so other machines need not repeat these runs. It has an entry for each solution and
+schedule:
 
     [{"solution": "batching", "schedule": "mix", "key": "…", "tests": ["…"], "passed": {"test_…": 100}}]
 
-The number 100 means that the test has passed under all seeds from 1 to 100. An entry counts only if its "key" is
-current. A test in it counts only if "tests" has the current hash of the test's file. If runs have failed, the entry
-also has "failed": [{"test": …, "seed": …, "verdict": …, "details": {"rule": …}}]. So a page that is made from the
-record cannot hide a known failure.
-
-An entry may also have "carried_over": {"test_…": 60}. Of that test's seeds, those from 1 to 60 passed under an earlier
-judge, and someone has declared that the judge has only become more lenient since.
+    key           hashes of the judge and the solution. If either has changed, the entry is outdated.
+    tests         hashes of the test files. If a file has changed, the runs of its tests are outdated.
+    passed        100 means that the test has passed under all seeds from 1 to 100.
+    failed        optional: [{"test": …, "seed": …, "verdict": …, "details": {"rule": …}}]. Failures are recorded so
+                  that a page made from this file cannot hide them.
+    carried_over  optional: {"test_…": 60} means that seeds 1 to 60 passed under an earlier version of the judge.
+                  Someone has declared with --carry-over that the judge has only become more lenient since.
 """
 
 from __future__ import annotations
@@ -48,13 +51,15 @@ class _Entry(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_over: bool = False) -> int:
-    """Adds the still valid runs in `file` to `results`. The file need not exist.
+    """Adds the runs in `file` to `results`, unless they are outdated. The file need not exist.
 
     Args:
-        carry_over: whether runs that passed under another judge are valid too. Runs that failed under it never are.
+        keys: the current cache key of each (solution, schedule) to read. Other entries are ignored.
+        carry_over: whether to accept runs that passed under an earlier version of the judge. Failed runs are never
+            carried over.
 
     Returns:
-        The number of outdated runs in `file`, counting only the subjects in `keys`. `write` will drop these runs.
+        The number of outdated runs in the entries that were read. `write` will drop these runs.
 
     Raises:
         UsageError: the file is not a record of passed runs.
@@ -80,7 +85,7 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_ove
 
 
 def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
-    """Records the runs of the subjects in `keys` in `file`. The file's entries for other subjects are kept."""
+    """Writes an entry to `file` for each (solution, schedule) in `keys`. The file's other entries are kept."""
     entries = {subject: entry for subject, entry in _entries(file).items() if subject not in keys}
     for subject, key in keys.items():
         known = results.known(subject)

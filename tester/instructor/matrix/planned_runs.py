@@ -1,4 +1,4 @@
-"""Plans which runs the kill matrix makes on a solution, and computes the keys under which results are cached."""
+"""Plans which tests run on a solution under which seeds, and computes the keys under which results are cached."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ WORKER = "tester.instructor.matrix.worker"
 P = TypeVar("P", bound=Planted)
 
 Group = Sequence[tuple[str, int]]
-"""The runs of one part in their order, each as (test, seed)."""
+"""The runs of one part's tests, as (test, seed) pairs in the order in which they are to be made."""
 
 
 def order(tests: Sequence[str], seeds: Iterable[int]) -> list[tuple[str, int]]:
@@ -31,7 +31,7 @@ def order(tests: Sequence[str], seeds: Iterable[int]) -> list[tuple[str, int]]:
 
 
 def key_of(planted: Planted, root: Path) -> str:
-    """Returns the cache key of a solution's results: hashes of the simulator and the judge, and of the solution."""
+    """Returns the cache key of a solution's results: "<hash of the simulator and the judge>-<hash of the solution>"."""
     return f"{fingerprint.without_tests(WORKER)[:16]}-{planted.fingerprint(root)[:16]}"
 
 
@@ -52,9 +52,10 @@ class PlannedRuns(Generic[P]):
     """A solution and the runs to make on it.
 
     Attributes:
-        groups: the runs of each part, by the part's name.
-        runs: the number of seeds of each test.
-        full: whether a group continues after its first failure.
+        planted: the solution, which is a mutant or a correct design.
+        groups: maps each part's name to the runs of its tests.
+        runs: the number of seeds for each test.
+        full: whether a part's runs continue after one of them has failed.
     """
 
     planted: P
@@ -68,7 +69,10 @@ class PlannedRuns(Generic[P]):
         return self.planted.name, self.schedule
 
     def missing(self, known: Known) -> list[Group]:
-        """Returns each group's runs that have no result yet. Unless `full`, a group ends at its first known failure."""
+        """Returns, for each part, the runs that have no result in `known`.
+
+        Unless `full` is set, runs after the part's first known failure are not needed, and are left out.
+        """
         groups: list[Group] = []
         for group in self.groups.values():
             todo = []
@@ -93,9 +97,10 @@ class PlannedRuns(Generic[P]):
                     break
 
     def counted(self, known: Known) -> dict[str, list[StoredRun]]:
-        """Returns each part's results in the planned order. Unless `full`, they end at the first failure.
+        """Returns each part's results in the planned order. Unless `full` is set, they end at the first failure.
 
-        So the answer does not depend on which command made the runs, or when.
+        `known` may hold further results from earlier commands. These are ignored, so that the answer does not depend on
+        what happens to be cached.
         """
         return {part: list(self._counted(group, known)) for part, group in self.groups.items()}
 

@@ -1,6 +1,7 @@
 """Measures a mutant's failure report: its length, how many functions it cites, and whether it cites the mistake.
 
-The figures come from the printed text alone, so they hold for what a student reads, in any version of the lab.
+Only the printed text is measured. So the figures describe what a student reads, and can be compared between versions of
+the lab.
 """
 
 from __future__ import annotations
@@ -38,9 +39,10 @@ class ReportFigures(Struct, frozen=True):
     """The measurements of one failure report.
 
     Attributes:
-        cites: whether it cites a statement that the mutant changes, or a function from which the mutant removes code.
-        lines: its length in a terminal that is `COLUMNS` wide.
-        functions: how many functions of the solution it cites, by `file:line` or as `Class.method`.
+        cites: whether the report points to the mistake. It must cite either a statement that the mutant changed, or a
+            function from which the mutant removed code.
+        lines: the report's length in a terminal that is `COLUMNS` wide.
+        functions: how many of the solution's functions the report cites, by `file:line` or as `Class.method`.
     """
 
     cites: bool
@@ -49,7 +51,10 @@ class ReportFigures(Struct, frozen=True):
 
 
 class ReportSummary(NamedTuple):
-    """Counts and medians over several reports. A failure that pytest does not reproduce counts as citing nothing."""
+    """Statistics over several reports. `citing` is the number of reports that point to the mistake.
+
+    If pytest did not reproduce a failure, there is no text to measure. That failure counts in `reports` only.
+    """
 
     reports: int
     citing: int
@@ -78,12 +83,15 @@ def printed_report(
     folder: Path | None = None,
     planted_in: str = "mine",
 ) -> str:
-    """Runs pytest in a temporary lab. Returns the report without pytest's own lines, or "" if the test does not fail.
+    """Runs `test` on `solution` with pytest, in a temporary folder. Returns the failure report as a student sees it.
+
+    The text excludes pytest's header and summary. It is "" if the test does not fail.
 
     Args:
-        start: starts pytest, as `start_pytest` does.
-        folder: the folder that contains the test's file, to use the tests of another version of the lab.
-        planted_in: the solution's folder in that lab, which the replay command names.
+        options: further arguments for pytest, such as `--seed=2`.
+        start: a replacement for `start_pytest`.
+        folder: where to take the test's file from. Set it to use the tests of another version of the lab.
+        planted_in: the relative path at which the solution is written. It appears in the report's replay command.
     """
     with TemporaryDirectory(prefix="raftlab-report-") as name:
         lab = Path(name)
@@ -130,12 +138,12 @@ def _methods(names: set[str], sources: Mapping[str, str]) -> set[tuple[str, str]
 
 
 class FaultyLines(NamedTuple):
-    """The places of a mistake in the changed code.
+    """Where a mutant's code differs from the reference.
 
     Attributes:
-        changed: `file:line` of every line of each statement that is new or differs.
-        removed_from: (file, function) for each function that lost statements without a replacement, such as
-            ("raft/raft.py", "Raft.persist").
+        changed: `file:line` of every line of the statements that the mutant adds or changes.
+        removed_from: the functions from which the mutant deletes statements without replacing them. Each is a pair such
+            as ("raft/raft.py", "Raft.persist").
     """
 
     changed: frozenset[str]
@@ -154,12 +162,12 @@ class _Statement(NamedTuple):
 
 
 def faulty_lines(solution: ChangedSolution) -> FaultyLines:
-    """Finds the places of the mistake by comparing the original and the changed files statement by statement.
+    """Compares the changed files with the originals, statement by statement, to locate the mistake.
 
     A statement that is only re-indented counts as changed if nothing else in its function differs.
 
     Raises:
-        UsageError: a change does not fit.
+        UsageError: one of the solution's changes cannot be applied to the original file.
     """
     changed: set[str] = set()
     removed_from = set()
@@ -185,7 +193,10 @@ def _blocks(old: list[_Statement], new: list[_Statement]) -> Iterator[tuple[bool
 
 
 def _statements(file: str, text: str) -> list[_Statement]:
-    """Splits `text` into statements, without comments and docstrings. A line such as `except KeyError:` is one too."""
+    """Splits `text` into statements, and drops comments and docstrings.
+
+    A clause's header, such as `except KeyError:`, also counts as a statement.
+    """
     source, found, function = SourceLines({file: text}), dict[str, _Statement](), ""
     for number, line in enumerate(text.split("\n"), 1):
         statement = source[site := f"{file}:{number}"]

@@ -1,10 +1,11 @@
 """Divides a CPU budget among tests: each further run goes to the test that catches the most mistakes per second.
 
-The model is a list of mistakes, each with the rates at which tests fail on it. Only a few mutants are hard to catch,
-and the next mistake will not be one of them. So the estimates are smoothed in two ways:
+How many mistakes a run catches is estimated from the rates at which the tests fail on mutants. Only a few mutants are
+hard to catch, and students will make other mistakes than those. To avoid overfitting, the estimate is smoothed twice:
 
-- A measured rate is uncertain, so its whole posterior distribution is used, under Jeffreys' prior.
-- Every test is credited with unseen mistakes that only it catches. Their rates are drawn from those of all mutants.
+- A measured failure rate is uncertain. So the model uses its whole posterior distribution, under Jeffreys' prior.
+- The model assumes that there are unseen mistakes, each caught by only one test. It assumes that they are as hard to
+  catch as the known mutants.
 """
 
 from __future__ import annotations
@@ -19,17 +20,20 @@ from tester.instructor.matrix.failure_rates import Rate
 __all__ = ["CatchModel", "allocate", "chance_to_pass"]
 
 _UNSEEN = 0.5
-"""The model's weight for unseen mistakes. The known mutants have the remaining weight."""
+"""The assumed fraction of all mistakes that are unseen, that is, unlike any mutant."""
 _PRIOR_CATCHES = 0.5
-"""A pseudocount added to each test's catches, so that every test gets a share of the unseen mistakes.
+"""A pseudocount that gives every test a share of the unseen mistakes, even if the test catches no mutant.
 
-A test's share grows with the number of mutants that it catches in some runs but not in all.
+Beyond that, a test's share grows with the number of mutants that it catches in some runs but not in all.
 """
 
 
 @functools.cache
 def chance_to_pass(rate: Rate, runs: int) -> float:
-    """Returns the probability that `runs` further runs all pass: the beta-binomial distribution at 0."""
+    """Returns the probability that a test with the measured `rate` passes `runs` further runs.
+
+    This is the beta-binomial probability of zero failures.
+    """
     return math.prod((rate.passed + 0.5 + run) / (rate.passed + rate.failed + 1 + run) for run in range(runs))
 
 
@@ -37,7 +41,8 @@ class CatchModel:
     """Estimates what fraction of mistakes a further run of a test would catch.
 
     Args:
-        mutants: for each mutant, the failure rates of the tests that catch it. Uncaught mutants are ignored.
+        mutants: one mapping for each mutant, from the tests that catch it to their failure rates. Empty mappings are
+            ignored.
     """
 
     def __init__(self, tests: Collection[str], mutants: Sequence[Mapping[str, Rate]]) -> None:
@@ -86,8 +91,9 @@ def allocate(
     Args:
         cpu_s: the CPU time of one run of each test.
         most: the maximum number of runs of a test.
-        share: the budget, as a fraction of the time that `most` runs of each test would take.
-        budgeted: the tests whose time counts against the budget. Other tests get runs by the same ranking, for free.
+        share: the budget. 0.25 means a quarter of the time that `most` runs of each budgeted test would take.
+        budgeted: the tests whose time counts against the budget. The other tests compete for runs in the same way, but
+            their time is not charged.
     """
     runs = dict(least)
     left = sum(cpu_s[test] * (share * most - runs[test]) for test in budgeted)

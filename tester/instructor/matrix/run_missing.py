@@ -1,8 +1,8 @@
-"""Makes the planned runs whose results are not known yet, on the worker processes that also grade submissions.
+"""Makes the planned runs that have no cached result yet. It uses the same process pool as `tester grade`.
 
-PlannedRuns --a solution at a time--> LocalPool --a run at a time--> tester.instructor.matrix.worker
-                                                                              |
-                              kept_results.py <--StoredRun------------------------+
+PlannedRuns --one solution at a time--> LocalPool --one run at a time--> worker.py
+                                                                             |
+                               the cache in kept_results.py <--StoredRun-----+
 """
 
 from __future__ import annotations
@@ -31,7 +31,10 @@ __all__ = ["CONTINUES", "run_missing"]
 CONTINUES = "stopped; the results are kept, and the same command continues from there"
 
 _LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
-"""Limits that only serve to catch hung workers. Each run has its own CPU limit, which does not depend on the load."""
+"""Generous limits, meant only to catch a hung worker.
+
+A slow run is stopped by its own CPU limit instead, because CPU time does not depend on the machine's load.
+"""
 
 
 def run_missing(
@@ -44,12 +47,13 @@ def run_missing(
     describe: Callable[[PlannedRuns[Any], Known], str],
     program: str = WORKER,
 ) -> bool:
-    """Makes the missing runs of `plans`, and adds them to `results`; returns False if Ctrl-C stopped it.
+    """Makes the missing runs of `plans`, and adds them to `results`. Returns False if Ctrl-C stopped it.
 
     Args:
         root: the project's checkout.
-        describe: returns a summary of a plan's results, which is printed when its last run has ended.
-        program: the module that the workers run.
+        describe: a function that summarises a plan's results. The summary is printed when the plan is finished, unless
+            `err` is a terminal.
+        program: the module that the worker processes run.
 
     Raises:
         UsageError: a solution cannot be imported, or the code changed while the runs were made.

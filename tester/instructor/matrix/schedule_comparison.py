@@ -15,24 +15,26 @@ from tester.instructor.matrix.mutant_result import MutantResult
 __all__ = ["MUCH_SOONER", "ScheduleRow", "compare", "comparison_table"]
 
 MUCH_SOONER = 4
-"""A schedule catches a mutant “much sooner” than another if its first failing seed is this many times lower."""
+"""A schedule catches a mutant “much sooner” if every other schedule needs at least this many times as many seeds."""
 
 _PURE = tuple(name for name in SCHEDULES if name != "mix")
-"""The schedules that are compared with each other. Mix is not one of them, since it combines them."""
+"""The schedules that compete for `ScheduleRow.only` and `.sooner`. "mix" is left out: it combines the others."""
 
 
 @dataclass(frozen=True)
 class ScheduleRow:
-    """The results of one schedule.
+    """How well the tests catch the mutants under one schedule.
 
     Attributes:
         mistakes: the number of mutants.
         runs: the number of seeds for each test.
-        at_once, caught: how many mutants are caught under seed 1, and under any seed.
-        mean_runs, median_runs: runs up to the first failure. For a mutant that survives, all of its runs count.
-        cpu_s: the CPU time of these runs.
-        only: mutants that only this schedule catches. The schedule "mix" is not counted as another one.
-        sooner: mutants that this schedule catches much sooner than every other one; see `MUCH_SOONER`.
+        at_once: how many mutants are caught under seed 1.
+        caught: how many mutants are caught under any seed.
+        mean_runs, median_runs: the number of runs up to a mutant's first failure, over all mutants. If a mutant
+            survives, all of its runs count.
+        cpu_s: the total CPU time of those runs.
+        only: the mutants that no other schedule catches, apart from "mix".
+        sooner: the mutants that this schedule catches much sooner than the others; see `MUCH_SOONER`.
     """
 
     schedule: str
@@ -56,10 +58,10 @@ class ScheduleRow:
 
 
 def compare(findings: Mapping[str, Sequence[MutantResult]]) -> list[ScheduleRow]:
-    """Makes a row for each schedule.
+    """Returns a row for each schedule.
 
     Args:
-        findings: the results under each schedule. All must be of the same mutants, in the same order.
+        findings: maps each schedule to its results. Every list must cover the same mutants, in the same order.
     """
     seeds = {
         schedule: {result.mutant.name: result.catch.trial.seed for result in found if result.catch}

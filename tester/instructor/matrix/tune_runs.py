@@ -1,9 +1,10 @@
-"""`tester tune-runs`: derives a table of runs from half of the mutants, and tries it on the other half.
+"""`tester tune-runs`: computes how often a grading should run each test, and writes the counts to tuned-*.toml.
 
     half of the mutants --> failure rates --+
-    the reference, sandboxed --> CPU times -+--> runs of each test --> the other half, other seeds --> tuned-*.toml
+    the reference, sandboxed --> CPU times -+--> run counts --> tried on the other half, with new seeds
 
-The second half is held out: it has no influence on the table. Mutants that are marked `survives` are left out.
+The second half of the mutants is held out: it has no influence on the counts, and only shows how much they catch.
+Mutants that are marked `survives` are not expected to be caught, and are left out.
 """
 
 from __future__ import annotations
@@ -79,7 +80,7 @@ def register(app: typer.Typer) -> None:
 _LEAST_RUNS = 3
 """The fewest runs that a test gets, even if it catches no mutant: students make mistakes that no mutant has."""
 _LEAST_ELECTIVE_RUNS = 5
-"""The minimum in elective parts is higher, since they have fewer mutants to learn from."""
+"""The minimum for a test in an elective part. It is higher, since those parts have fewer mutants to learn from."""
 
 _TUNING_SEEDS = range(1, DEFAULT_RUNS + 1)
 _HELD_OUT_SEEDS = range(1001, 1001 + DEFAULT_RUNS)
@@ -95,15 +96,18 @@ class _Stopped(Exception):
 
 
 def is_held_out(name: str) -> bool:
-    """Whether a mutant is in the held-out half. Only its name decides, so adding mutants never changes the answer."""
+    """Whether the mutant `name` is in the held-out half. A mutant stays in its half when others are added."""
     return hashlib.sha256(name.encode()).digest()[0] % 2 == 1
 
 
 def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
-    """Computes how often to run each test, tries that on the held-out mutants, and prints it. Returns the exit code.
+    """Computes how often to run each test, and prints how many held-out mutants those runs catch.
+
+    Returns:
+        The exit code: 130 if Ctrl-C was pressed, else 0.
 
     Raises:
-        UsageError: an argument is invalid, no mutant to learn from is caught, or the reference fails a test.
+        UsageError: an argument is invalid, the tests catch no mutant of the first half, or the reference fails a test.
         HarnessError: a run ended in an error that is not a verdict.
     """
     check_arguments(request.part or [], Options.schedule, request.out)
@@ -207,7 +211,10 @@ class _Campaign:
 
 
 def _likely_first(runs: list[tuple[str, int]], known: Known) -> list[tuple[str, int]]:
-    """Sorts `runs` to find a failure sooner: known failures first, then the other runs of the tests that failed."""
+    """Sorts the (test, seed) pairs in `runs` so that a failure is found early.
+
+    Runs that are known to fail come first. Next come other seeds of the tests that have failed.
+    """
     failed = {run for run, result in known.items() if result.verdict}
     tests = {test for test, _ in failed}
     return sorted(runs, key=lambda run: (run not in failed, run[0] not in tests))

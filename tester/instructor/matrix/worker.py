@@ -1,7 +1,7 @@
-"""The worker process that runs tests on the project's own solutions: mutants and correct designs.
+"""The worker process that runs tests on the project's own solutions: the mutants and the correct solutions.
 
 It accepts the same tasks as `tester.course.runs.worker`, but runs servers as threads of this process, without a
-sandbox. The code can be trusted, and a run takes less CPU time that way.
+sandbox. That takes less CPU time, and it is safe because these solutions are trusted.
 """
 
 from __future__ import annotations

@@ -1,11 +1,14 @@
-"""`tester release`: makes the tree that students are given.
+"""`tester release`: makes the students' tree, which is the folder of files that students are given.
 
-    release.toml --release_rules.py--> given | made | left out
-                                         |       |
-    skeleton.py, student/ ---------------+-------+--> students_tree.py --tree_checks.py--> write_release.py --> OUT
+release.toml classifies every file of the project as given (copied), made (generated) or left out. If it does not
+mention a file, the release stops.
 
-secret_tests.py takes secret tests out of the tree. With --wheel, `tester.course.update.students_wheel` packs the tree,
-and wheel_checks.py checks the result.
+    release_rules.py  reads release.toml
+    students_tree.py  builds the tree in memory, from the given files, the skeletons and the templates in student/
+    skeleton.py       makes a skeleton: a module of the reference solution without the code that students must write
+    secret_tests.py   removes the tests that are graded but not released
+    tree_checks.py    checks that the tree reveals nothing of the solution
+    write_release.py  writes the tree to disk
 
-release.toml classifies every file of the project. A file that it does not mention stops the release.
+With --wheel, `tester.course.update.students_wheel` packs the tree, and wheel_checks.py checks the wheel.
 """

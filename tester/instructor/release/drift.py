@@ -1,7 +1,8 @@
-"""Compares the lab that students were given with the tests and rules that they are graded by.
+"""Finds differences between the lab that students were given and the tests and rules that grade them.
 
-A grading runs the installed tests and the course's own, under the instructor's course.toml. It never uses the files in
-the students' lab. So after an edit there, or a missed update, students are graded differently from what they can see.
+A grading uses the installed tests, the course's own tests and the instructor's course.toml. It never uses the copies in
+the students' lab. If the instructor edits those copies, or forgets to update them, students are graded by tests or
+rules that they cannot see.
 """
 
 from __future__ import annotations
@@ -30,12 +31,12 @@ __all__ = ["drift", "drift_from_course"]
 
 
 def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
-    """Returns warnings, each with a remedy, about how the students' `lab` differs from what they are graded with.
+    """Returns warnings about files in the students' `lab` that differ from the files that the grading uses.
 
-    Returns no warnings if `lab` is not a release.
+    Each warning includes a remedy. Returns [] if `lab` was not written by `tester release`.
 
     Args:
-        course: the instructor's course.toml. It must be the course that is in use.
+        course: the instructor's course.toml. The caller must have made it the current course, with `load_course`.
         parts: the parts whose tests are compared.
     """
     if marker_in(lab) is None:
@@ -66,7 +67,8 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
 def drift_from_course(lab: Path) -> list[str]:
     """Returns warnings if `lab` has outdated copies of the course's rules or of the course's own tests.
 
-    The course is the current folder's course.toml. Returns [] unless that file names `lab` as its lab.
+    The course is read from course.toml in the current folder. Returns [] unless the setting `lab` in that file points
+    to `lab`.
     """
     course = Path(FILE)
     named = has_table(course) and InstructorTable(course).value("lab", (), "")
@@ -88,7 +90,10 @@ def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:
 
 
 def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> dict[str, str]:
-    """Maps the path of each test file whose code differs to a remark, such as " (changed test_idle)"."""
+    """Finds the test files whose code differs between the students' lab (`given`) and the grading (`graded`).
+
+    Maps the path of each to a remark, such as " (changed test_idle)" or " (missing)".
+    """
     found = {}
     for path in sorted({*graded, *(name for name in given if name.startswith(f"{LABS}/"))}):
         ours = without_secret_tests(graded[path]) if path in graded and graded[path].is_file() else b""
@@ -100,7 +105,7 @@ def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> 
 
 
 def _differing_harness(given: Mapping[str, bytes]) -> Iterator[str]:
-    """Yields the modules of the simulator and the judge whose code differs from the installed one."""
+    """Yields the paths of the simulator's and the tester's modules whose code in `given` is not the installed code."""
     for path, theirs in sorted(given.items()):
         if path.partition("/")[0] in HARNESS and path.endswith(".py"):
             ours = (INSTALLED / path).read_bytes() if (INSTALLED / path).is_file() else b""

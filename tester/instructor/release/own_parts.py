@@ -1,11 +1,13 @@
-"""Builds the students' files for a course's own parts: public tests, handouts, and skeletons of its packages.
+"""Builds the students' files for the parts that a course adds to the lab: public tests, handouts and skeletons.
+
+A skeleton is made by removing the code that the instructor has marked as the solution:
 
     def vote(self) -> bool:                        def vote(self) -> bool:
         # BEGIN SOLUTION 7A: save the vote   -->       raise NotImplementedError("7A: save the vote")
         ...
         # END SOLUTION
 
-If the BEGIN mark has no text, the lines between the marks are removed with nothing in their place.
+If no text follows BEGIN SOLUTION, the marked lines are removed and no `raise` takes their place.
 """
 
 from __future__ import annotations
@@ -33,16 +35,17 @@ _LIKE_A_MARK = re.compile(r"#\W*(BEGIN|END)[\W_]*SOLUTION", re.IGNORECASE)
 
 
 def files_of_own_parts() -> dict[str, bytes]:
-    """Returns the students' files for the current course's own parts, by their path in the tree.
+    """Returns {path in the students' tree: content} for the parts that the current course adds.
 
     Raises:
-        UsageError: a handout or a package is missing, a mark is wrong, or students would get some of the solution.
+        UsageError: a handout or a package is missing, a SOLUTION mark is wrong, or students would get some of the
+            solution.
     """
     return _files_and_secret_lines()[0]
 
 
 def own_secret_lines() -> dict[str, str]:
-    """Returns the secret lines of the course's own solutions. Each line is mapped to a file that contains it.
+    """Returns the lines that the course has marked as its solution. Maps each line to a file that contains it.
 
     Raises:
         UsageError: as for `files_of_own_parts`.
@@ -51,9 +54,10 @@ def own_secret_lines() -> dict[str, str]:
 
 
 def own_skeletons() -> dict[str, bytes]:
-    """Returns the skeleton of each module in the course's own packages, by path.
+    """Returns {path: skeleton} for the modules of the packages that the course adds.
 
-    A course that only grades may have no solution, or no marks in it. Such a package has no skeleton.
+    A package is skipped if it is missing or has no SOLUTION marks. A course that only grades, and releases nothing,
+    needs neither.
     """
     folder, found = course_folder(), dict[str, bytes]()
     for package in (name for name in PACKAGES if name not in LAB_PACKAGES):
@@ -66,7 +70,6 @@ def own_skeletons() -> dict[str, bytes]:
 
 
 def _modules_of(folder: Path, package: str) -> dict[str, tuple[str, list[str]]]:
-    """Applies `without_solution` to each module of `package`, and returns the results by path."""
     files = (file for _, file in modules_in(package, folder / package) if file.stem.isidentifier())
     return {file.relative_to(folder).as_posix(): without_solution(file) for file in files}
 

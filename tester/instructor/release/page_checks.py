@@ -1,4 +1,4 @@
-"""Searches the site and the printed handouts for leaked lines of the solutions, using `tree_checks.leaks`."""
+"""Searches the documentation site and the printed handouts for leaked lines of the solutions."""
 
 from __future__ import annotations
 
@@ -18,15 +18,18 @@ MOST_QUOTED = 20
 """The most lines of the solutions that one page for instructors may quote."""
 
 _PACKED = re.compile(r'<script id="data" type="text/plain">([^<]*)</script>')
-"""The data of a timeline; see `tester.base.pages.document.chart_page`."""
+"""Matches the compressed data that a timeline page embeds; see `tester.base.pages.document.chart_page`."""
 
 
 def leaks_in_pages(root: Path, files: Mapping[str, bytes], quoting: Collection[str] = ()) -> dict[str, str]:
-    """Finds the `files` that leak solution lines and must not be published. Returns the first leak of each, by name.
+    """Finds the `files` that contain solution lines, and so must not be published.
 
     Args:
         root: the checkout with the solutions.
-        quoting: the files that may quote up to `MOST_QUOTED` solution lines.
+        quoting: the names of the files that may quote up to `MOST_QUOTED` solution lines.
+
+    Returns:
+        For each such file, by name, an error message about its first leaked line.
     """
     secret = secret_lines(load_manifest(root))
     found = {name: leaks(secret, {name: _text(name, content)}) for name, content in files.items()}
@@ -34,7 +37,10 @@ def leaks_in_pages(root: Path, files: Mapping[str, bytes], quoting: Collection[s
 
 
 def _text(name: str, content: bytes) -> bytes:
-    """Returns a file's readable text. Packed data is unpacked, and HTML and SVG tags are removed: they split lines."""
+    """Returns the text in which to search for leaks.
+
+    In HTML and SVG files, embedded data is decompressed, and tags are removed because they can split a line of code.
+    """
     if not name.endswith((".html", ".svg")):
         return content
     page = content.decode("utf-8", "replace")

@@ -1,4 +1,6 @@
-"""Takes the tests that are marked `@pytest.mark.secret` out of what students get.
+"""Removes the tests that are marked `@pytest.mark.secret` from the test files that students get.
+
+    the instructor's file                        the students' file
 
     def two_crashes(cluster): ...                (empty lines, since only the secret test uses this helper)
 
@@ -6,7 +8,7 @@
     @part("2C", points=10)
     def test_twice(raft_cluster): ...            SECRET_TESTS = {"test_twice": ("2C", 10)}
 
-The code that stays keeps its line numbers, so a grading's reports fit the students' files.
+The remaining code keeps its line numbers, so the line numbers in a grading's reports match the students' files.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ def without_secret_tests(file: Path) -> bytes:
     """Returns the students' version of a file of graded tests. A file without secret tests is returned unchanged.
 
     Raises:
-        UsageError: a secret test cannot be taken out, or its part has no other test.
+        UsageError: a secret test cannot be separated from the other code, or all tests of a part are secret.
     """
     content = file.read_bytes()
     if b"secret" not in content:
@@ -51,7 +53,7 @@ def without_secret_tests(file: Path) -> bytes:
 
 
 def secret_tests_left(files: Mapping[str, bytes], names: Collection[str]) -> list[str]:
-    """Returns a message for each test in `files` that is marked secret, or whose name is in `names`."""
+    """Returns an error message for each test in `files` that is marked secret, or whose name is in `names`."""
     found = []
     for file, content in sorted(files.items()):
         try:
@@ -69,11 +71,11 @@ def secret_tests_left(files: Mapping[str, bytes], names: Collection[str]) -> lis
 
 @dataclass(frozen=True, eq=False)
 class _Piece:
-    """A top-level statement of a file, or one name in a top-level import.
+    """A unit of code that is kept or removed as a whole: a top-level statement, or one name of a top-level import.
 
     Attributes:
-        defines: the global names that it binds, or whose objects it changes.
-        uses: the global names that it reads.
+        defines: the global names that the code binds or mutates.
+        uses: the global names that the code reads.
     """
 
     statement: ast.stmt

@@ -1,9 +1,13 @@
-"""Makes the skeleton of a module: its interface and the given code, with `raise NotImplementedError` for the solution.
+"""Makes the skeleton of a module: a copy of the reference solution without the code that students must write.
 
-    reference source --ast--> definitions, each given | cut | left out --> skeleton source
+release.toml has rules for each module (`ModuleRules`). They put each public definition in exactly one of three groups:
 
-Source text is copied unchanged, so a skeleton looks like the reference. Comments between definitions, and in bodies
-that are cut, are left out. The rules must name each public definition of the module once, and nothing else.
+    given     the definition is copied into the skeleton
+    cut       the function keeps its signature, and its body is replaced, usually by `raise NotImplementedError`
+    left out  the definition does not appear in the skeleton
+
+Source text is copied unchanged, so a skeleton is formatted like the reference. Comments between definitions are
+dropped, and so are the comments in a body that is cut.
 """
 
 from __future__ import annotations
@@ -26,22 +30,23 @@ __all__ = [
 
 LINE_LENGTH = 120
 SUBSTANTIAL = 25
-"""The leak check ignores lines shorter than this. A longer line is unlikely to occur twice by chance."""
+"""The check for leaked solution lines ignores lines with fewer characters, since they may recur by chance."""
 
 Definition = ast.FunctionDef | ast.ClassDef | ast.Assign | ast.AnnAssign
 _DEFINITION = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.AnnAssign)
 
 
 class Cut(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The rules for a function whose body is removed from the skeleton.
+    """How the skeleton replaces the body of one function. The new body is `keep`, `code`, `hint` and `todo`, in order.
 
     Attributes:
-        part: the part of the lab in which students write it.
-        todo: the text of its `NotImplementedError`, one sentence without a full stop. If "", the body raises nothing.
-        keep: statements of the reference's body that stay, exactly as they are written there.
-        code: statements that are given in place of the reference's.
-        hint: comments for the student after these statements, with a paragraph on each line.
-        docstring: replaces the reference's docstring; None keeps it.
+        part: the part of the lab in which students write the function.
+        todo: the message of the `NotImplementedError` that ends the new body: one sentence without a full stop. If it
+            is "", the body raises nothing.
+        keep: statements to copy from the reference's body. Each must be spelt exactly as in the reference.
+        code: lines of code that are written only for the skeleton.
+        hint: advice for the student, which becomes a comment. Each line of it is one paragraph.
+        docstring: the function's docstring in the skeleton. If None, the reference's docstring is copied.
     """
 
     part: str = ""
@@ -53,14 +58,15 @@ class Cut(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The rules for the public definitions of one module. Names are qualified: `Raft`, `Raft.start`.
+    """Says which public definitions of one module are `given` to students, `cut`, or `left_out` of the skeleton.
 
-    A class in `given` is copied completely. For other classes, the rules name each member.
+    Names are qualified, as in `Raft.start`. A class that is given or left out is handled as a whole. For any other
+    class, the rules must name each public member.
 
     Attributes:
         file: the module's path, as in release.toml.
-        docstring: replaces the module's docstring; None keeps it.
-        docstrings: class -> the docstring that replaces the reference's.
+        docstring: the module's docstring in the skeleton. If None, the reference's docstring is copied.
+        docstrings: maps a class's name to its docstring in the skeleton. Other classes keep the reference's docstring.
     """
 
     file: str = ""
@@ -71,7 +77,7 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     docstrings: Mapping[str, str] = {}
 
     def check(self) -> None:
-        """Raises `UsageError` if the rules contradict each other, or a todo is invalid."""
+        """Raises `UsageError` if a name is in two groups, or if a `Cut` has an invalid `part` or `todo`."""
         groups = (self.given, self.left_out, self.cut.keys())
         names = [name for group in groups for name in group]
         for name in names:
@@ -97,27 +103,29 @@ def skeleton(source: str, rules: ModuleRules, exported: Mapping[str, frozenset[s
     """Returns the source of a module's skeleton.
 
     Args:
-        source: the reference's source.
-        exported: the public names that each module of the solution has in the release. Imports of other names from
-            these modules are removed.
+        source: the module's source in the reference solution.
+        exported: maps the solution's modules to the names that their skeletons offer; see `exported_names`. If `source`
+            imports any other name from the solution, the skeleton drops that import.
 
     Raises:
-        UsageError: the rules do not fit the reference.
+        UsageError: `rules` omit a public definition of `source`, name one that does not exist, or cannot be applied.
     """
     module = _Module(source, rules)
     return module.written(exported)
 
 
 def exported_names(source: str, rules: ModuleRules, exported: Mapping[str, frozenset[str]]) -> frozenset[str]:
-    """Returns the names that the module's skeleton defines or can import. For the arguments, see `skeleton`."""
+    """Returns the names that other modules can import from this module's skeleton. Arguments: see `skeleton`."""
     return frozenset(_Module(source, rules).offered(exported))
 
 
 def split_lines(source: str, rules: ModuleRules | None) -> tuple[set[str], set[str]]:
-    """Splits a module's lines into two sets: those that students may see, and those of the solution.
+    """Sorts the lines of a solution's module into two sets, for the leak check: (public lines, secret lines).
 
-    Students may see imports, signatures, given code, and docstrings that stay. If `rules` is None, the whole module is
-    left out. The sets include fragments of lines (see `_pieces`), but no text shorter than `SUBSTANTIAL`.
+    A line is public if the skeleton copies it. Imports and signatures are always public. Pass None as `rules` if
+    students get no skeleton of this module; then all other lines are secret.
+
+    The sets also hold fragments of each line (see `_pieces`). Texts shorter than `SUBSTANTIAL` are in neither set.
     """
     lines = source.splitlines()
     if rules is None:
@@ -237,7 +245,7 @@ class _Module:
         return "\n".join(part for part in parts if part).rstrip("\n") + "\n" + body
 
     def offered(self, exported: Mapping[str, frozenset[str]]) -> set[str]:
-        """Returns the names that the skeleton defines or can import from released modules."""
+        """Returns the names that the skeleton defines, and those that it can import from other skeletons."""
         names = {name for node in self.definitions() for name in _names(node) if self.stays(name, node)}
         for node in self.tree.body:
             if isinstance(node, ast.ImportFrom):
@@ -377,7 +385,7 @@ class _Module:
     # -------------------------------------------------------------- the lines that students may see
 
     def given_line_numbers(self) -> set[int]:
-        """Returns the numbers of the reference's lines that students may see; see `split_lines`."""
+        """Returns the numbers of the lines in the reference that the skeleton copies."""
         free: set[int] = set()
         rules = self.rules
         for node in self.tree.body:

@@ -1,4 +1,4 @@
-"""Cuts the skeletons of all packages out of the reference, and out of the solutions of a course's own parts."""
+"""Makes the skeletons of all packages that students write: the lab's packages, and those that a course adds."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ __all__ = ["lab_skeletons", "skeleton_files", "skeleton_json"]
 
 
 class _Release(msgspec.Struct):
-    """Only the skeleton rules of release.toml.
+    """The table [modules] of release.toml, which holds the rules for the skeletons.
 
-    Loading all its rules would fail if the checkout has an unlisted file.
+    It is read on its own, because `load_manifest` fails if the checkout has a file that release.toml does not list.
     """
 
     modules: dict[str, ModuleRules]
@@ -36,7 +36,7 @@ def skeleton_files() -> dict[str, bytes]:
 
 
 def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, bytes]:
-    """Returns the skeleton of each module named in `rules`, as source by path. The reference is read from `root`."""
+    """Returns {path: skeleton source} for each module in `rules`. The reference solution is read from `root`."""
     with on_os_error(f"the reference in {root} cannot be read"):
         sources = {file: (root / file).read_text(encoding="utf-8") for file in rules}
     exported: dict[str, frozenset[str]] = {}
@@ -46,5 +46,8 @@ def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, byt
 
 
 def skeleton_json(files: Mapping[str, bytes]) -> bytes:
-    """Encodes the skeleton `files` as JSON. A lab without the reference reads its skeleton from that file."""
+    """Encodes {path: skeleton source} as JSON.
+
+    A lab that lacks the reference solution cannot make the skeletons itself, and reads them from this JSON instead.
+    """
     return (json.dumps({path: source.decode() for path, source in sorted(files.items())}, indent=1) + "\n").encode()

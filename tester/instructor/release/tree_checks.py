@@ -1,7 +1,7 @@
-"""Checks the students' tree before it is written. Each check returns its errors with their locations.
+"""Checks the files that students are given (the tree) before they are written. Each check returns error messages.
 
-The checks read the project and the tree themselves, and share little code with the modules that build the tree. So a
-bug in those modules cannot hide from the checks.
+The checks share little code with the modules that build the tree, and read the project on their own. So a bug in those
+modules is unlikely to affect the checks too.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
     """Checks the tree for wrong files, leaked solution lines, and references to files that students do not get.
 
     Raises:
-        UsageError: there are errors; the text lists them.
+        UsageError: a check failed. The message lists the errors.
     """
     secret = secret_lines(manifest)
     wrong = [*strangers(manifest, tree), *leaks(secret, tree), *mentions(manifest, tree), *missing_modules(tree)]
@@ -38,7 +38,7 @@ def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
 
 
 def stop_if_wrong(wrong: Sequence[str], title: str) -> None:
-    """Raises a `UsageError` that lists the errors in `wrong` below `title`, if there are any."""
+    """Raises `UsageError` unless `wrong` is empty. The message is `title`, followed by the errors in `wrong`."""
     if wrong:
         shown = "".join(f"\n  {error}" for error in wrong[:20]) + (
             f"\n  and {len(wrong) - 20} more" if wrong[20:] else ""
@@ -60,7 +60,7 @@ def secret_lines(manifest: Manifest) -> dict[str, str]:
     """Returns the solution lines that students must not see. Each line is mapped to a file that contains it.
 
     Raises:
-        UsageError: release.toml allows a line that no solution has.
+        UsageError: the table [absence] of release.toml exempts a line that is not in any solution.
     """
     seen = {line.strip().strip('"').strip() for text in manifest.texts() for line in text.splitlines()}
     secret: dict[str, str] = {}
@@ -90,10 +90,12 @@ def leaks(secret: Mapping[str, str], tree: Mapping[str, bytes]) -> list[str]:
 
 
 class _Search:
-    """Searches a text for thousands of strings at once. A string is tried only if all its words occur in the text.
+    """Searches a text for thousands of strings at once.
+
+    For speed, the text is scanned for a string only if every word of that string occurs somewhere in the text.
 
     Args:
-        whole_words: if False, a string's first and last word may be parts of longer words.
+        whole_words: if False, a string may begin or end in the middle of one of the text's words.
     """
 
     def __init__(self, wanted: Iterable[str], *, whole_words: bool) -> None:
@@ -111,7 +113,7 @@ class _Search:
 
 
 def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
-    """Returns an error for each line in the tree that names a left-out file, or the path of the checkout."""
+    """Returns an error for each line in the tree that names a file that students do not get, or the checkout's path."""
     left_out = manifest.of_kind("left_out")
     shipped = {str(folder) for file in tree for folder in PurePosixPath(file).parents}
     folders = {str(folder) for file in left_out for folder in PurePosixPath(file).parents} - shipped
@@ -135,7 +137,10 @@ def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
 
 
 def _may_import_others(source: str, modules: set[str]) -> bool:
-    """Whether `source` might import a project module outside `modules`. If not, the caller can skip parsing it."""
+    """Whether `source` might import a module of the project that is not in `modules`.
+
+    This is a quick test on the text. If it returns False, the caller need not parse `source`.
+    """
     lines = "\n".join(line for line in source.replace("\\\n", " ").splitlines() if "import" in line)
     return "tester import" in lines or not modules.issuperset(_MODULE.findall(lines))
 

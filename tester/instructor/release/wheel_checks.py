@@ -1,6 +1,7 @@
 """Checks the students' wheel before it is written: it must contain no line of a solution, and no secret test.
 
-The wheel may be made from an earlier release that somebody has edited since, so the tree's own checks do not suffice.
+The files in the wheel were already checked when they were released. But a wheel can be packed from an earlier release,
+which somebody may have edited since.
 """
 
 from __future__ import annotations
@@ -22,10 +23,11 @@ __all__ = ["check_wheel"]
 
 
 def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
-    """Checks the wheel's files for solution lines and secret tests, both of the project and of the current course.
+    """Checks that the wheel has no solution line and no secret test, neither the project's nor the current course's.
 
     Raises:
-        UsageError: the wheel contains such a line or test, or it has edited files that need --course to be checked.
+        UsageError: the wheel contains such a line or test. Also raised if files were edited after a release with a
+            course's own parts, and --course is missing: that course's solutions are then unknown.
     """
     files = wheel.files
     marker = read_marker(files[MARKER])

@@ -1,4 +1,4 @@
-"""`tester release`: makes the tree for students, checks it, and then writes it."""
+"""`tester release`: builds the files that students are given (the tree), checks them, and writes them to a folder."""
 
 from __future__ import annotations
 
@@ -35,23 +35,24 @@ from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
 __all__ = ["check_place", "checked_tree", "register", "tree_for", "write_release", "write_tree"]
 
 _AUTHOR = ("raftlab", "raftlab@localhost")
-"""The author of the commit if git has no user configured."""
+"""The (name, email) under which the release is committed if git has no user configured."""
 
 
 def write_release(
     console: Console, *, out: Path, force: bool, git: bool, course: Path | None = None, wheel: Path | None = None
 ) -> int:
-    """Writes the tree for students into `out`; returns the exit code.
+    """Writes the students' tree into `out`. Returns the exit code.
 
     Args:
         force: whether to replace an earlier release in `out`.
         git: whether to commit the release in `out`. A git repository is created there if needed.
-        course: a file with the course's rules, to be given to students.
-        wheel: a folder for the tree as a wheel. Without `force`, an earlier release in `out` is packed as it is.
+        course: the instructor's course.toml. If given, students get its rules.
+        wheel: if given, the tree is also packed as a wheel into this folder. If `out` already holds a release and
+            `force` is not set, that release is packed unchanged.
 
     Raises:
-        UsageError: `out` must not be overwritten, release.toml does not fit the project, or the course's rules are
-            invalid. Nothing was written.
+        UsageError: `out` must not be overwritten, release.toml does not match the project's files, or the course's
+            rules are invalid. Nothing was written.
     """
     root = reference_root().resolve()
     check_place(root, out)
@@ -80,10 +81,10 @@ def write_release(
 
 
 def tree_for(folder: Path) -> Tree:
-    """Returns the tree from which `tester new` makes a lab in `folder`.
+    """Returns the files that `tester new` writes into `folder` to start a lab.
 
     Raises:
-        UsageError: `folder` is in the project, or release.toml does not fit the project.
+        UsageError: `folder` is inside the project, or release.toml does not match the project's files.
     """
     root = reference_root().resolve()
     check_place(root, folder)
@@ -91,7 +92,7 @@ def tree_for(folder: Path) -> Tree:
 
 
 def _released_files(out: Path) -> Tree:
-    """Reads the earlier release in `out` as it is now. Files that were deleted or added since are left out."""
+    """Reads the files of the earlier release in `out`, with any edits. Files that were added later are ignored."""
     marker = marker_in(out)
     assert marker is not None
     with on_os_error(f"{out} cannot be read"):
@@ -118,7 +119,7 @@ def checked_tree(root: Path, course: Path | None = None) -> Tree:
     """Builds the students' tree from the project at `root`, checks it, and returns it.
 
     Raises:
-        UsageError: release.toml does not fit the project, or the course's rules are invalid.
+        UsageError: a check fails, release.toml does not match the project's files, or the course's rules are invalid.
     """
     manifest = load_manifest(root)
     tree = make_tree(manifest, course)
@@ -127,13 +128,13 @@ def checked_tree(root: Path, course: Path | None = None) -> Tree:
 
 
 def _is_courses_own(file: str) -> bool:
-    """Whether a file belongs to a course's own part. `own_parts.py` checks such files when it makes them."""
+    """Whether `file` belongs to a part that the course has added. `own_parts.py` has already checked such files."""
     part = TABLE.get(part_of(file))
     return file.partition("/")[0] in {*PACKAGES} - {*LAB_PACKAGES} or (part is not None and part.folder is not None)
 
 
 def check_place(root: Path, out: Path) -> None:
-    """Raises `UsageError` if `out` contains the checkout at `root`, or is inside it (except below .raftlab)."""
+    """Raises `UsageError` if `out` contains the checkout at `root`, or lies inside it. `root`/.raftlab is allowed."""
     if is_package(root):
         return
     place = out.resolve()
@@ -169,7 +170,10 @@ def _is_changed(file: Path, digest: str) -> bool:
 
 
 def _commit(out: Path, files: Collection[str]) -> str:
-    """Commits `files`, including deleted ones, but no others; returns a description of the commit."""
+    """Commits exactly the paths in `files`; a path that no longer exists is committed as a deletion.
+
+    Returns a line for the user that describes the commit.
+    """
     if not (out / ".git").exists():
         _git(out, "init", "-q", "-b", "main")
     _git(out, "reset", "-q")  # unstage everything: somebody may have staged the solution

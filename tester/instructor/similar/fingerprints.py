@@ -1,9 +1,10 @@
 """Reduces Python code to fingerprints that stay the same if a copy is renamed, reformatted or padded with statements.
 
-    source --ast--> the shape of each statement of each function --> fingerprints: a few shapes in a row
+The shape of a statement is the list of the node types in its syntax tree, so `a = b + 1` and `x = y + 2` have the same
+shape. A fingerprint is the shapes of a few consecutive statements in one function. Other code contains the fingerprint
+if one of its functions has the same shapes in the same order, even with other statements between them.
 
-Code contains a fingerprint if one of its functions has these shapes in this order, with anything between them. Names,
-constants, annotations, docstrings, imports, log lines and the order of functions have no effect. No code is run.
+Names, constants, annotations, docstrings, imports, log lines and the order of functions have no effect. No code is run.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ Function = tuple[tuple[int, int], ...]
 """A function as the shapes of its statements. A shape is the pair (hash of the node types, number of nodes)."""
 
 _NODES = 16
-"""A fingerprint is the shortest run of statements that has this many nodes: two or three statements."""
+"""A fingerprint takes in statements until it has this many syntax nodes. That is usually two or three statements."""
 _IGNORED = (ast.Import, ast.ImportFrom, ast.Pass, ast.expr_context)
 
 
@@ -44,7 +45,10 @@ class Index:
         return found
 
     def contained_in(self, functions: Iterable[Function]) -> set[int]:
-        """Returns the ids of all indexed fingerprints and prefixes of fingerprints that occur in `functions`."""
+        """Returns the ids of the indexed fingerprints that occur in `functions`.
+
+        The result also has ids that stand for mere prefixes of fingerprints. Intersect it with a result of `add`.
+        """
         found: set[int] = set()
         for function in functions:
             runs = {0}
@@ -56,7 +60,10 @@ class Index:
 
 @functools.lru_cache(maxsize=256)
 def functions_in(source: bytes) -> tuple[Function, ...] | None:
-    """Returns the functions in `source`, or None if it is not Python. Their hashes are valid only in this process."""
+    """Returns the functions in `source`, or None if it is not Python.
+
+    The shapes use `hash`, so they cannot be compared with those from another process.
+    """
     try:
         with warnings.catch_warnings(action="ignore"):
             tree = ast.parse(source)

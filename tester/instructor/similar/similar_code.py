@@ -1,8 +1,9 @@
 """Finds submissions that share most of their code with another submission, or with the reference.
 
-    Store --comparisons--> for each part: everybody's files, the skeleton, the reference --pairs_in--> Pair
+`comparisons` collects the code to compare from a grading's results. `pairs_in` then compares it by fingerprints, which
+are short sequences of statements (see fingerprints.py), and flags the pairs that are similar.
 
-A flagged pair is only a hint for the instructor. Nothing here is stored, so it affects neither points nor reports.
+A flagged pair is only a hint for the instructor. Pairs are not stored, so they affect neither points nor reports.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ LEAST = 60
 REFERENCE = "the reference"
 
 _MIN_SHARED = 8
-"""The minimum number of shared fingerprints, about 15 lines. Fewer may be a coincidence."""
+"""A pair is flagged only if it shares this many fingerprints, about 15 lines. Fewer may be a coincidence."""
 
 Files = Mapping[str, bytes]
 
@@ -47,9 +48,9 @@ class Work:
     """The code that a student or a team handed in for one package.
 
     Attributes:
-        name: unique in a comparison, and a valid folder name.
-        students: the names of all who handed it in, joined into one string.
-        team: an id that is the same for all works of one team, and differs between teams.
+        name: a folder name for the export, unique within a `Comparison`.
+        students: the names of all students who handed it in, joined by " + ".
+        team: identifies the team, or the single student. Two works with the same `team` are never flagged as a pair.
     """
 
     name: str
@@ -74,9 +75,10 @@ class Pair:
     """Two works that share much of their code.
 
     Attributes:
-        first, second: the students of each work; `second` may be `REFERENCE`.
-        percent: how much of one work occurs in the other, rounded down. Of the two directions, the larger counts.
-        is_equal: whether both have exactly the same fingerprints.
+        first, second: the names of each work's students. `second` is `REFERENCE` for a match with the reference.
+        percent: the share of one work's fingerprints that occur in the other work, rounded down. It is computed in both
+            directions, and the larger value counts.
+        is_equal: whether both works have exactly the same fingerprints.
     """
 
     first: str
@@ -86,7 +88,10 @@ class Pair:
 
 
 def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -> tuple[list[Comparison], list[str]]:
-    """Returns a comparison for each part, and warnings. Parts with the same package and code share one comparison.
+    """Collects the code to compare from the grading in `store`. Returns (comparisons, warnings).
+
+    There is one comparison for each part. Parts share a comparison if they were graded on the same files of the same
+    package.
 
     Args:
         parts: the parts to compare; empty means all that were graded.
@@ -128,7 +133,11 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
 
 
 def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:
-    """Returns the pairs that share at least `least` percent, most similar first, and warnings about invalid files."""
+    """Returns (pairs, warnings).
+
+    The pairs are the works that share at least `least` percent of their code, the most similar first. The warnings name
+    files that are not valid Python.
+    """
     given, _ = _functions_of(comparison.skeleton)
     index, read, notes = Index(), [], []
     for work in (*comparison.works, Work("", REFERENCE, ("reference", ""), comparison.reference)):
@@ -168,7 +177,7 @@ def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int,
     """Returns one work for each submission. Identical submissions of one team are merged into one work.
 
     Args:
-        listed: the team of each submission that has one, by its index in `submissions`.
+        listed: maps an index in `submissions` to the name of that submission's team, if it has a team.
     """
     groups: dict[tuple[tuple[str, str], str], list[Submission]] = {}
     for at, submission in enumerate(submissions):
@@ -183,7 +192,7 @@ def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int,
 
 
 def _files_of(package: str, files: Files) -> dict[str, bytes]:
-    """Returns the files of `package`, and the modules outside the lab's packages that it imports."""
+    """Returns the files of `package`, and the helper modules that it imports from outside the lab's packages."""
     inside = {path: source for path, source in files.items() if path.startswith(f"{package}/")}
     beside = {path: source for path, source in files.items() if path.partition("/")[0] not in PACKAGES}
     return inside | (_imported(inside, inside | beside) if beside else {})
@@ -196,7 +205,10 @@ def _imported(paths: Collection[str], files: Files) -> dict[str, bytes]:
 
 
 def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
-    """Returns the skeleton and the reference of a package. The reference omits modules that the lab does not use."""
+    """Returns the files of (skeleton, reference) for `package`.
+
+    For one of the lab's own packages, the reference is limited to the modules that have a skeleton, and their imports.
+    """
     root = reference_root() if package in LAB_PACKAGES else course_folder()
     assert root is not None
     with on_os_error(f"the reference in {root / package} cannot be read"):

@@ -1,8 +1,10 @@
-"""Exports graded code and its skeleton in the formats of JPlag, Dolos and MOSS. The reference is never exported.
+"""Exports graded code and its skeleton for three plagiarism detectors: JPlag, Dolos and MOSS.
 
-FOLDER/2A/submissions/NAME/raft.raft.py    flat, since MOSS treats each folder as one program
-          skeleton/raft.raft.py
-          dolos.zip                        info.csv, and one file for each submission: Dolos compares files
+    FOLDER/2A/submissions/NAME/raft.raft.py    raft/raft.py; no subfolders, since MOSS treats each folder as a program
+              skeleton/raft.raft.py
+              dolos.zip                        info.csv, and each submission as one file, since Dolos compares files
+
+The reference is never exported.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ __all__ = ["export"]
 
 
 def export(comparisons: Sequence[Comparison], folder: Path) -> list[str]:
-    """Writes a subfolder of `folder` for each comparison. Returns the commands that run the three tools on them.
+    """Writes a subfolder of `folder` for each comparison. Returns the shell commands that run the three detectors.
 
     Raises:
         UsageError: `folder` is not empty, or cannot be written.

@@ -1,1 +1,1 @@
-"""Finds the events and the lines of code that led to a verdict. Renderers only show what is found here."""
+"""Finds the events and the lines of code that led to a failure. The modules that print a report only display them."""

@@ -1,8 +1,11 @@
-"""Follows the dependence graph back from the starting points of a failure, and scores each step that it reaches.
+"""Traces a failure back through the dependence graph, and scores executed statements by their nearness to it.
 
-A step is one execution of a statement. Its score is called nearness: the shorter the path from a starting point, the
-higher the score. Each kind of starting point is searched separately, and the scores are added up. All kinds of edges
-and of starting points weigh the same.
+A step is one execution of a statement. The search begins at starting points, such as the step that sent an offending
+message (see starting_points.py). It follows edges to the steps that supplied a value or decided a branch.
+
+A step's nearness is `_DECAY ** distance`, where the distance is the length of the shortest path from a starting point.
+There are several kinds of starting points. Each kind is searched separately, and a step's scores are added up with
+equal weights.
 """
 
 from __future__ import annotations
@@ -22,17 +25,18 @@ _DECAY = 0.75
 _TO_ANOTHER_THREAD = 3
 """The length of an edge to another thread. Other edges have length 1, so the search prefers to stay in a thread."""
 _MOST_STEPS = 150
-"""The most steps that are visited from one kind of starting point."""
+"""The search from one kind of starting point stops after it has visited this many steps."""
 _MOST_VISITS = 3
 
 
 def backward_slice(
     graph: Dependencies, starts: Iterable[Sequence[Step]], is_suspect: Callable[[Step], bool]
 ) -> dict[Step, float]:
-    """Returns the nearness of each step that the search reaches, the nearest first.
+    """Maps each step that the search reaches to its nearness, the highest first.
 
-    `starts` has one list of steps for each kind of starting point. A step is skipped if `is_suspect` returns False for
-    it.
+    Args:
+        starts: one list of steps for each kind of starting point.
+        is_suspect: returns False for a step that cannot have caused the failure. The search does not enter such a step.
     """
     nearness: dict[Step, float] = {}
     for steps in starts:

@@ -23,8 +23,9 @@ class Uses(NamedTuple):
     """The names that some expressions read.
 
     Attributes:
-        variables: (variable, attribute) pairs, such as ("args", "term"). The attribute is "" for a bare variable.
-        names: all of the variables' and attributes' names.
+        variables: a (variable, attribute) pair for each use. `args.term` gives ("args", "term"), and a plain `term`
+            gives ("term", ""). `self` is left out.
+        names: the names of all variables and attributes that are read, as one set.
     """
 
     variables: tuple[tuple[str, str], ...]
@@ -41,14 +42,20 @@ def uses_of(*expressions: ast.expr) -> Uses:
 
 @dataclass(eq=False)
 class Code:
-    """A statement of the source. `definition` is the function that contains it, or None outside functions."""
+    """One statement in the source of the code under test.
+
+    Attributes:
+        site: the statement's `file:line`.
+        function: the qualified name of the enclosing function or class.
+        definition: the syntax node of the enclosing function, or None outside functions.
+    """
 
     site: str
     function: str
     node: ast.stmt
     definition: ast.FunctionDef | ast.AsyncFunctionDef | None
     loops: tuple[Code, ...] = ()
-    """The loops around the statement, within its function. A `while` with a condition includes itself."""
+    """The loops that enclose the statement. A `while` with a condition counts as enclosing itself."""
 
     @cached_property
     def is_definition(self) -> bool:
@@ -60,7 +67,10 @@ class Code:
 
     @cached_property
     def tests_each_turn(self) -> bool:
-        """Whether this loop is recorded as one step for each iteration. Other loops are one step in all."""
+        """Whether this is a `while` loop with a condition, unlike `while True`.
+
+        The header of such a loop is recorded again for each iteration. Other loops' headers are recorded only once.
+        """
         return isinstance(self.node, ast.While) and self.decides
 
     @cached_property
@@ -129,7 +139,11 @@ class Code:
         return None
 
     def argument(self, function: str, parameters: list[str], parameter: str) -> ast.expr | None:
-        """Returns the expression that this statement passes for `parameter` when it calls `function`."""
+        """Returns the expression that this statement passes for `parameter` when it calls `function`.
+
+        `parameters` are the function's parameter names, in order. Returns None if the statement has no such call. If
+        the call omits the argument, returns the expression of the called function.
+        """
         for call in self.calls.get(function, ()):
             given = dict(zip(parameters, call.args, strict=False)) | {kw.arg or "": kw.value for kw in call.keywords}
             return given.get(parameter, call.func)
@@ -149,7 +163,7 @@ class Code:
 
 
 class CodeFacts:
-    """An index of all statements in `sources`, which maps each file's short path to its text."""
+    """An index of all statements in `sources`, which maps paths such as "raft/raft.py" to the files' texts."""
 
     def __init__(self, sources: Mapping[str, str]) -> None:
         self.lines = SourceLines(sources)
@@ -189,12 +203,16 @@ class CodeFacts:
         return self._bodies.get(code.definition, [])
 
     def field_value(self, code: Code, field: str) -> ast.expr | None:
-        """Returns the expression that `code` passes for `field`, if it constructs a dataclass with that field."""
+        """If `code` constructs a dataclass that has `field`, returns the expression that it passes for that field."""
         classes = (name for name in code.calls if field in self._fields.get(name, ()))
         return next((code.argument(name, self._fields[name], field) for name in classes), None)
 
     def governs(self, decision: Code) -> frozenset[str]:
-        """Returns the attributes that are changed or left alone, depending on which branch `decision` takes."""
+        """Returns the attributes whose change depends on the branching statement `decision`.
+
+        These are the attributes that its block changes, also through calls. If the block may jump away, as with
+        `return`, the rest of the function counts too.
+        """
         if decision not in self._governed:
             later = (code for code in self.body_around(decision) if code.node.lineno > decision.node.lineno)
             self._governed[decision] = self._changed_by(

@@ -1,4 +1,8 @@
-"""The dynamic dependence graph of a run. Edges lead back from a step to the steps that made it run or gave it data."""
+"""The dynamic dependence graph of a recorded run.
+
+A step is one execution of a statement. Edges lead back from a step to the earlier steps that caused it to run, or that
+supplied the values which it read.
+"""
 
 from __future__ import annotations
 
@@ -15,13 +19,13 @@ from tester.report.causes.steps import ANY_ITEM, Frame, Step, Steps
 __all__ = ["NO_VALUE", "Dependencies", "Edge", "Question"]
 
 _FARTHEST = 60
-"""How many steps of a frame are searched for conditions."""
+"""How many earlier steps of the same function call are searched for conditions that a step depends on."""
 NO_VALUE = ast.Constant(None)
 """Used as `Question.expression` to ask only why a step ran, and not where any value came from."""
 
 
 class Edge(enum.Enum):
-    """How one step depends on another."""
+    """How a step depends on an earlier one. Each value says what the earlier step did; "it" is the later step."""
 
     LOCAL = "assigned a variable, or passed an argument, that it reads"
     RESULT = "returned a value that it uses"
@@ -39,8 +43,9 @@ class Edge(enum.Enum):
 class Question(NamedTuple):
     """A node of the graph. It asks why `step` ran, and where the value of `expression` came from.
 
-    If `field` is set, the question is only about that attribute of the value. If `expression` is None, it is about
-    every value that the step read.
+    Attributes:
+        expression: an expression in the step's statement. None stands for every value that the step read.
+        field: if set, only this attribute of the value is traced, such as `term` of a reply.
     """
 
     step: Step
@@ -99,7 +104,7 @@ class Dependencies:
     def _of_accesses(self, step: Step, uses: Uses, field: str, explained: set[str]) -> Edges:
         """For each attribute or shared variable that `step` reads, yields an edge to the step that last wrote it.
 
-        If that step is found, the variable's name is added to `explained`.
+        The names whose writer was found are added to `explained`, so that the caller does not trace them again.
         """
         steps, name = step.of, ""
         for position in step.entries[-_FARTHEST:]:
@@ -129,9 +134,9 @@ class Dependencies:
             yield from self._unchanged(steps, name, range(written, step.position))
 
     def _unchanged(self, steps: Steps, attribute: str, since: range) -> Edges:
-        """Yields edges to the conditions that skipped a change of `attribute`, such as a false `if` around its update.
+        """Yields edges to the conditions that prevented a change of `attribute`, such as a false `if` around an update.
 
-        Only the last execution of each condition counts, and only if its trail position is in `since`.
+        Only the last execution of each condition counts, and only if it lies in `since`, a range of trail positions.
         """
         if (steps, attribute) not in self._deciding:
             decisions = (code for code in steps.statements if code.decides)

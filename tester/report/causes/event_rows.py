@@ -1,9 +1,10 @@
 """Turns a run's events into the rows of a timeline. A row has a time, a host, and a short phrase for its action.
 
-    RunTrace --rows_of--> all rows --row_selection--> those that are shown
+This module makes all rows; row_selection.py chooses those that are shown. For that choice, each row has a weight:
 
-Each row has a weight. Routine rows (a heartbeat, a save) are shown only with `--full`. Key rows (a new leader, a crash,
-a partition) are shown even if they happened long before the failure.
+    ROUTINE  shown only with `--full`: a heartbeat, a save
+    DETAIL   shown if it happened close to the failure: a vote, an append
+    KEY      shown even if it happened long before the failure: a new leader, a crash, a partition
 """
 
 from __future__ import annotations
@@ -34,14 +35,14 @@ _READ_ONLY_CALLS = (
     "counter", "decs", "done", "get_state", "outputs", "persist_bytes", "read_raft_state", "record", "snapshot_bytes",
     "threads",
 )  # fmt: skip
-"""The test's calls that only read state. They are routine rows, because tests make so many of them."""
+"""Methods that a test calls only to read state. Their rows are routine, because tests call them so often."""
 
 _LONG_NS = 100_000_000
-"""An operation has a row where it returns. If it took longer than this, it also has a row where it was called."""
+"""A client's operation gets a row when it returns. If it took longer than this, its start gets a row too."""
 
 
 _LOST = {"vote": "its vote", "append": "its append", "snapshot": "its snapshot", "heartbeat": "its heartbeat"}
-"""What each kind of message is called in a row such as "loses its vote"."""
+"""What each kind of message is called in a row such as "loses its vote request to 2"."""
 
 _NOTES = {  # kind of note -> (weight, format of its text)
     "boot": (KEY, "{}"),
@@ -57,18 +58,20 @@ _NOTES = {  # kind of note -> (weight, format of its text)
 
 @dataclass(slots=True)
 class Row:
-    """One row of a timeline: at `at` ns, `actor` did `text` to `targets`. The actor "" is the test or the network.
+    """One row of a timeline: what the host `actor` did at the time `at`, in ns.
 
     Attributes:
         order: the event's number in the journal.
-        kind: only rows of the same kind are merged.
+        actor: the host that acted, or "" for the test or the network.
+        text: the action, such as "votes for {targets}, term 3". `phrase` fills in the placeholders.
+        kind: the type of the event, such as "commit" or "reply vote". Only rows of the same kind are merged.
+        targets: the hosts that the action was aimed at, such as a message's receiver.
         span: the first and the last log index that the row is about.
         lost: whether the row is about a message that was lost.
         times: how many rows with the same text were merged into this one.
-        until: the time of the last merged row in ns, or None if all were at about the same time.
-        cited: whether the row is marked, as one that the verdict refers to.
-        arrival: for a message that arrived, the journal's number of the arrival.
-        shard: the shard that the row is about.
+        until: the time of the last of those rows, in ns. It is None if they were all at about the same time.
+        cited: whether the verdict refers to this row. The timeline marks such a row with *.
+        arrival: if the row is about a message that arrived, the journal's number of the arrival.
     """
 
     at: int
@@ -118,7 +121,7 @@ def rows_of(trace: RunTrace) -> list[Row]:
 
 
 def _hide_repeated_losses(rows: Iterable[Row]) -> None:
-    """Marks repeated losses of vote requests on a closed link as routine, because candidates keep retrying.
+    """Marks repeated losses of vote messages as routine, if a link or a host is down. Candidates keep retrying.
 
     The first loss on each link in each term stays visible.
     """
@@ -132,7 +135,7 @@ def _hide_repeated_losses(rows: Iterable[Row]) -> None:
 
 
 def _mark_second_votes(rows: Iterable[Row]) -> None:
-    """Finds rows in which a server votes for a second candidate in one term, and adds the first vote to their text."""
+    """Appends ", after it voted for X" to each row in which a server votes for a second candidate in one term."""
     first: dict[tuple[str, int | None], str] = {}
     for row in rows:
         if row.kind == "reply vote" and row.text.startswith("votes for"):
@@ -160,9 +163,9 @@ def _roles(trace: RunTrace) -> Iterator[Row]:
 
 
 def _arrivals(trace: RunTrace, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
-    """Returns the sorted (time, sender) of the messages that reached each host.
+    """Maps each host to the (arrival time, sender) of the messages that reached it, sorted by time.
 
-    `wanted(message)` returns the arrival times to include for that message.
+    `wanted(message)` returns those of the message's arrival times that count. It returns none to skip the message.
     """
     found: dict[str, list[tuple[int, str]]] = {}
     for message in trace.messages.values():
@@ -172,7 +175,10 @@ def _arrivals(trace: RunTrace, wanted: Callable[[Message], Sequence[int]]) -> di
 
 
 def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
-    """Returns a phrase for how long before `at` a server last heard from a leader, or "" if it never did."""
+    """Returns a phrase such as ", 0.312 s after hearing leader 2", or "" if no leader was heard before `at`.
+
+    `heard` has the sorted (arrival time, sender) of the leaders' messages that reached one server.
+    """
     place = bisect_right(heard, (at, "~")) - 1
     if place < 0:
         return ""
@@ -281,7 +287,7 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
 
 
 def _plain(message: Message, request: Message | None) -> str:
-    """Returns the row text for a message of a service that the lab does not know."""
+    """Returns the row text for a message that belongs to neither Raft nor the key/value store."""
     if packet := packet_of(message.method, message.body):
         return packet_sentence(*packet)
     if not message.reply_to:
@@ -291,7 +297,7 @@ def _plain(message: Message, request: Message | None) -> str:
 
 
 def _brief(reason: str) -> str:
-    """Removes the host from the reason for a loss, because the row already names it."""
+    """Shortens the reason why a message was lost: "2 is down" becomes "down". The row already names the host."""
     return re.sub(r"^\S+ is (?=down|disconnected|cut)", "", reason) or "no reason given"
 
 
@@ -358,7 +364,13 @@ def _calls(trace: RunTrace) -> Iterator[Row]:
 
 
 def _operation(call: Call, end: int, answers: Sequence[tuple[int, str]], hold: Hold | None) -> Iterator[Row]:
-    """Yields the rows of a client's operation. `hold` is set if the operation acquired a lock."""
+    """Yields the rows of a client's operation.
+
+    Args:
+        end: the end of the run, in ns.
+        answers: the sorted (arrival time, sender) of the replies that reached the client.
+        hold: if the operation acquired a lock, the period in which the client then held it.
+    """
     text = call_text(call.name, call.args)
     took = (end if call.end is None else call.end) - call.start
     if took > _LONG_NS or call.end is None:

@@ -1,8 +1,7 @@
-"""Finds which clerk held which lock, and when: from the return of `acquire` to the call of `release`.
+"""Finds which clerk held which lock of a lock service, and when.
 
-    acquire('lock') returns on c0, release('lock') is called on c0 --> Hold("c0", "lock", from, to)
-
-If two clerks hold a lock at the same time, both holds record the overlap.
+A hold lasts from the return of the clerk's `acquire` to its call of `release`. If two clerks hold a lock at the same
+time, both holds record the overlap.
 """
 
 from __future__ import annotations
@@ -21,9 +20,9 @@ class Hold:
     """A period in which `clerk` held `lock`, from `start` to `end` in ns.
 
     Attributes:
-        order, end_order: the numbers of the events at `start` and at `end`.
+        order, end_order: the journal's numbers of the events at `start` and at `end`.
         released: whether the clerk released the lock. Otherwise it held the lock to the end of the run.
-        others: the clerks that already held the lock.
+        others: the clerks that already held the lock at `start`.
         shared: (start, end) in ns of the time in which another clerk also held the lock, or None if none did.
     """
 
@@ -64,7 +63,7 @@ def holds_of(trace: RunTrace) -> list[Hold]:
 
 
 def _end(hold: Hold, at: int, order: int, held: list[Hold]) -> None:
-    """Ends `hold`, and records its overlap with the open holds of the same lock."""
+    """Ends `hold` at the time `at`. Records its overlap with each hold of the same lock that is still in `held`."""
     hold.end, hold.end_order = at, order
     for other in held:
         if other.lock == hold.lock:

@@ -1,8 +1,10 @@
-"""Chooses the rows that the terminal timeline shows: those that led to the failure, and those that the verdict names.
+"""Chooses which rows of a run the terminal timeline shows. event_rows.py makes the rows, and explains their weights.
 
-all rows --single_out--> those that the verdict names are marked
-         --between-----> the rows of a period and of some hosts, with simultaneous rows merged
-         --near--------> the rows worth showing, with repetitions folded into one row
+The timeline calls three functions, in this order:
+
+    single_out  marks the rows that the verdict refers to, so that they are not hidden
+    between     filters the rows by time, host and weight, and merges similar rows that are almost simultaneous
+    near        picks the rows that best explain the failure and fit on the screen, and folds repetitions into one row
 """
 
 from __future__ import annotations
@@ -31,24 +33,24 @@ __all__ = [
 
 _MERGED_NS = 10_000_000
 _MERGED_ROWS = 4
-"""Two rows of one kind can be merged only if they are at most `_MERGED_NS` and `_MERGED_ROWS` apart."""
+"""Two rows are merged only if they are at most `_MERGED_NS` apart in time, and `_MERGED_ROWS` apart in the list."""
 
 _MOST_ASIDE = 4
-"""How many routine messages are shown between two rows that the verdict names."""
+"""The most routine messages that `single_out` reveals for one server."""
 
 _AFTER = 6
-"""How many rows after the focus are shown."""
+"""The most rows that `near` shows after the time of the failure, not counting rows that the verdict refers to."""
 
 _PRINTED_ROWS = 12
-"""If not all rows fit, at most this many show the servers' printed output, so that it does not crowd out events."""
+"""The most rows of the servers' `print` output in a timeline that is too long. More would crowd out the events."""
 
 _DURATION = re.compile(r"\b(after|for) \d+\.\d{3} s\b")
-"""Matches durations, which are ignored when rows are compared for folding."""
+"""Matches a duration in a row's text. Rows that differ only in a duration count as repetitions of each other."""
 
 
 @dataclass(frozen=True)
 class Gap:
-    """Stands for `count` rows between `start` and `end` ns that are not shown."""
+    """A placeholder for `count` hidden rows, whose times lie between `start` and `end`, in ns."""
 
     count: int
     start: int
@@ -58,8 +60,11 @@ class Gap:
 def names(verdict: Verdict | None, row: Row) -> bool:
     """Whether `verdict` refers to `row`.
 
-    A verdict refers to the rows of its events and of its shard. It also refers to a row about one of its hosts, if the
-    row covers the verdict's log index. If the verdict has no index, the terms are compared instead.
+    It does if the row shows one of `verdict.events`. A row that is not routine also counts in these cases:
+
+    - The row is about the shard that the verdict names.
+    - The row involves one of `verdict.hosts`, and covers the log index `verdict.index`. If the verdict has no index,
+      the row must have `verdict.term` instead. Rows about lost messages do not count.
     """
     if verdict is None:
         return False
@@ -79,11 +84,12 @@ def names(verdict: Verdict | None, row: Row) -> bool:
 def between(
     rows: Iterable[Row], *, full: bool = False, start: int = 0, end: int | None = None, hosts: Collection[str] = ()
 ) -> list[Row]:
-    """Returns the rows from `start` to `end` (ns, inclusive), with repetitions merged.
+    """Returns the rows from `start` to `end` (ns, inclusive). Similar rows that are almost simultaneous are merged.
 
     Args:
-        full: whether to include routine rows.
-        hosts: if given, only faults and rows about these hosts are included.
+        full: whether to include routine rows, such as heartbeats.
+        hosts: if not empty, a row is included only if its actor or one of its targets is among these hosts. Rows of
+            faults, such as a partition, are included whichever hosts they affect.
     """
     found = (
         row
@@ -97,9 +103,9 @@ def between(
 
 
 def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
-    """Marks the Raft rows of shard groups as routine.
+    """In a sharded service, hides the elections and the replication within each group by marking the rows routine.
 
-    New leaders, and the group that the verdict blames, stay visible.
+    Rows about a new leader stay visible. So do all rows of the group that the verdict blames.
     """
     blamed = None if verdict is None else verdict.facts.get("group")
     for row in rows:
@@ -119,9 +125,10 @@ def is_about_a_result(verdict: Verdict) -> bool:
 
 
 def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
-    """Marks elections and replication as routine if the verdict is about a service's wrong result.
+    """If the verdict is about a service's wrong result, hides Raft's elections and replication by marking them routine.
 
-    Rows that affect the service stay visible: snapshots, new leaders, and commands that the verdict may be about.
+    Rows that affect the service stay visible: snapshots, new leaders, and applied commands that may bear on the
+    verdict.
     """
     if not is_about_a_result(verdict):
         return
@@ -136,9 +143,10 @@ def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
 
 
 def rows_of_events(rows: Sequence[Row], events: Sequence[int]) -> list[Row]:
-    """Returns the rows of `events`, in that order, followed by related crashes and restarts, the latest first.
+    """Returns the rows that show `events`, which are numbers in the journal. The rows are in the order of `events`.
 
-    A crash or restart is related if it hit the host of one of these rows, between the first and the last event.
+    They are followed by the rows of related crashes and restarts, the latest first. A crash or restart is related if it
+    happened between the first and the last event, on a host that acts in one of the events.
     """
     by_event = {row.arrival: row for row in rows if row.arrival} | {row.order: row for row in reversed(rows)}
     by_event |= {row.order: row for row in rows if row.kind == "apply"}  # an apply's row wins over its commit's
@@ -151,11 +159,11 @@ def rows_of_events(rows: Sequence[Row], events: Sequence[int]) -> list[Row]:
 
 
 def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
-    """Marks the events that the verdict names, and shows them even if they are routine.
+    """Sets `cited` on the rows of the verdict's events, and makes them visible even if they are routine.
 
-    Routine messages may explain a failure too. For example, a server may vote twice in a term because a heartbeat made
-    it forget the first vote. So this takes each server's last two rows that the verdict names, and also shows the
-    messages that reached the server between them.
+    Other routine messages may explain a failure too. For example, a server may vote twice in a term because a heartbeat
+    made it forget its first vote. So for each server in the verdict, this finds the last two of its rows that the
+    verdict refers to. Messages that reached the server between these two rows become visible too.
     """
     for row in rows:
         if row.order in verdict.events:
@@ -180,14 +188,17 @@ def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
 def near(
     rows: Sequence[Row], *, most: int, focus: int | None = None, verdict: Verdict | None = None, loops: bool = False
 ) -> list[Row | Gap]:
-    """Chooses at most `most` rows: the rows that led up to `focus`, the cited rows, and earlier key rows.
+    """Chooses at most `most` rows to show, and puts a `Gap` in place of the others.
 
-    Rows that differ only in their time are folded into one, unless a cited or key row lies between them.
+    It chooses the rows just before and after `focus`, the rows that `verdict` refers to (cited rows), and earlier key
+    rows such as crashes. Rows that differ only in their time are folded into one, unless a cited or key row lies
+    between them.
 
     Args:
-        rows: the result of `between`. Rows that are left out are replaced by a `Gap`.
-        focus: a time in ns, or None for the end of the run.
-        loops: whether to fold a repeating sequence too, such as A B A B. A row that has not occurred before ends it.
+        rows: the result of `between`.
+        focus: the time of the failure in ns, or None for the end of the run.
+        loops: whether to fold repeated sequences of rows too, so that A B A B becomes A B. The sequence ends at the
+            first row that has never occurred before.
     """
     for row in rows:
         row.cited = row.cited or names(verdict, row)
@@ -218,7 +229,7 @@ def near(
 
 
 def _latest(rows: Sequence[Row], most: int) -> Iterator[int]:
-    """Yields the indices of the last `most` rows, backwards. Printed lines beyond `_PRINTED_ROWS` are skipped."""
+    """Yields the indices of the last `most` rows, backwards. At most `_PRINTED_ROWS` of them are `print` output."""
     printed = 0
     for number in range(len(rows) - 1, -1, -1):
         printed += rows[number].kind == "print"
@@ -233,7 +244,10 @@ def _folded(rows: Iterable[Row], loops: bool) -> list[Row]:
     folded: list[Row] = []
     seen: set[object] = set()
     latest: dict[object, Row] = {}
-    """The rows that a repetition can be folded into, by actor. With `loops`, the key includes text and targets."""
+    """Earlier rows into which a repetition can be folded.
+
+    The key is the actor, or with `loops` (actor, text, targets).
+    """
     for row in rows:
         if row.cited or row.weight == KEY:
             latest.clear()
@@ -282,7 +296,7 @@ def _merged(rows: Iterable[Row]) -> list[Row]:
 
 
 def _try_merge(earlier: Row, row: Row) -> bool:
-    """Merges `row` into `earlier` if their texts allow it. Returns whether it did."""
+    """Merges `row` into `earlier` if both show the same action by the same host. Returns whether it did."""
     if earlier.cited or earlier.actor != row.actor or earlier.kind != row.kind:
         return False
     if row.kind in ("apply", "commit") and earlier.span and row.span and earlier.span[1] + 1 == row.span[0]:

@@ -1,4 +1,7 @@
-"""Parses a trail into steps. A trail is the record of what one incarnation did; a step is one executed statement.
+"""Parses a trail into steps and function calls.
+
+A trail is a flat list of everything that one incarnation of a host did: statements begun, calls entered and left, and
+values read, written and received. A position is an index in that list. A step is one execution of a statement.
 
 Each thread is parsed lazily, when one of its steps is first needed.
 """
@@ -22,16 +25,16 @@ ANY_ITEM = "<any item>"
 _LONGEST_REACTION = 200
 
 Values = dict[str, float | str | None]
-"""Recorded values (`Seen.value`), by label."""
+"""Values that were recorded during a run, each under the label by which a report shows it, such as "voted_for"."""
 
 
 class Frame:
     """One call of a function.
 
     Attributes:
-        received: the request, if the function is a handler.
+        received: the request that is being handled, if the call runs in an RPC handler.
         arguments: the arguments' values, by name.
-        turns: each loop's current iteration, as a dict of the loop's variables.
+        turns: maps each loop in the function to the values of its variables in the current iteration.
     """
 
     __slots__ = ("arguments", "caller", "latest", "received", "steps", "thread", "turns")
@@ -60,10 +63,13 @@ class Step:
     """One execution of a statement.
 
     Attributes:
-        position, number: the step's index in the trail, and its index in its frame.
-        entries: the trail positions of its accesses, changes and received values.
-        values: the values that it read, computed and decided, by label.
-        turns: the iteration of each loop around it; see `Frame`. Iterations are compared by identity.
+        of: the steps of the whole incarnation.
+        position: the step's index in the trail.
+        number: the step's index in `frame.steps`.
+        entries: the trail positions at which the step read, changed or received something.
+        values: the values that the step read or computed, including the outcome of its condition.
+        turns: maps each enclosing loop to the dict that `Frame.turns` held for it when the step ran. Two steps are in
+            the same iteration if they have the same dict object.
     """
 
     __slots__ = ("callees", "code", "entries", "frame", "number", "of", "position", "turns", "values")
@@ -81,7 +87,7 @@ class Step:
 
     @property
     def at(self) -> int:
-        """The time at which the step's thread was last scheduled, in ns."""
+        """The virtual time of the step in ns, taken as the time at which its thread was last scheduled."""
         return self.of.trail.turns[self.of.turn_at(self.position)].at
 
     @property
@@ -113,7 +119,7 @@ class Steps:
     def before(self, position: int, site: str = "") -> Step | None:
         """Returns the last step that ran before trail position `position`.
 
-        If `site` is on that step's call stack, returns the step at `site` instead.
+        If a statement on that step's call stack is at `site`, a `file:line`, returns that statement's step instead.
         """
         if not self._starts:
             return None
@@ -125,13 +131,16 @@ class Steps:
         return next((step for step in steps[number - 1].callers() if step.code is code), last)
 
     def last_write(self, owner: int, key: object, position: int) -> int:
-        """Returns the position of the last write to `key` of `owner` before `position`, or -1 if there is none."""
+        """Returns the trail position of the last write to a field before `position`, or -1 if there is none.
+
+        `owner` is the `id` of the object, and `key` identifies the attribute or item.
+        """
         return _last(self._index[0].get((owner, key), []), position)
 
     def reaction_to(self, origin: Origin) -> list[Step]:
-        """Returns the steps that handled the message made at `origin`.
+        """Returns the steps with which this incarnation handled the message that was made at `origin`.
 
-        They end when the receiving thread loops back.
+        If the message was received in a loop, the steps end where the thread returns to the top of that loop.
         """
         position = self.last_write(origin.trail, origin.step, len(self.trail))
         if position < 0:
@@ -150,7 +159,7 @@ class Steps:
         return found
 
     def received_before(self, step: Step) -> Received | None:
-        """Returns the last message that the thread received before `step`, since the thread was last scheduled.
+        """Returns the last message that the thread of `step` received before it, without a thread switch in between.
 
         If there is none and the step is in a handler, returns the handler's request.
         """

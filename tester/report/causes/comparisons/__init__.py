@@ -1,9 +1,11 @@
-"""Comparisons that reveal omissions, such as a field that is never restored. A chain of assignments cannot show those.
+"""Finds mistakes of omission, such as a field that is never restored, by comparing recorded states of a failed run.
 
-compare.py         runs all comparisons
-restarts.py        compares a Raft's fields at a save with its fields after a restart from that save
-state_machines.py  compares a service's fields across a snapshot, and between replicas at the same index
-stuck_work.py      finds where work got stuck, and the thread that should move it on
-differences.py     finds where two copies of a field differ
-source_facts.py    static analysis of fields and threads
+Tracing executed statements back from the failure cannot find such a mistake, because the faulty statement is missing.
+
+    compare.py         runs all comparisons
+    restarts.py        compares a Raft's fields when it saved with its fields after a restart from that save
+    state_machines.py  compares a service's fields before and after a snapshot, and between replicas
+    stuck_work.py      finds where a request got stuck, and which thread should have moved it on
+    differences.py     finds where two copies of a field differ
+    source_facts.py    analyses the source for how it uses fields, and for what each thread does
 """

@@ -1,4 +1,4 @@
-"""Runs the comparisons on a run that has failed."""
+"""Searches a failed run for wrong state and for stuck work, using the other modules of this package."""
 
 from __future__ import annotations
 
@@ -18,8 +18,9 @@ __all__ = ["compare"]
 def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> list[Finding]:
     """Returns at most two findings: one about wrong state, and one about stuck work.
 
-    The first comparison that finds wrong state wins, in this order: Raft's restarts, the service's snapshots, the
-    replicas. Without a recorder, only stuck work can be found.
+    The finding about state is the first of these that exists: a field that Raft lost in a restart, a field that the
+    service lost in a snapshot, a field that differs between replicas. Only a `recorder` captures fields, so without one
+    only stuck work can be found.
     """
     if recorder is None:
         stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}))

@@ -1,4 +1,4 @@
-"""Finds the innermost place at which two copies of a field differ."""
+"""Finds the innermost item or attribute in which two recorded copies of a field differ."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ class Difference(NamedTuple):
 
 
 def difference(path: str, one: Any, other: Any) -> Difference:
-    """Returns the first place where `one` and `other` differ. Both are copies of the field `path`, and must differ."""
+    """Returns the first item or attribute in which `one` and `other` differ. They must not be equal.
+
+    Both are recorded copies of one field. `path` is that field's name, such as `Store.data`.
+    """
     if type(one) is type(other) and (type(one) is not Instance or one.name == other.name):
         if type(one) is frozenset:
             member = min(one ^ other, key=short_repr)

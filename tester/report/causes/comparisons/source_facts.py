@@ -1,4 +1,7 @@
-"""Static analysis of the fields and threads of the code under test. Attributes and functions are matched by name."""
+"""Static analysis of the code under test: how it uses its fields, and which names a function can reach through calls.
+
+There is no type inference. Attributes and functions are matched by name alone.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,10 @@ def attribute_of(field: str) -> str:
 
 
 class SourceFacts:
-    """Answers questions about `sources`, which maps short paths to texts. Calls are followed within a package."""
+    """Answers questions about `sources`, which maps paths such as "raft/raft.py" to the files' texts.
+
+    A `site` is a `file:line`. Calls are followed only to functions in the same package as the site.
+    """
 
     def __init__(self, sources: Mapping[str, str]) -> None:
         self._sources, self._lines = sources, SourceLines(sources)
@@ -40,17 +46,23 @@ class SourceFacts:
         return method in self._lines[site].reads
 
     def comes_after(self, site: str, name: str) -> bool:
-        """Whether the function at `site` uses `name` in an earlier line."""
+        """Whether `name` occurs above `site`, within the same function."""
         nodes = (node for function in self._functions(site, self.function(site)) for node in ast.walk(function))
         return any(_name(node) == name and getattr(node, "lineno", 0) < int(site.rpartition(":")[2]) for node in nodes)
 
     def is_used(self, attribute: str) -> bool:
-        """Whether any code reads `attribute`, other than to update or print it. A counter for statistics is unused."""
+        """Whether any code reads `attribute`, other than to update or print it.
+
+        The answer is False for a counter that is only kept for statistics.
+        """
         texts = (text for text in self._sources.values() if f".{attribute}" in text)
         return any(attribute in _used(parsed(text)) for text in texts)
 
     def encoded(self, site: str) -> set[str]:
-        """Returns the attributes that the function at `site` passes to an encoder, directly or through variables."""
+        """Returns the attributes that the function at `site` serialises, by a call such as `encode` or `dumps`.
+
+        An attribute also counts if it gets there through a local variable.
+        """
         found: set[str] = set()
         for function in self._functions(site, self.function(site)):
             nodes = list(ast.walk(function))
@@ -67,9 +79,10 @@ class SourceFacts:
         return found
 
     def distance(self, site: str, names: Collection[str]) -> int | None:
-        """Returns how many calls separate the function at `site` from a use of one of `names`.
+        """Returns how many calls lead from the function at `site` to code that uses one of `names`.
 
-        The result is 0 if the function itself uses one. It is None if that takes `_MOST_CALLS` calls or more.
+        The result is 0 if that function itself uses one, 1 if a function that it calls does, and so on. Returns None if
+        there is no use within fewer than `_MOST_CALLS` calls.
         """
         level, seen = {self.function(site)}, {"__init__", "start"}  # `start` is usually `Thread.start`
         for calls in range(_MOST_CALLS):

@@ -1,7 +1,7 @@
-"""Compares the fields of state machines: across a snapshot, and between replicas at the same index.
+"""Finds state that a replicated service lost in a snapshot, or that differs between replicas at the same log index.
 
-Only replicated fields are compared. A field counts as replicated if `do_op` changes it and some code reads it. So a
-server's number, its waiting requests and its statistics may differ.
+Only replicated fields are compared. A field counts as replicated if the state machine's `do_op` changes it and some
+code reads it. Other fields may differ, such as a server's number, its waiting requests and its statistics.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from tester.report.causes.comparisons.source_facts import SourceFacts, attribute
 __all__ = ["diverged_replicas", "lost_in_a_snapshot"]
 
 _INDIRECT = "snapshot", "restore", "vars", "__dict__", "asdict", "dumps"
-"""A method that uses one of these names may handle a field without naming it."""
+"""A `snapshot` or `restore` method that uses one of these names may handle a field without naming the field."""
 
 
 class _Loss(NamedTuple):
@@ -37,8 +37,8 @@ class _Loss(NamedTuple):
 def lost_in_a_snapshot(trace: RunTrace, verdict: Verdict, states: MachineStates, source: SourceFacts) -> Finding | None:
     """Finds a field that was lost when a server restored a snapshot.
 
-    If there are several such restores, the best is one that made a server wrongly refuse a put. Next comes the latest
-    one on a server that the verdict names, and then the latest one on any server.
+    If several restores lost a field, one that made a server wrongly refuse a put is preferred. Otherwise the latest
+    restore before the failure is chosen, if possible on a server that the verdict names.
     """
     end, differing = time_of_failure(verdict) or trace.end, _field_finder(states, source)
     losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
@@ -51,9 +51,9 @@ def lost_in_a_snapshot(trace: RunTrace, verdict: Verdict, states: MachineStates,
 
 
 def _repeated_and_refused(trace: RunTrace) -> Iterator[tuple[Message, Message]]:
-    """Finds puts whose retry was refused with VERSION, though a get shows that the put took effect.
+    """Finds puts that took effect, as a get shows, but whose retry was refused with the error VERSION.
 
-    Yields the first request and the refusal of each.
+    For each such put, yields (the first request, the reply that refused the retry).
     """
     requests = list(ClerkRun(trace).all())
     read = {(get.key, get.value, get.version - 1) for get in requests if not get.is_put}
@@ -66,7 +66,11 @@ def _repeated_and_refused(trace: RunTrace) -> Iterator[tuple[Message, Message]]:
 
 
 def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]:
-    """Returns the fields of `request`, such as a clerk's ID, whose dict entries the server lost before `reply`."""
+    """Returns the keys that `loss` removed or changed in a dict, and that occur as values in `request`.
+
+    An example is a clerk's ID in a table of duplicates. Returns [] unless the snapshot was taken after `request`, and
+    the server that sent `reply` restored it before replying.
+    """
     field, before, after = loss
     had, has = before.fields[field], after.fields[field]
     is_between = request.sent < before.origin.at and after.origin.at < reply.sent
@@ -101,7 +105,7 @@ def _describe(
 def diverged_replicas(
     trace: RunTrace, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
 ) -> Finding | None:
-    """Finds the first recorded log index after which two replicas differ."""
+    """Finds the lowest log index at which the recorded states of two replicas differ."""
     differing = _field_finder(states, source)
     for _, (one, *others) in sorted(states.replicas.items()):
         for other in others:
@@ -122,7 +126,7 @@ def diverged_replicas(
 
 
 def _field_finder(states: MachineStates, source: SourceFacts) -> Callable[[MachineState, MachineState], str]:
-    """Returns a function that compares two states. It returns the first replicated field that differs, or ""."""
+    """Returns a function that takes two states and names the first replicated field in which they differ, or ""."""
     is_replicated = functools.cache(lambda field: field in states.written and source.is_used(attribute_of(field)))
 
     def differing(one: MachineState, other: MachineState) -> str:

@@ -1,9 +1,9 @@
-"""Finds where work got stuck, and the thread that should move it on. Work passes through these steps:
+"""Finds where a request got stuck, and which thread should have moved it on. A request passes through these stages:
 
     a call --> a leader --> its log --> the followers' logs --> committed --> apply_ch --> do_op --> the answer
 
-The journal shows the last step that was reached. Thread names are up to the student, so a thread is recognised by its
-code. For example, the thread that applies entries is the one that makes an `ApplyMsg`.
+The journal shows the last stage that was reached. Students name their threads freely, so the responsible thread is
+recognised by its code. For example, the thread that applies entries is the one that makes an `ApplyMsg`.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ __all__ = ["stuck_work"]
 _LONG_NS = 500_000_000
 _READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
-"""The names that identify the thread for each step. For example, the election thread uses one of `_ELECTS`."""
+"""Names that reveal what a thread is for. For example, the election thread's code uses one of `_ELECTS`."""
 
 _OF_RAFT = APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM, graded_rules.SENDS_AGAIN, graded_rules.SUBMIT_SUCCEEDS
 _OF_CALLS = (
@@ -50,7 +50,10 @@ _OF_CALLS = (
 def stuck_work(
     trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
 ) -> Finding | None:
-    """Finds where work is stuck. Returns None if the verdict is not about progress, or if nothing looks stuck."""
+    """Finds where work is stuck. Returns None if the verdict is not about progress, or if nothing looks stuck.
+
+    `waits` maps each host to the states of its threads at the end of the run.
+    """
     is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
     if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
@@ -82,7 +85,7 @@ class _EndOfRun:
     # -------------------------------------------------------------- steps
 
     def not_applied(self) -> Iterator[Finding]:
-        """Finds entries that a server has long known to be committed, but that its Raft or service has not applied."""
+        """Finds servers that have long known an entry to be committed, but have not applied it."""
         known = {progress.lane: progress for progress in self._trace.progress if self._is_old(progress.at)}
         for host in self._hosts:
             last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda note: note.order, default=None)
@@ -142,7 +145,7 @@ class _EndOfRun:
             )
 
     def not_elected(self) -> Iterator[Finding]:
-        """Describes the latest election among the verdict's servers, if none of them is the leader."""
+        """Describes the latest election among the servers that the verdict names, if there is no leader."""
         servers = [host for host in self._servers() if host in self._verdict.hosts] or self._servers()
         rivals = servers if self._verdict.breaks(LEADER_IN_TIME) else self._servers()
         if not servers or any(self._roles[host].role == "L" for host in rivals):
@@ -163,9 +166,10 @@ class _EndOfRun:
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
     def not_returned(self) -> Iterator[Finding]:
-        """Describes a call that has not returned to the test.
+        """Describes a call by the test that has not returned.
 
-        The findings name the call's latest request, and the handler of that request if it has not answered.
+        The findings name the latest request that the call sent. If a handler is still working on that request, they
+        name the handler too.
         """
         name = f"{CALL}{self._verdict.facts.get('call') or ''}"
         for host in self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts:
@@ -197,9 +201,9 @@ class _EndOfRun:
             yield self._finding(f"{title} has sent no request", wait)
 
     def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:
-        """Describes the errors that `host` received during its latest call.
+        """Returns a phrase that counts the errors in the replies that `host` received during its latest call.
 
-        Without errors, describes the last reply.
+        If there are none, the phrase describes the last reply. `answers` are the host's (request, reply) pairs.
         """
         began = max((call.order for call in self._trace.calls if call.host == host), default=0)
         replies = (reply for request, reply in answers if request.order > began and isinstance(reply.body, Record))
@@ -212,9 +216,9 @@ class _EndOfRun:
         return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
 
     def longest_wait(self) -> Iterator[Finding]:
-        """Describes the waiting threads of the verdict's host.
+        """Describes the waiting threads of the host at fault.
 
-        Threads that wait at the verdict's source line come first. After that, the longest wait comes first.
+        Threads that wait at the line `verdict.place` come first. The others follow, the longest wait first.
         """
         waits = [wait for host in self._verdict.hosts[:1] for wait in self._waits.get(host, ()) if not wait.has_ended]
         for wait in sorted(waits, key=lambda wait: (wait.origin.stack[0] != self._verdict.place, wait.origin.at)):
@@ -237,16 +241,20 @@ class _EndOfRun:
         return [host for host in servers if group_of(host) == group_of(servers[0])]
 
     def _is_blocked(self, reader: Wait, *, is_work_due: bool) -> bool:
-        """Whether the thread that calls `do_op` has ended, or has long waited for something other than a message."""
+        """Whether `reader`, the thread that reads `apply_ch` and calls `do_op`, is blocked.
+
+        It is if it has ended, or if it has long waited for something other than the next message on `apply_ch`.
+        """
         if reader.has_ended or not self._is_old(reader.origin.at):
             return reader.has_ended
         site = reader.origin.stack[0]
         return not self._source.calls(site, "get") and (is_work_due or self._source.comes_after(site, "do_op"))
 
     def _thread(self, host: str, names: Sequence[str], peer: str | None = None) -> Wait | None:
-        """Returns the thread of `host` whose code reaches one of `names` in the fewest calls.
+        """Finds the thread of `host` that does a certain job. `names` identify the job, as `_ELECTS` does.
 
-        Ties go to the thread for `peer`, and then to the one that has been idle longest.
+        Returns the thread whose code reaches one of `names` in the fewest calls. If several tie, a thread that last
+        called `peer` is preferred, and then the thread that has been idle longest.
         """
         ranked = []
         for wait in self._waits[host]:
