@@ -12,7 +12,7 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 
-__all__ = ["LABS", "MATERIAL", "SKELETON", "is_packed", "material_root", "place_of", "reference_root"]
+__all__ = ["HARNESS_ROOT", "LABS", "MATERIAL", "SKELETON", "is_packed", "material_root", "place_of", "reference_root"]
 
 LABS = "tests/labs"
 """The folder of the graded tests, relative to `material_root`."""
@@ -22,6 +22,9 @@ MATERIAL = "tester/material"
 
 SKELETON = "tester/course/skeleton.json"
 """The JSON file with the skeleton's sources by path. It exists only in students' labs and Gradescope autograders."""
+
+HARNESS_ROOT = Path(__file__).resolve().parents[2]
+"""The folder that holds the `tester` package that is running. A lab may have its own copy of that package."""
 
 _INSTALLED = Path(__file__).resolve().parent.with_name("material")
 

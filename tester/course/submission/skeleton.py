@@ -7,8 +7,7 @@ import importlib
 from collections.abc import Mapping
 from pathlib import Path
 
-from raftlab.labs import INSTALLED
-from tester.base.material import SKELETON
+from tester.base.material import HARNESS_ROOT, SKELETON
 from tester.base.stored_files import load
 from tester.parts import PACKAGES, course_folder
 
@@ -26,7 +25,7 @@ def skeleton() -> Mapping[str, bytes]:
 @functools.cache
 def _skeleton(course: Path | None, packages: tuple[str, ...]) -> Mapping[str, bytes]:
     """Loads or generates the skeleton. The arguments are only the cache key, since a course may add its own parts."""
-    stored = INSTALLED / SKELETON
+    stored = HARNESS_ROOT / SKELETON
     if stored.is_file():
         return {path: source.encode() for path, source in load(stored, dict[str, str]).items()}
     return dict(importlib.import_module(_MAKER).skeleton_files())

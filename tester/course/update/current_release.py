@@ -6,7 +6,7 @@ import importlib
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.base.material import place_of
+from tester.base.material import HARNESS_ROOT, place_of
 from tester.course.update.changes import WORKFLOWS, Release
 from tester.course.update.marker import MARKER, marker_in
 from tester.course.update.small_lab import small_lab
@@ -14,7 +14,7 @@ from tester.parts import PACKAGES
 
 __all__ = ["LAB", "current_release", "has_solutions", "tree_to_start_from"]
 
-LAB = Path(__file__).resolve().parents[3]
+LAB = HARNESS_ROOT
 """The folder that holds this lab."""
 
 _RELEASES = "tester.instructor.release.write_release"

@@ -9,7 +9,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from raftlab.labs import INSTALLED
+from tester.base.material import HARNESS_ROOT, reference_root
 from tester.base.stored_files import load
 from tester.course.commands import on_os_error
 from tester.course.submission.imported_modules import module_of
@@ -30,9 +30,10 @@ class _Release(msgspec.Struct):
 
 
 def skeleton_files() -> dict[str, bytes]:
-    # Not `reference_root`: in a student's lab, `raft` is the student's own package.
-    rules = {file: replace(module, file=file) for file, module in load(INSTALLED / FILE, _Release).modules.items()}
-    return lab_skeletons(INSTALLED, rules) | own_skeletons()
+    rules = {file: replace(module, file=file) for file, module in load(HARNESS_ROOT / FILE, _Release).modules.items()}
+    # The harness's own comes first: inside a student's lab, `reference_root` is the student's code.
+    root = HARNESS_ROOT if (HARNESS_ROOT / "raft").is_dir() else reference_root()
+    return lab_skeletons(root, rules) | own_skeletons()
 
 
 def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, bytes]:
