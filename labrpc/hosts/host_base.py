@@ -265,7 +265,7 @@ class HostBase:
             self.emit(frames.Output(self.instant(), _sendable(self.running_name()), _sendable(text)))
 
     def copy_change(self, path: str, offset: int, data: bytes) -> None:
-        """Reports a change to a file that does not survive crashes; see `frames.FileChange`.
+        """Reports a change to a temporary file, which a crash would lose; see `frames.FileChange`.
 
         The data counts towards the output limit.
         """

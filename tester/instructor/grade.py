@@ -256,7 +256,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
 def _read(
     err: Console, store: Store, request: GradeRequest, course: Course
 ) -> tuple[Facts, CourseFile, Course, dict[str, Taken]]:
-    """Loads the stored facts about the term, and adds this command's submissions and lists to them.
+    """Loads the term's stored facts, and adds this command's input: submissions, and lists of students and lateness.
 
     Returns four values: the facts; the record of where the course file is; the rules of all parts, including parts that
     were graded earlier; and this command's submissions by roster key.

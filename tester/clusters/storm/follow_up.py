@@ -36,9 +36,9 @@ Take = Callable[[Act, int, Streams, Moment, str], None]
 
 
 def follow_up(subject: str, variant: int) -> tuple[str, int]:
-    """Returns the decision that makes a storm follow up warnings about `subject`.
+    """Returns a decision, as (stream, value), with which a storm reacts to warnings about `subject`.
 
-    `subject` is a watched variable or a rule's name. Each `variant` draws different acts.
+    `subject` is a watched variable or a rule's name. With each `variant`, the storm reacts with different random acts.
     """
     return _STREAMS + subject, variant
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from tester.base.material import HARNESS_ROOT, reference_root
+from tester.base.material import HARNESS_ROOT
 from tester.base.stored_files import load
 from tester.course.commands import on_os_error
 from tester.course.submission.imported_modules import module_of
@@ -30,10 +30,10 @@ class _Release(msgspec.Struct):
 
 
 def skeleton_files() -> dict[str, bytes]:
-    rules = {file: replace(module, file=file) for file, module in load(HARNESS_ROOT / FILE, _Release).modules.items()}
-    # The harness's own comes first: inside a student's lab, `reference_root` is the student's code.
-    root = HARNESS_ROOT if (HARNESS_ROOT / "raft").is_dir() else reference_root()
-    return lab_skeletons(root, rules) | own_skeletons()
+    """Returns the skeleton's sources by path. A package that was removed from this copy of the project has none."""
+    modules = load(HARNESS_ROOT / FILE, _Release).modules
+    kept = [file for file in modules if (HARNESS_ROOT / file.partition("/")[0]).is_dir()]
+    return lab_skeletons(HARNESS_ROOT, {file: replace(modules[file], file=file) for file in kept}) | own_skeletons()
 
 
 def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, bytes]:

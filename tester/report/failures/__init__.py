@@ -1,5 +1,5 @@
-"""Failing runs: their reports, the files that are kept of them, and the commands that show them again.
+"""Reports failing runs, saves them, and finds them again.
 
-run + error --evidence--> verdict, report, timeline page, history --folder--> .raftlab/failures/TEST-seed-N/
-                                                                   --find_run--> the commands that look at it again
+`evidence` turns a run and its error into a verdict, a report, a timeline page and a history. `folder` saves these in
+.raftlab/failures/TEST-seed-N/. `find_run` locates a saved run for the commands that show it.
 """

@@ -154,10 +154,11 @@ from tester.instructor.intake.read_download import take_all
 print([each.result.digest for part in sys.argv[2:] for each in take_all([f"{sys.argv[1]}/{part}/class"], parts=[part])])
 """
 DIGESTS_OF_FOLDERS = """
-import pathlib, sys
+import sys
+from pathlib import Path
 from tester.course.submission.read_submission import take_folder
-folders = {part: sorted(pathlib.Path(sys.argv[1], part, "class").glob("*/")) for part in sys.argv[2:]}
-print([take_folder(folder, parts=[part]).digest for part in folders for folder in folders[part] if folder.is_dir()])
+folders = [(part, Path(sys.argv[1], part, name)) for part in sys.argv[2:] for name in ("lab", "class/repository")]
+print([take_folder(folder, parts=[part]).digest for part, folder in folders])
 """
 
 
@@ -168,8 +169,7 @@ def test_gradescope_and_a_students_lab_choose_the_same_files_for_every_part(auto
         packings(part, tmp_path / part)
     trees = ROOT, autograder / "source" / "raftlab", students_tree(tmp_path / "tree")
     assert len({run_in(tree, "-c", DIGESTS, tmp_path, *PARTS) for tree in trees[:2]}) == 1
-    [of_folders] = {run_in(tree, "-c", DIGESTS_OF_FOLDERS, tmp_path, *PARTS) for tree in trees}
-    assert of_folders.count(",") >= len(PARTS) - 1
+    assert len({run_in(tree, "-c", DIGESTS_OF_FOLDERS, tmp_path, *PARTS) for tree in trees}) == 1
 
 
 @pytest.mark.slow
