@@ -533,18 +533,18 @@ class Node:
             self.log_store.write_first(SEEN, self.seen.save)
         return not self.seen.knows_otherwise(peer, directory)
 
-    def learn_of_loss(self, peer: int, directory: str) -> None:
+    def learn_of_loss(self, teller: int, directory: str) -> None:
         """Handles a peer's report that this node used to have another data directory, and so has lost its log.
 
         `directory` is the id of the peer's own directory. The node fails only if it started empty, so that no stranger
         can stop a node that has data.
         """
-        if self._began_empty and not self.seen.knows_otherwise(peer, directory):
+        if self._began_empty and not self.seen.knows_otherwise(teller, directory):
             self.fail(
                 UsageError(
-                    f"{self.settings.data} was empty, but node {peer} knows this node with a log: it could vote "
+                    f"{self.settings.data} was empty, but node {teller} knows this node with a log: it could vote "
                     f"twice, or lack what it acknowledged. Name or mount its directory; if that is lost, see kvraft "
-                    f"member replace --help. If the cluster is to be new, node {peer} is one of an older cluster"
+                    f"member replace --help. If the cluster is to be new, node {teller} is one of an older cluster"
                 )
             )
 
