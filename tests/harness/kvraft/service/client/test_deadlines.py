@@ -40,17 +40,31 @@ def fork(call):
     assert os.wait()[1] == 0
 """
 USED = "client = Client(nodes, timeout=60); client.get('k')"
+USED_ASYNC = """
+async def create():
+    client = AsyncClient(nodes, timeout=60)
+    await client.get("k")
+    return client
+
+loop = asyncio.new_event_loop()
+client = loop.run_until_complete(create())
+"""
+FORKED = "UsageError this process was forked"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "printed"),
     [
-        (f"{USED}; client.close(); fork(lambda: Client(nodes))", "UsageError this process was forked"),
-        (f"{USED}; fork(lambda: client.get('k'))", "UsageError this process was forked"),
-        (f"{USED}; fork(lambda: client.put_later('k', '', 0))", "UsageError this process was forked"),
-        (f"{USED}; fork(lambda: next(client.watch('k')))", "UsageError this process was forked"),
-        (f"{USED}; fork(lambda: asyncio.run(get()))", "UsageError this process was forked"),
+        (f"{USED}; client.close(); fork(lambda: Client(nodes))", FORKED),
+        (f"{USED}; fork(lambda: client.get('k'))", FORKED),
+        (f"{USED}; fork(lambda: client.put_later('k', '', 0))", FORKED),
+        (f"{USED}; fork(lambda: next(client.watch('k')))", FORKED),
+        (f"{USED}; fork(lambda: asyncio.run(get()))", FORKED),
+        *(
+            (f"{USED_ASYNC}fork(lambda: asyncio.run({call})); loop.run_until_complete(client.close())", FORKED)
+            for call in ("client.status(nodes[0])", "client.change_members()")
+        ),
         (f"{USED}; fork(client.close); client.get('k')", "answer None"),
         ("Client(nodes); fork(lambda: Client(nodes, timeout=60).get('k'))", "answer ('', 0"),
         ("asyncio.run(get()); fork(lambda: asyncio.run(get()))", "answer ('', 0"),
