@@ -7,6 +7,7 @@ groups:
     rules:
       - alert: KvraftNoLeader
         # The three cases: no node of a cluster leads; none of one cluster is seen; none of any cluster is seen.
+        # The second case compares jobs, so it applies only while some raft_role with the label `job` exists.
         expr: >-
           max by (job, cluster) (raft_role{role="leader"}) == 0
           or (

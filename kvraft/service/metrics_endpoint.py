@@ -41,11 +41,10 @@ class MetricsEndpoint:
             self._server = _Server(host, port, handler)
         except (OSError, OverflowError) as error:
             reason = getattr(error, "strerror", None) or error
-            kind = NotYet if is_passing(error, host, port) else UsageError
-            raise kind(
-                f"cannot show metrics on {host}:{port}: {reason}; choose another port (ss -ltnp shows who has "
-                f"this one) or host"
-            ) from None
+            start = f"cannot show metrics on {host}:{port}: {reason}"
+            if is_passing(error, host, port):
+                raise NotYet(f"{start}; correct the host, or start again once this address is available") from None
+            raise UsageError(f"{start}; choose another port (ss -ltnp shows who has this one) or host") from None
         self.port: int = self._server.server_address[1]
         self.url = f"http://{f'[{host}]' if ':' in host else host}:{self.port}/metrics"
         self._thread = threading.Thread(target=self._server.serve_forever, args=(0.05,), name="metrics", daemon=True)
