@@ -38,7 +38,8 @@ class Measured(NamedTuple):
 
 def catches(root: Path) -> dict[str, tuple[str, int]]:
     """Mutant -> the test and the seed that catch it in that checkout."""
-    page = (root / "benchmarks" / "mutant_list.md").read_text(encoding="utf-8")
+    listed = root / "benchmarks" / "mutant_list.md"
+    page = (listed if listed.exists() else root / "docs" / "mutants.md").read_text(encoding="utf-8")  # before 0.4.0
     return {name: (test, int(seed)) for name, test, seed in _ROW.findall(page)}
 
 
