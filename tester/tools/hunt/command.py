@@ -17,6 +17,7 @@ from labrpc.errors import HarnessError, UsageError
 from tester.base.course_parts import use_nearest_course
 from tester.clusters.run import Options, parse_seed
 from tester.engine.find_test import find_test, own_test_files
+from tester.engine.graded import graded_parts, graded_tests
 from tester.engine.nearest_code import nearest_code
 from tester.engine.pytest_command import run_pytest
 from tester.parts import NAME, PACKAGES, PARTS, packages_of
@@ -121,8 +122,6 @@ def _tests_named(name: str) -> list[str]:
 
 def _all_tests(options: Options) -> list[str]:
     """Returns the graded tests of all parts whose packages exist. Without a solution, returns the project's tests."""
-    from tester.engine.graded import graded_parts
-
     root = options.solution or nearest_code(Path(), ())
     if root is None:
         if own := own_test_files():
@@ -138,6 +137,4 @@ def _all_tests(options: Options) -> list[str]:
 
 
 def _tests_of(parts: Sequence[str]) -> list[str]:
-    from tester.engine.graded import graded_tests
-
     return [test.node_id for part in parts for test in graded_tests(part)]

@@ -6,17 +6,20 @@ import shlex
 import signal
 import webbrowser
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, Run, parse_seed
+from tester.engine.find_test import find_test
+from tester.engine.nearest_code import nearest_code
+from tester.engine.pytest_command import run_pytest
 from tester.report.failures.commands import KeptSeed
+from tester.report.failures.find_run import find_run
+from tester.tools.play.server import PlayServer, open_scene
+from tester.tools.play.session import Session, new_cluster
 from tester.tools.shrink.command import Solution
-
-if TYPE_CHECKING:
-    from tester.tools.play.session import Session
 
 __all__ = ["register", "serve"]
 
@@ -57,10 +60,6 @@ def play(
     tester play --scene figure-8
     tester play test_many_elections --seed 2 --at 0.85
     """
-    from tester.engine.nearest_code import nearest_code
-    from tester.tools.play.server import open_scene
-    from tester.tools.play.session import Session, new_cluster
-
     if failure is not None:
         if scene or store or snapshots:
             raise UsageError("a failure brings its own cluster; leave out --scene, --store and --snapshots")
@@ -77,8 +76,6 @@ def play(
 
 def serve(session: Session, *, port: int, browser: bool) -> None:
     """Serves the page of `session` until Ctrl-C, and then closes the session."""
-    from tester.tools.play.server import PlayServer
-
     server = PlayServer(session, Path.cwd(), port)
 
     def stop(*_: object) -> None:
@@ -103,10 +100,6 @@ def _play_failure(
 
     The failed test may need fixtures, so it runs under pytest, with the plugin `tester.plugin.play`.
     """
-    from tester.engine.find_test import find_test
-    from tester.engine.pytest_command import run_pytest
-    from tester.report.failures.find_run import find_run
-
     found = find_run(name if seed is None else f"{name}-seed-{parse_seed(seed)}", Path())
     failure = found.failure
     if note := found.changes():
