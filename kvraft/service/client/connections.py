@@ -12,7 +12,7 @@ import grpc
 import grpc.aio
 
 from kvraft.service.client.calls import Refused
-from kvraft.service.client.forks import check_not_forked, record_close, record_use
+from kvraft.service.client.forks import record_use
 from kvraft.service.net.channels import channel_options, is_loopback, proxy_advice, tls_advice
 from kvraft.service.node.settings import check_pem_files
 from labrpc.errors import UsageError
@@ -35,8 +35,7 @@ class Connections:
         self._idle: dict[str, grpc.aio.Channel] = {}
 
     def open(self, node: str) -> grpc.aio.Channel:
-        check_not_forked()
-        record_use(self)
+        record_use()
         address = self.address_of(node)
         options = channel_options(may_use_proxy=not is_loopback(address))
         if self.credentials is None:
@@ -67,7 +66,6 @@ class Connections:
     async def close(self) -> None:
         while self._idle:
             await self._idle.popitem()[1].close()
-        record_close(self)
 
 
 def credentials(authority: Path | None, certificate: Path | None, key: Path | None) -> Any:

@@ -67,7 +67,7 @@ FORKED = "UsageError this process was forked"
         ),
         (f"{USED}; fork(client.close); client.get('k')", "answer None"),
         ("Client(nodes); fork(lambda: Client(nodes, timeout=60).get('k'))", "answer ('', 0"),
-        ("asyncio.run(get()); fork(lambda: asyncio.run(get()))", "answer ('', 0"),
+        ("asyncio.run(get()); fork(lambda: asyncio.run(get()))", FORKED),
         (f"atexit.register(attempt, lambda: client.get('k')); {USED}", "UsageError the clients' event loop has stop"),
         (f"atexit.register(attempt, lambda: client.close()); {USED}", "answer None"),
     ],
