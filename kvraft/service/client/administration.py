@@ -18,7 +18,8 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.backup_file import Add, Key, read_backup, writing_backup
 from kvraft.service.client.calls import Refused, Unavailable
-from kvraft.service.client.connections import Connections, raise_if_final
+from kvraft.service.client.connections import Connections, raise_if_final, unary
+from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import Route
 from kvraft.service.node.service_store import parts_of
 
@@ -121,7 +122,7 @@ class Administration:
         return sum(sums) == await asyncio.to_thread(_checksum, read_backup(file))
 
     async def _unary(self, method: str, request: Any, stub: Any, seconds: float) -> Any:
-        return await getattr(stub, method)(request, timeout=seconds, metadata=self._metadata)
+        return await unary(stub, method, request, seconds, self._metadata)
 
     async def _ask_leader(self, call: Callable[[Any, float], Awaitable[Any]], timeout: float) -> Any:
         """Retries `call(stub, seconds_left)` on the presumed leader until it answers OK, and returns that answer."""
@@ -150,7 +151,7 @@ class Administration:
                 detail, route.target = f"{node} does not lead", answer.leader or node
             route.turn_away(node)
             await route.pause()
-        raise Unavailable(f"no answer in time: {detail}")
+        raise Unavailable(with_fork_advice(f"no answer in time: {detail}"))
 
 
 def _checksum(keys: Iterable[Key]) -> int:

@@ -17,7 +17,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
 from kvraft.service.client.calls import Unavailable
-from kvraft.service.client.forks import check_not_forked, forked_error
+from kvraft.service.client.forks import check_not_forked, forked_error, wait_before_fork, with_fork_advice
 from kvraft.service.process.event_loop import new_event_loop
 from labrpc.errors import UsageError
 
@@ -65,9 +65,8 @@ class Outcome(Generic[T]):
                 break
             loop.check_usable()
             if isinstance(timeout, int | float) and time.monotonic() - began > timeout + GRACE_SECONDS:
-                raise Unavailable(
-                    "no answer in time: the clients' event loop is blocked, perhaps by a future's callback"
-                )
+                message = "no answer in time: the clients' event loop is blocked, perhaps by a future's callback"
+                raise Unavailable(with_fork_advice(message))
         if error is not None:
             raise error
         return result  # type: ignore[no-any-return]
@@ -87,6 +86,7 @@ class BackgroundLoop:
         self._thread = threading.Thread(target=self._run_forever, name="kvraft client", daemon=True)
         self._thread.start()
         atexit.register(self._stop)
+        wait_before_fork(self._wait_for_turn)
 
     @property
     def is_running(self) -> bool:
@@ -143,6 +143,13 @@ class BackgroundLoop:
             submitted, self._submitted = self._submitted, []
         for function, arguments in submitted:
             function(*arguments)
+
+    def _wait_for_turn(self, seconds: float) -> None:
+        """Waits until the loop has finished the callback that it is running, but for at most `seconds`."""
+        if self.is_running and not self.is_calling:
+            has_turned = threading.Event()
+            self.loop.call_soon_threadsafe(has_turned.set)
+            has_turned.wait(seconds)
 
     def _stop(self) -> None:
         if self.is_running:

@@ -5,6 +5,7 @@ While no node leads, a client tries the nodes in turn. Without reuse, it would o
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from typing import Any
 
@@ -12,12 +13,15 @@ import grpc
 import grpc.aio
 
 from kvraft.service.client.calls import Refused
-from kvraft.service.client.forks import record_use
+from kvraft.service.client.forks import record_close, record_use
 from kvraft.service.net.channels import channel_options, is_loopback, proxy_advice, tls_advice
 from kvraft.service.node.settings import check_pem_files
 from labrpc.errors import UsageError
 
-__all__ = ["Connections", "credentials", "is_final", "is_over_limit", "raise_if_final"]
+__all__ = ["Connections", "credentials", "is_final", "is_over_limit", "raise_if_final", "unary"]
+
+LATE_DEADLINE_SECONDS = 1.0
+"""How long past its deadline a call may last before the client ends it. In a forked child gRPC's timers may not run."""
 
 
 class Connections:
@@ -35,7 +39,7 @@ class Connections:
         self._idle: dict[str, grpc.aio.Channel] = {}
 
     def open(self, node: str) -> grpc.aio.Channel:
-        record_use()
+        record_use(self)
         address = self.address_of(node)
         options = channel_options(may_use_proxy=not is_loopback(address))
         if self.credentials is None:
@@ -66,6 +70,7 @@ class Connections:
     async def close(self) -> None:
         while self._idle:
             await self._idle.popitem()[1].close()
+        record_close(self)
 
 
 def credentials(authority: Path | None, certificate: Path | None, key: Path | None) -> Any:
@@ -83,6 +88,12 @@ def credentials(authority: Path | None, certificate: Path | None, key: Path | No
     check_pem_files(certificate, key, authority)
     own = (key.read_bytes(), certificate.read_bytes()) if key and certificate else (None, None)
     return grpc.ssl_channel_credentials(authority.read_bytes(), *own)
+
+
+async def unary(stub: Any, method: str, request: Any, seconds: float, metadata: Any) -> Any:
+    """Makes one call, and returns its response. Raises AioRpcError, or TimeoutError if gRPC misses the deadline."""
+    async with asyncio.timeout(None if seconds is None else seconds + LATE_DEADLINE_SECONDS):
+        return await getattr(stub, method)(request, timeout=seconds, metadata=metadata)
 
 
 def is_over_limit(error: BaseException) -> bool:

@@ -80,6 +80,8 @@ class Neighbours:
 
     def leave(self, callback: Callback) -> None:
         self._callbacks.discard(callback)
+        if not self._callbacks:
+            self._down.clear()  # the errors' tracebacks hold failed calls, which would keep gRPC running
 
     @contextlib.asynccontextmanager
     async def turn_to_connect(self, address: str) -> AsyncIterator[None]:

@@ -14,6 +14,7 @@ from kvraft.rpc import Err
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.calls import Refused, Unavailable, Watched
 from kvraft.service.client.connections import Connections, is_over_limit, raise_if_final
+from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import PAUSE_SECONDS, Route
 
 __all__ = ["watch"]
@@ -81,7 +82,7 @@ async def watch(
         if failures >= 2 * len(nodes) and no_room:
             raise Refused(no_room)
         if timeout is not None and seconds >= timeout:
-            raise Unavailable(f"no node has served the watch for {timeout:g} s; {detail}")
+            raise Unavailable(with_fork_advice(f"no node has served the watch for {timeout:g} s; {detail}"))
         if failures >= len(nodes) and seconds >= QUIET_SECONDS and not has_warned:
             has_warned = True
             log.warning("the watch reaches no node that is up to date, and keeps trying; %s", detail)

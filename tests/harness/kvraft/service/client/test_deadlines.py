@@ -8,10 +8,12 @@ import queue
 import subprocess
 import sys
 import threading
+from types import SimpleNamespace
 
 import pytest
 
 from kvraft.service import AsyncClient, Client, Unavailable
+from kvraft.service.client import connections
 from kvraft.service.client.background_loop import background_loop
 from labrpc.errors import UsageError
 from tests.harness.kvraft.conftest import environment
@@ -52,11 +54,19 @@ client = loop.run_until_complete(create())
 FORKED = "UsageError this process was forked"
 
 
+def output_of(program, nodes, **variables):
+    command = [sys.executable, "-c", PROGRAM + program, *nodes]
+    done = subprocess.run(command, capture_output=True, text=True, env=environment() | variables, timeout=200)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "printed"),
     [
-        (f"{USED}; client.close(); fork(lambda: Client(nodes))", FORKED),
+        (f"{USED}; fork(lambda: Client(nodes))", FORKED),
+        (f"{USED}; client.close(); fork(lambda: Client(nodes, timeout=60).get('k'))", "answer ('', 0"),
         (f"{USED}; fork(lambda: client.get('k'))", FORKED),
         (f"{USED}; fork(lambda: client.put_later('k', '', 0))", FORKED),
         (f"{USED}; fork(lambda: next(client.watch('k')))", FORKED),
@@ -67,15 +77,51 @@ FORKED = "UsageError this process was forked"
         ),
         (f"{USED}; fork(client.close); client.get('k')", "answer None"),
         ("Client(nodes); fork(lambda: Client(nodes, timeout=60).get('k'))", "answer ('', 0"),
-        ("asyncio.run(get()); fork(lambda: asyncio.run(get()))", FORKED),
+        ("asyncio.run(get()); fork(lambda: asyncio.run(get()))", "answer ('', 0"),
         (f"atexit.register(attempt, lambda: client.get('k')); {USED}", "UsageError the clients' event loop has stop"),
         (f"atexit.register(attempt, lambda: client.close()); {USED}", "answer None"),
     ],
 )
 def test_a_call_after_a_fork_or_at_the_exit_ends(local, program, printed):
-    command = [sys.executable, "-c", PROGRAM + program, *local(1).peers]
-    done = subprocess.run(command, capture_output=True, text=True, env=environment(), timeout=200, check=False)
-    assert (done.returncode, done.stdout[: len(printed)]) == (0, printed), done.stdout + done.stderr
+    output = output_of(program, local(1).peers)
+    assert output.startswith(printed), output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fork_support", ["1", "0"], ids=["default", "without-fork-handlers"])
+def test_children_are_answered_after_failed_and_closed_connections(local, unused_address, fork_support):
+    program = "for _ in range(10): asyncio.run(get()); fork(lambda: asyncio.run(get()))"
+
+    output = output_of(program, [unused_address(), *local(1).peers], GRPC_ENABLE_FORK_SUPPORT=fork_support)
+
+    assert output.count("answer ('', 0") == 10, output
+
+
+@pytest.mark.slow
+def test_a_timeout_names_the_fork_only_in_the_child(local, unused_address):
+    program = f"""
+def time_out():
+    with Client([{unused_address()!r}], timeout=0.1) as client:
+        attempt(lambda: client.get("k"))
+        attempt(lambda: client.status({unused_address()!r}))
+        attempt(client.change_members)
+        attempt(lambda: next(client.watch("k", timeout=0.1)))
+
+asyncio.run(get())
+fork(time_out)
+time_out()
+"""
+    errors = [line for line in output_of(program, local(1).peers).splitlines() if line.startswith("Unavailable")]
+
+    assert ["was forked" in error and '"spawn"' in error for error in errors] == [True] * 4 + [False] * 4, errors
+
+
+def test_a_call_ends_even_if_grpc_misses_its_deadline(monkeypatch):
+    monkeypatch.setattr(connections, "LATE_DEADLINE_SECONDS", 0)
+    stub = SimpleNamespace(Status=lambda request, timeout, metadata: asyncio.Event().wait())
+
+    with pytest.raises(TimeoutError):
+        asyncio.run(connections.unary(stub, "Status", None, 0.01, ()))
 
 
 def test_a_callback_that_waits_for_the_loop_is_refused(unused_address):
