@@ -20,7 +20,17 @@ from tester.clusters.cluster import Cluster, Task
 from tester.clusters.run import Run
 from tester.clusters.storm import calm
 from tester.clusters.storm.draws import Draws
-from tester.clusters.storm.faults import FAULTS, UPSET_TIMERS, Blow, Fault, Lasting, fire_timer, race, slow_service
+from tester.clusters.storm.faults import (
+    DEFAULT_FAULTS,
+    FAULTS,
+    UPSET_TIMERS,
+    Blow,
+    Fault,
+    Lasting,
+    fire_timer,
+    race,
+    slow_service,
+)
 from tester.clusters.storm.follow_up import FollowUp
 from tester.clusters.storm.late import LateJob, LateMessages
 from tester.clusters.storm.mix import ACTS, Act, Job, Mix
@@ -72,7 +82,7 @@ class Storm:
         cluster: Cluster,
         work: Mapping[Job, Sequence[Any]],
         *,
-        faults: Collection[str] | Callable[[str], Collection[str]] = tuple(FAULTS),
+        faults: Collection[str] | Callable[[str], Collection[str]] = DEFAULT_FAULTS,
         pace: float = 1.0,
         until: Callable[[], object] = lambda: False,
         late_at: Collection[str] = (),
@@ -88,6 +98,7 @@ class Storm:
             work: maps each job to its actors, such as clients. The storm calls `job(random, actor)` in a task, for one
                 or more actors that are not busy with this job.
             faults: the names in `FAULTS` that the servers must tolerate, or a function that returns them for a host.
+                The default stays the same in later releases, so a new fault strikes only if it is named.
             pace: the ratio of the protocol's timeouts to Raft's. The storm slows down by this factor.
             until: a condition that ends the storm early.
             late_at: hosts to and from which single messages are delayed for up to 2 s, even without the fault `lag`.

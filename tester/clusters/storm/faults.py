@@ -18,7 +18,7 @@ from tester.base.text import listed, span
 from tester.clusters.cluster import Cluster
 from tester.clusters.storm.draws import Draws
 
-__all__ = ["FAULTS", "UPSET_TIMERS", "Blow", "Fault", "Lasting", "fire_timer", "race", "slow_service"]
+__all__ = ["DEFAULT_FAULTS", "FAULTS", "UPSET_TIMERS", "Blow", "Fault", "Lasting", "fire_timer", "race", "slow_service"]
 
 Action = Callable[[], object]
 
@@ -248,6 +248,14 @@ FAULTS: dict[str, Callable[[Blow], Fault]] = {
     "stall": _stall,
     "hurry": _hurry,
 }
+
+DEFAULT_FAULTS = frozenset(
+    {"disconnect", "partition", "cut", "lag", "echo", "lose", "pause", "crash", "slow disk", "stall", "hurry"}
+)
+"""The faults of graded storms, and of storms that name none.
+
+This set is frozen: another fault in it would change what each seed draws. Add a new fault at the end of `FAULTS` only.
+"""
 
 UPSET_TIMERS = frozenset({"pause", "slow disk", "stall", "hurry"})
 """The faults that distort timing. After one of them, an election may seem to start at any time."""

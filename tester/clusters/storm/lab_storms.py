@@ -18,7 +18,7 @@ from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
 from tester.clusters.storm.calm import demand_rest
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.early_puts import early_puts
-from tester.clusters.storm.faults import FAULTS
+from tester.clusters.storm.faults import DEFAULT_FAULTS
 from tester.clusters.storm.late import LateJob
 from tester.clusters.storm.mix import Job
 from tester.clusters.storm.streaks import Operation
@@ -85,7 +85,7 @@ def raft_storm(
     if commands and storm.random.one_in(3):
         work[keep_the_service_busy] = servers
     themes = list(THEMES) if commands else [COMEBACK]
-    storm.rage(cluster, work, faults=FAULTS.keys() - (() if crashes else {"crash", "slow disk"}), themes=themes)
+    storm.rage(cluster, work, faults=DEFAULT_FAULTS - (set() if crashes else {"crash", "slow disk"}), themes=themes)
     storm.settle(lambda: cluster.one(0, size) if commands else cluster.next_leader(range(size)))
     if snapshots:
         cluster.demand_compacted()
@@ -166,7 +166,7 @@ def faults_of_store(cluster: Cluster, clerk: Clerk, key: str) -> Collection[str]
     for _ in range(3):
         clerk.get(key)
         entries.append(sum(len(judge.applied.moments) for judge in cluster.rafts))
-    return FAULTS.keys() - (() if entries[0] < entries[1] < entries[2] else {"hurry"})
+    return DEFAULT_FAULTS - (set() if entries[0] < entries[1] < entries[2] else {"hurry"})
 
 
 class KeyWork:

@@ -83,6 +83,22 @@ def test_correct_servers_pass_storms_in_which_every_fault_occurs(new_run):
     assert not missing
 
 
+def test_a_new_fault_strikes_only_in_storms_that_name_it(new_run, monkeypatch):
+    def hashes(faults=None):
+        runs = [new_run(seed) for seed in (1, 2)]
+        for run in runs:
+            storm = Storm(run)
+            cluster = own_cluster(run, "storm_servers:Counter", 1)
+            storm.rage(cluster, {}, **({"faults": faults} if faults else {}))
+        return [run.journal_hash for run in runs]
+
+    before = hashes()
+    monkeypatch.setitem(FAULTS, "new", FAULTS["disconnect"])
+
+    assert hashes() == before
+    assert hashes(tuple(FAULTS)) != before
+
+
 @pytest.mark.parametrize(("cls", "fault"), [("CounterThatSavesNothing", "crash"), ("CounterThatCountsCopies", "echo")])
 def test_a_mistake_is_found_and_its_run_replays(new_run, cls, fault):
     failed = CounterStorm(cls, (fault, "pause", "disconnect")).first_failure(new_run)
