@@ -1,0 +1,1 @@
+"""Checks of the findings and the rows of timelines; see sentences.py."""
