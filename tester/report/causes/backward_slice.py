@@ -69,4 +69,5 @@ def _shortest_chains(
             for answer in answers:
                 if edge is not Edge.FIELD or not answer.step.code.function.endswith("__init__"):
                     stays = (answer.step.of, answer.step.frame.thread) == (step.of, step.frame.thread)
+                    stays |= edge is Edge.CLOSURE and answer.step.of is step.of  # a reader sees one function there
                     heapq.heappush(waiting, (length + (1 if stays else _TO_ANOTHER_THREAD), next(numbers), answer))

@@ -202,6 +202,16 @@ class CodeFacts:
     def body_around(self, code: Code) -> list[Code]:
         return self._bodies.get(code.definition, [])
 
+    def body_that_binds(self, code: Code, variable: str) -> list[Code]:
+        """Returns the body of the nearest function around `code`'s own that assigns `variable` or takes it, or []."""
+        function = code.function
+        while function := function.rpartition(".")[0]:
+            named = self._functions.get(function.rpartition(".")[2], ())
+            body = [other for other in named if (other.file, other.function) == (code.file, function)]
+            if any(variable in other.assigns or variable in other.parameters for other in body):
+                return body
+        return []
+
     def field_value(self, code: Code, field: str) -> ast.expr | None:
         """If `code` constructs a dataclass that has `field`, returns the expression that it passes for that field."""
         classes = (name for name in code.calls if field in self._fields.get(name, ()))

@@ -28,6 +28,7 @@ class Edge(enum.Enum):
     """How a step depends on an earlier one. Each value says what the earlier step did; "it" is the later step."""
 
     LOCAL = "assigned a variable, or passed an argument, that it reads"
+    CLOSURE = "assigned a variable of an enclosing function that it reads"
     RESULT = "returned a value that it uses"
     FIELD = "assigned a field or an item that it reads"
     MESSAGE = "made a message, a record or a saved state that it reads"
@@ -155,7 +156,9 @@ class Dependencies:
                 if variable in earlier.code.assigns:
                     yield Edge.LOCAL, Question(earlier, earlier.code.value_of(variable), field)
                     return
-        if variable not in code.parameters:
+        if variable not in code.parameters and (outer := self._enclosing(step, variable)) is not None:
+            yield from ((Edge.CLOSURE, answer) for _, answer in self._of_variable(outer, variable, field))
+        elif variable not in code.parameters:
             known = self.source.constants.get(variable, [])
             for constant in [other for other in known if other.file == code.file] or known[:1]:
                 defining = Step(step.of, constant, Frame(None, 0, None), step.position)
@@ -167,6 +170,24 @@ class Dependencies:
             yield from self._made_at(frame.received.origin, field)
         elif (starter := _starter(step)) is not None:
             yield Edge.LOCAL, Question(starter, None, field)
+
+    def _enclosing(self, step: Step, variable: str) -> Step | None:
+        """If `step` reads `variable` through a closure, returns a step of the call that the variable belongs to.
+
+        That is the step through which the inner function was called, or its thread was started. If the function was
+        stored and called from elsewhere, it is the outer function's last step before `step`.
+        """
+        if not (body := self.source.body_that_binds(step.code, variable)):
+            return None
+        outer: Step | None = step
+        for _ in range(_FARTHEST):
+            if outer is None or (outer := outer.frame.caller or _starter(outer)) is None:
+                break
+            if outer.code.definition is body[0].definition:
+                return outer
+        position = max(step.of.last_run(code, step.position) for code in body)
+        outer = step.of.before(position + 1) if position >= 0 else None
+        return outer if outer is not None and outer.code.definition is body[0].definition else None
 
     def _made_at(self, origin: Origin, field: str) -> Edges:
         if (step := self.step_of(origin)) is not None:

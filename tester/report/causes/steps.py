@@ -8,6 +8,7 @@ Each thread is parsed lazily, when one of its steps is first needed.
 
 from __future__ import annotations
 
+import sys
 from bisect import bisect_left, bisect_right
 from functools import cached_property
 from operator import attrgetter
@@ -35,12 +36,14 @@ class Frame:
         received: the request that is being handled, if the call runs in an RPC handler.
         arguments: the arguments' values, by name.
         turns: maps each loop in the function to the values of its variables in the current iteration.
+        end: the trail position at which the call returned.
     """
 
-    __slots__ = ("arguments", "caller", "latest", "received", "steps", "thread", "turns")
+    __slots__ = ("arguments", "caller", "end", "latest", "received", "steps", "thread", "turns")
 
     def __init__(self, caller: Step | None, thread: int, received: Received | None) -> None:
         self.caller, self.thread, self.received = caller, thread, received
+        self.end = sys.maxsize
         self.steps: list[Step] = []
         self.arguments: Values = {}
         self.turns: dict[Code, Values] = {}
@@ -159,12 +162,21 @@ class Steps:
         return found
 
     def received_before(self, step: Step) -> Received | None:
-        """Returns the last message that the thread of `step` received before it, without a thread switch in between.
+        """Returns the message from the network that the thread of `step` is handling.
 
-        If there is none and the step is in a handler, returns the handler's request.
+        That is the last one that it received, unless its outermost loop has begun another iteration since. If there is
+        none and the step is in a handler, returns the handler's request.
         """
-        turn = self.trail[self._starts[self.turn_at(step.position)] : step.position]
-        return next((entry for entry in reversed(turn) if type(entry) is Received), step.frame.received)
+        callers = step.callers()
+        begin = callers[-1].frame.steps[0].position
+        for caller in (caller for caller in callers if caller.turns):
+            loop, turn = next(iter(caller.turns.items()))
+            begin = next(other.position for other in caller.frame.steps if other.turns.get(loop) is turn)
+        for span in reversed(self.turns[step.frame.thread]):
+            for entry in reversed(self.trail[max(span.start, begin) : min(span.stop, step.position)]):
+                if type(entry) is Received and not entry.is_applied:
+                    return entry
+        return step.frame.received
 
     def last_run(self, code: Code, position: int) -> int:
         """Returns the position of the last execution of `code` before `position`, or -1 if there is none."""
@@ -233,6 +245,8 @@ class Steps:
                 elif type(entry) is Received:
                     received = entry
             elif entry == LEAVE:
+                for frame in stack[-1:]:
+                    frame.end = position
                 step = stack.pop().caller if stack else None
             else:
                 if entry == ENTER or not stack:

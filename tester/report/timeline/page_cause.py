@@ -35,7 +35,7 @@ class PageCause(Struct, frozen=True, kw_only=True):
     @staticmethod
     def of(causes: Causes, races: Sequence[Race] = ()) -> PageCause:
         clues = [clue.text for clue in causes.clues]
-        chain = [causes.raised] if causes.raised else causes.chain
+        chain = [causes.raised, *causes.chain] if causes.raised else causes.chain
         return PageCause(chain=chain, findings=causes.findings, races=races, clues=clues, marked=causes.marked)
 
 

@@ -125,21 +125,22 @@ def lines(
 
 
 def lines_of_events(
-    trace: RunTrace, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int
+    trace: RunTrace, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int, least: int = 0
 ) -> list[Text]:
     """Returns a timeline that shows only `events` and `others`, in at most `most` lines.
 
-    If the rows do not all fit, the events that are listed last are dropped first, but two rows always stay. If `others`
-    is given, the rows of `events` are marked with *. The result is empty if none of the events has a row.
+    If the rows do not all fit, the events that are listed last are dropped first, but `least` rows stay, and at least
+    two. If `others` is given, the rows of `events` are marked with *. The result is empty if no event has a row.
     """
-    rows = rows_of_events(rows_of(trace), [*events, *others])[: max(most, _LEAST_ROWS)]
+    least = max(least, _LEAST_ROWS)
+    rows = rows_of_events(rows_of(trace), [*events, *others])[: max(most, least)]
     for row in rows if others else ():
         row.cited = row.order in events
     drawing = _Drawing(trace, width)
     while rows:
         in_order = sorted(rows, key=lambda row: row.order)
         drawn = list(drawing.draw(in_order))
-        if len(drawn) <= most or len(rows) <= _LEAST_ROWS:
+        if len(drawn) <= most or len(rows) <= least:
             return drawn
         rows.pop()
     return []

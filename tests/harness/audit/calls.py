@@ -1,5 +1,40 @@
-"""Checks the calls that a report shows."""
+"""Checks the headings of the calls that a report shows, against the journal and Python's own stacks at its events."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from labrpc.wire.journal import Controlled, Delivered, Returned, Sent
+from tester.judge.trace.source_lines import SourceLines
+from tester.report.causes.chain import Link
+from tests.harness.audit.failures import Failure
 
 
-def problems_of(failure, looks):
-    return []
+def problems_of(failure: Failure, looks: Counter[str]) -> Iterator[str]:
+    for link in (link for link in failure.report.causes.chain if link.event):
+        is_handled = link.text.startswith("handles ")
+        looks["heading: a message that the call handles" if is_handled else "heading: an event of the call"] += 1
+        if not (_has_arrived if is_handled else _is_inside)(failure, link):
+            yield f"false heading: {link.host} {link.text}, in {link.function} (event {link.event})"
+
+
+def _has_arrived(failure: Failure, link: Link) -> bool:
+    """Whether the message had reached the call's host when the call ran."""
+    sent = failure.events[link.event - 1]
+    arrivals = (event.at for event in failure.events if type(event) is Delivered and event.message == sent.message)
+    return sent.target == link.host and any(at <= link.at for at in arrivals)
+
+
+def _is_inside(failure: Failure, link: Link) -> bool:
+    """Whether the function was on the stack when the event was made, or the event is the result of that function."""
+    recording, event = failure.evidence.recording, failure.events[link.event - 1]
+    origin, function = recording.origins[link.event], link.function.partition("(")[0]
+    if origin.host != link.host or origin.at < link.at:
+        return False
+    if type(event) is Returned:
+        calls = (other for other in failure.events if type(other) is Controlled and other.control == event.control)
+        return next(calls).name == function.rpartition(".")[2]
+    if type(event) is Sent and event.reply_to and event.method.rpartition(".")[2] == function.rpartition(".")[2]:
+        return True
+    return function in map(SourceLines(recording.sources).function, origin.stack)

@@ -1,0 +1,62 @@
+"""Finds the events that a verdict is about, and the fault of the test that came before them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from labrpc.base.verdict import Verdict
+from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.trace.packet_text import packet_of
+from tester.judge.trace.run_elements import Call, Message, RunTrace
+
+__all__ = ["culprit", "last_interruption", "named_events"]
+
+_MOST_PACKETS = 3
+
+
+def culprit(verdict: Verdict) -> int:
+    """Returns the number of the event that broke the rule, or 0. It is the fact `event`, or else the latest event."""
+    named = verdict.facts.get("event")
+    return named if type(named) is int and named in verdict.events else max(verdict.events, default=0)
+
+
+def named_events(trace: RunTrace, verdict: Verdict) -> Iterator[int]:
+    """Yields the numbers of the events that `verdict` names: the culprit, and then the others, the latest first.
+
+    For a history that is not linearizable, these events are the clerks' operations. Each is then preceded by the last
+    answer that the clerk received during the operation.
+    """
+    calls = {number: call for call in trace.calls for number in (call.order, call.end_order)}
+    first = culprit(verdict)
+    for event in sorted(verdict.events, key=lambda event: (event != first, -event)):
+        if verdict.breaks(LINEARIZABLE) and (call := calls.get(event)):
+            yield from _last_answer(trace, call)
+        yield event
+
+
+def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
+    """Returns the event of the last pause or restart before the culprit, or no event if there is none.
+
+    Only the hosts that the verdict names count, and those that sent a message which it names.
+    """
+    senders = (message.source for message in trace.messages.values() if message.order in verdict.events)
+    hosts, end = {*verdict.hosts, *senders}, culprit(verdict) or trace.events
+    events = [band.order for band in trace.bands if band.kind == "paused" and not hosts.isdisjoint(band.hosts)]
+    events += (note.order for note in trace.notes if note.kind == "boot" and note.value > 1 and note.host in hosts)
+    return sorted(event for event in events if event < end)[-1:]
+
+
+def _last_answer(trace: RunTrace, call: Call) -> list[int]:
+    """Returns the event of the last reply during `call`. Over sockets an answer may take several packets."""
+    received = [
+        message
+        for message in trace.messages.values()
+        if message.target == call.host and any(call.order < at < call.end_order for at in message.arrival_orders)
+    ]
+    replies = [message.order for message in received if message.reply_to]
+    return replies[-1:] or [message.order for message in reversed(received) if _has_data(message)][:_MOST_PACKETS]
+
+
+def _has_data(message: Message) -> bool:
+    packet = packet_of(message.method, message.body)
+    return packet is not None and packet[0] in ("data", "datagram")
