@@ -37,9 +37,10 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
         text: what failed, in one sentence.
         hosts: the names of the hosts involved. The one at fault comes first.
         term, index: the Raft term and the log index involved.
-        events: the journal numbers (from 1) of the events that show the failure.
+        events: the journal numbers (from 1) of the events that show the failure. See `blamed_event`.
         place: the file:line of the code that failed. It is given if the rule alone does not locate the mistake.
-        facts: further details by name. The rule's declaration lists them.
+        facts: further details by name. The rule's declaration lists them. Any verdict may have `event`, and the `key`
+            of a store that it is about.
     """
 
     rule: str
@@ -58,6 +59,12 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
     def kind(self) -> tuple[str, str]:
         """The key that groups failures: two count as the same if they break the same rule at the same place."""
         return self.rule, self.place
+
+    @property
+    def blamed_event(self) -> int:
+        """The event that broke the rule: the fact `event`, or else the latest of `events`. 0 if there is none."""
+        event = self.facts.get("event")
+        return event if type(event) is int else max(self.events, default=0)
 
     def breaks(self, *rules: Rule) -> bool:
         return any(self.rule == rule.name for rule in rules)

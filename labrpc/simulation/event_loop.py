@@ -33,6 +33,8 @@ class HarnessTask:
         self.joiners: list[HarnessTask] = []
         self.waiting = 0
         """The number of the task's current wait. A wake-up that carries an earlier number is ignored."""
+        self.control = 0
+        """The number of the task's latest call to a host; 0 if it has made none, or if that host was down."""
 
 
 class EventLoop:
@@ -65,6 +67,10 @@ class EventLoop:
         return self.clock.now
 
     # -------------------------------------------------------------- the test's tasks
+
+    @property
+    def running_task(self) -> HarnessTask:
+        return self._task
 
     def sleep_ns(self, ns: int) -> None:
         """Suspends the calling task for `ns` of the run's time."""

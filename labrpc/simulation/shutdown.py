@@ -17,8 +17,9 @@ SHUTDOWN_NS = 11_000_000_000
 class Shutdown:
     """A handle for a server that was shut down. Its threads have `SHUTDOWN_NS` to return."""
 
-    def __init__(self, coordinator: EventLoop, name: str, due: int) -> None:
+    def __init__(self, coordinator: EventLoop, name: str, due: int, event: int = 0) -> None:
         self.name = name
+        self._events = [event] if event else []
         self._coordinator = coordinator
         self._due = due
         self._threads: list[str] | None = None
@@ -44,4 +45,5 @@ class Shutdown:
             seconds = SHUTDOWN_NS // 1_000_000_000
             names = (name if count == 1 else f"{name} ({count} times)" for name, count in Counter(threads).items())
             text = f"server {self.name} still runs {len(threads)} threads {seconds} s after kill(): {', '.join(names)}"
-            raise ENDS_AFTER_KILL.broken(text, self.name).error(CodeFault, self._detail, is_overdue=True)
+            verdict = ENDS_AFTER_KILL.broken(text, self.name, events=self._events)
+            raise verdict.error(CodeFault, self._detail, is_overdue=True)

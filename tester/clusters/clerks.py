@@ -13,6 +13,7 @@ from labrpc import shard_of
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict, callers_place
 from labrpc.errors import CodeFault, UsageError
+from labrpc.wire.journal_search import call_events
 from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import CERTAIN_NO_KEY, ClerkRules
@@ -41,9 +42,11 @@ RIGHT_RESULT = Rule(
     kind="safety",
     part="3A",
 )
-"""The verdict's hosts are the clerk and the servers that answered it. Its events are the call and the return.
+"""The verdict's hosts are the clerk and the servers that answered it. Its events are the call and the return,
+and the reply that gave the result. For a put that ended in MAYBE they have the retry instead of that reply.
 
 Its facts are:
+    key: the operation's key.
     call: "get" or "put".
     is_refused: whether the operation is a put that ended in VERSION.
     shard: the shard of the key.
@@ -53,6 +56,8 @@ Its facts are:
 
 PATIENCE = 30.0
 """Seconds of the run's clock that an operation may take: longer than any fault in the graded tests lasts."""
+
+_MOST_LATE_PUTS = 3
 
 
 class Clerk:
@@ -145,9 +150,14 @@ class Clerk:
         self._busy = True
         try:
             value = self._clerks.coordinator.control(self.name, control, *args, limit_ns=self._clerks.patience_ns)
-            return checked(self.name, control, value)
+            return checked(self.name, control, value, self._clerks.coordinator)
         finally:
             self._busy = False
+
+    def _wrong_result(self, control: str, text: str) -> CodeFault:
+        coordinator = self._clerks.coordinator
+        events = call_events(coordinator.running_task.control)(coordinator.journal)
+        return RESULT_TYPES.broken(text, self.name, events=events, call=control).error(CodeFault)
 
     def _do(self, control: str, asked: KvInput, *args: Any) -> Any:
         clerks = self._clerks
@@ -158,7 +168,7 @@ class Clerk:
         result = self.call(control, *args)
         if result is None and clerks.coordinator.is_up(self.name):
             text = f"{host_title(self.name)}: {control}() returned nothing"
-            raise RESULT_TYPES.broken(text, self.name, call=control).error(CodeFault)
+            raise self._wrong_result(control, text)
         if result is None:
             raise UsageError(f"clerk {self.name} is not running")
         err, value, version = (result, "", 0) if control == "put" else (result[2], result[0], result[1])
@@ -269,7 +279,10 @@ class Clerks:
                 "the history is linearizable only if a retried put took effect after it had returned NO_KEY "
                 f"(the result should be MAYBE): {broken.why}"
             )
-            self.coordinator.rule_broken(CERTAIN_NO_KEY.broken(text, call="put", is_refused=False))
+            late = [put for put, err in self._retried if err == "NO_KEY"]
+            late = [put for put in late if any(op.input.key == put.input.key for op in broken.named)] or late
+            events = events_of(late[-_MOST_LATE_PUTS:], read(self.coordinator.journal))
+            self.coordinator.rule_broken(CERTAIN_NO_KEY.broken(text, events=events, call="put", is_refused=False))
         return found
 
     def story(self) -> OperationStory:
@@ -316,7 +329,10 @@ class Clerks:
                     fields["index"] = fields.get("index") or who.log_index
         fields.update(call=asked.op, is_refused=_ended_in(operation, "VERSION"), shard=shard_of(asked.key))
         text = "; ".join(filter(None, clauses))
-        return RIGHT_RESULT.broken(text, *hosts, events=events_of([operation], story.trace), **fields)
+        call = events_of([operation], story.trace)
+        messages = story.retry_of(operation) if _ended_in(operation, "MAYBE") else story.replies_behind(operation)[-1:]
+        events = sorted((*call, *(message.order for message in messages)))
+        return RIGHT_RESULT.broken(text, *hosts, events=events, **{"key": asked.key, **fields})
 
     def _read_before(self, put: Operation) -> Operation | None:
         """Returns the get from which the refused `put` took its version, or None.
@@ -347,10 +363,10 @@ class Clerks:
             if (put := self._refused_writer(found.culprit)) is not None:
                 more += f"; {host_title(host_of(put))}'s {_describe_result(put)}, though the get returned its value"
             is_refused = any(_ended_in(op, "VERSION") for op in found.named)
-            call = None if found.culprit is None else found.culprit.input.op
+            call, key = (None, None) if found.culprit is None else (found.culprit.input.op, found.culprit.input.key)
             if put is not None and put not in found.named:
                 found = found._replace(named=[*found.named, put])
-            verdict = found.verdict(story.trace, more, *servers, index=index, call=call, is_refused=is_refused)
+            verdict = found.verdict(story.trace, more, *servers, index=index, call=call, key=key, is_refused=is_refused)
             raise verdict.error(NotLinearizable)
 
     def _refused_writer(self, get: Operation | None) -> Operation | None:

@@ -104,7 +104,7 @@ def run_traffic(
             _restart_all(cluster)
         cluster.assert_linearizable()  # before the versions are counted, since it names the operation that is wrong
         if not random_keys:
-            _demand_versions(observer, workers)
+            _demand_versions(cluster, observer, workers)
         if most_raft_state is not None:
             cluster.sleep(1)  # entries that the faults kept from being committed can be compacted only now
             demand_short_logs(cluster, most_raft_state)
@@ -163,13 +163,14 @@ def _restart_all(cluster: ReplicatedKVCluster) -> None:
         cluster.start(server)
 
 
-def _demand_versions(observer: Clerk, workers: list[TrafficClient]) -> None:
+def _demand_versions(cluster: Cluster, observer: Clerk, workers: list[TrafficClient]) -> None:
     _, version, _ = observer.get("k")
     ok, maybe = sum(worker.ok for worker in workers), sum(worker.maybe for worker in workers)
-    assert ok <= version <= ok + maybe, (
-        f"the key has version {version} after {ok} puts that ended in OK and {maybe} that ended in MAYBE"
-        f"{observer.source()}"
-    )
+    with cluster.examining(key="k"):
+        assert ok <= version <= ok + maybe, (
+            f"the key has version {version} after {ok} puts that ended in OK and {maybe} that ended in MAYBE"
+            f"{observer.source()}"
+        )
 
 
 def put_alone(clerk: Clerk, key: str, value: str, version: int) -> None:
@@ -181,9 +182,10 @@ def demand_short_logs(cluster: ReplicatedKVCluster | RSMCluster, most: int) -> N
     """Asserts that no running server has more than `most` bytes of Raft state."""
     for server in range(cluster.n):
         size = cluster.shrunk_state(server, most)
-        assert size <= most, (
-            f"server {server} has {size} bytes of raft state, {most} are allowed: {cluster.last_compaction(server)}"
-        )
+        with cluster.examining(cluster.latest_saves(server)):
+            assert size <= most, (
+                f"server {server} has {size} bytes of raft state, {most} are allowed: {cluster.last_compaction(server)}"
+            )
 
 
 def demand_speed(cluster: ReplicatedKVCluster) -> None:
@@ -207,8 +209,9 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
         )
     seconds = (cluster.now - began) / (PUTS - 1)
     if seconds > SLOWEST_PUT:
-        raise FAST_PUTS.failed(
-            f"a put took {seconds * 1000:.1f} ms on average, {SLOWEST_PUT * 1000:.1f} ms are allowed"
-        )
+        with cluster.examining(key="x"):
+            raise FAST_PUTS.failed(
+                f"a put took {seconds * 1000:.1f} ms on average, {SLOWEST_PUT * 1000:.1f} ms are allowed"
+            )
     clerk.demand(clerk.get("x") == (str(PUTS - 1), PUTS, "OK"), f"but it has put {PUTS} times, {PUTS - 1} last")
     cluster.assert_linearizable()

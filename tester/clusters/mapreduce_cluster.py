@@ -14,8 +14,10 @@ from msgspec.structs import replace
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation
-from labrpc.wire.journal import Annotated
+from labrpc.wire.journal import Annotated, Controlled, Faulted, Journal, Returned, Sent
+from labrpc.wire.journal_search import Search, first, latest, naming
 from tester.clusters.cluster import Task
+from tester.clusters.examining import latest_request, latest_result
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Run
 from tester.judge.control_results import RESULT_TYPES
@@ -76,7 +78,7 @@ class MapReduceCluster(ClassCluster):
         def run() -> None:
             client.run()
             if client.is_up:
-                self._demand_output(f"{host_title(client.name)} has returned from run()")
+                self._demand_output(f"{host_title(client.name)} has returned from run()", client.name)
 
         self._runs[client.name] = self.spawn(run)
         return client.name
@@ -91,7 +93,8 @@ class MapReduceCluster(ClassCluster):
             return [(str(function), str(subject)) for function, subject in self.control(worker, "calls")]
         except (TypeError, ValueError):
             text = f"{host_title(worker)} has changed the lab's record of its calls"
-            raise RESULT_TYPES.broken(text, worker, call="calls").error(CodeFault) from None
+            with self.examining():
+                raise RESULT_TYPES.broken(text, worker, call="calls").error(CodeFault) from None
 
     def is_done(self) -> bool:
         """Whether the coordinator reports that the job is done.
@@ -102,9 +105,10 @@ class MapReduceCluster(ClassCluster):
         done = self.coordinator.control("coordinator", "done")
         if type(done) is not bool:
             text = f"Coordinator.done returned {done!r:.60}, not True or False"
-            raise RESULT_TYPES.broken(text, "coordinator", call="done").error(CodeFault)
+            with self.examining():
+                raise RESULT_TYPES.broken(text, "coordinator", call="done").error(CodeFault)
         if done:
-            self._demand_output("done() is True")
+            self._demand_output("done() is True", "coordinator")
         return done
 
     def wait_for_call(self, worker: str, function: str) -> None:
@@ -118,7 +122,8 @@ class MapReduceCluster(ClassCluster):
             if (is_done := self.is_done()) or self.now >= deadline:
                 when = "before done() was True" if is_done else f"within {PATIENCE:g} s"
                 text = f"{host_title(worker)} has not called {function} {when}, though no other worker can"
-                raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
+                with self.examining(latest(Sent, source="coordinator", target=worker), latest_request(by=worker)):
+                    raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
 
     def wait_for_job(self) -> None:
         """Waits until the coordinator reports that the job is done.
@@ -126,12 +131,18 @@ class MapReduceCluster(ClassCluster):
         Raises:
             AssertionError: the wait times out, or the output is wrong.
         """
+        began = self.coordinator.now
         if not (
             self.wait_until(self.is_done, within=0.3, every=0.1)
             or self.wait_until(self.is_done, within=PATIENCE, every=0.5)
         ):
             fault = self._output_error() or "the output is complete"
-            raise JOB_ENDS.failed(f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}")
+            with self.examining(
+                _late_requests, latest_result("done"), first(Controlled, lambda call: call.at >= began, name="done")
+            ):
+                raise JOB_ENDS.failed(
+                    f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}", "coordinator"
+                )
 
     def finish(self) -> None:
         """Waits until the job is done and all workers have left, and ends the run.
@@ -140,14 +151,46 @@ class MapReduceCluster(ClassCluster):
             AssertionError: a wait times out, or the output is wrong.
         """
         self.wait_for_job()
+        ended = self.coordinator.now
         for worker, task in self._runs.items():
             if not self.wait_until(lambda task=task: task.done, within=PATIENCE):  # type: ignore[misc]
-                raise WORKERS_LEAVE.failed(
-                    f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done", worker
-                )
+                with self.examining(
+                    task,
+                    latest_request(by=worker, to="coordinator"),
+                    latest(Returned, lambda end: end.at <= ended, host="coordinator"),
+                ):
+                    raise WORKERS_LEAVE.failed(
+                        f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done", worker
+                    )
         if not self.is_done():
-            raise JOB_ENDS.failed("done() was True, and is False again")
+            with self.examining():
+                raise JOB_ENDS.failed("done() was True, and is False again")
         self.close()
+
+    def handed_out(self, function: str, subject: str) -> Search:
+        """Finds the coordinator's replies on which workers began to map the file or to reduce the key `subject`."""
+
+        def search(journal: Journal) -> list[int]:
+            replies, found = dict[str, int](), []
+            for number, event in enumerate(journal, 1):
+                if type(event) is Sent and event.source == "coordinator":
+                    replies[event.target] = number
+                elif type(event) is Annotated and event.tag == f"{function}()" and event.text.startswith(repr(subject)):
+                    found.append(replies.get(event.host, number))
+            return found[:2]
+
+        return search
+
+    def left_idle(self, function: str, seconds: float) -> Search:
+        """Finds the first call of `function`, and the coordinator's last reply to another worker within `seconds`."""
+
+        def search(journal: Journal) -> list[int]:
+            busy, began = next(iter(self.began[function].items()), ("", 0.0))
+            end = (began + seconds) * 1e9
+            reply = latest(Sent, lambda sent: sent.target != busy and sent.at < end, source="coordinator")
+            return first(Annotated, tag=f"{function}()")(journal) + reply(journal)
+
+        return search
 
     def _annotated(self, event: Annotated) -> None:
         if event.tag in ("map()", "reduce()"):
@@ -156,10 +199,40 @@ class MapReduceCluster(ClassCluster):
     def _output_error(self) -> Verdict | None:
         return self._expected.fault_in(self.control("storage", "outputs"))
 
-    def _demand_output(self, why: str) -> None:
+    def _demand_output(self, why: str, host: str) -> None:
+        """Checks the output. The running task's latest call has just shown that `host` takes the job for done."""
+        call = self.latest_call()
         if fault := self._output_error():
-            raise replace(fault, text=f"{why}, but {fault}").error(InvariantViolation)
+            half_written = [latest(Sent, source=writer, method="Storage.begin_write") for writer in fault.hosts]
+            fault = replace(fault, text=f"{why}, but {fault}", hosts=tuple(dict.fromkeys((*fault.hosts, host))))
+            raise naming(fault, self.journal, *half_written, _late_requests, call).error(InvariantViolation)
 
     def _who_is_gone(self) -> str:
         gone = [host_title(worker) for worker in self._runs if not self.coordinator.is_up(worker)]
         return f"; {', '.join(gone)} crashed" if gone else ""
+
+
+def _late_requests(journal: Journal) -> list[int]:
+    """Finds how the worker that came back last went on: its first request, and its first one to the coordinator.
+
+    A worker comes back if the test resumes it, or if it had no reply from the coordinator for `TASK_TIMEOUT`.
+    """
+    answered: dict[str, int] = {}
+    resumed: set[str] = set()
+    back: dict[str, int] = {}
+    found: list[int] = []
+    for number, event in enumerate(journal, 1):
+        if type(event) is Faulted and event.kind == "resume":
+            resumed.add(event.detail)
+        elif type(event) is Sent and event.source == "coordinator":
+            answered[event.target] = event.at
+        elif type(event) is Sent and not event.reply_to:
+            worker = event.source
+            if worker in resumed or event.at - answered.get(worker, event.at) >= TASK_TIMEOUT * 1e9:
+                if event.target == "coordinator":
+                    found = sorted({back.pop(worker, number), number})
+                    resumed.discard(worker)
+                    answered.pop(worker, None)
+                elif worker not in back:
+                    found, back[worker] = [number], number
+    return found

@@ -7,6 +7,7 @@ c0, k0          a clerk, a controller
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Hashable, Iterable
 from typing import Any
 
@@ -14,8 +15,10 @@ from labrpc import SHARDS, Configuration
 from labrpc.base.host_names import group_of, host_title
 from labrpc.errors import CodeFault, UsageError
 from labrpc.wire.journal import Sent
+from labrpc.wire.journal_search import latest
 from tester.clusters.clerks import Clerk, Clerks
 from tester.clusters.cluster import Cluster
+from tester.clusters.examining import latest_result
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import WithClerks
 from tester.judge.control_results import RESULT_TYPES, checked
@@ -23,7 +26,7 @@ from tester.judge.graded_rules import CHANGE_SUCCEEDS, NOT_LEFT_FROZEN, RIGHT_CO
 from tester.judge.raft_judge import RaftJudge
 from tester.judge.shard_rules import ShardRules
 from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.shard_moves import move_of
+from tester.judge.trace.shard_moves import Move, move_of
 
 __all__ = ["Controller", "ShardCluster", "Steps", "described"]
 
@@ -102,7 +105,8 @@ class Controller(Steps):
             return Configuration.parse(text)
         except UsageError as error:
             verdict = RESULT_TYPES.broken(f"{host_title(self.name)}: {error}", self.name, call="current")
-            raise verdict.error(CodeFault) from None
+            with self._cluster.examining(latest_result("current", host=self.name)):
+                raise verdict.error(CodeFault) from None
 
     def change_to(self, new: Configuration) -> bool:
         """Asks the controller to publish `new`. Returns whether it reports success, or False if it crashes first."""
@@ -113,7 +117,12 @@ class Controller(Steps):
 
     def send(self, group: int, kind: str, *fields: Any) -> tuple[str, Any]:
         """Sends the test's own freeze, install or delete request to `group` from this host. Returns (err, state)."""
-        err, state = checked(self.name, "send", self.call("send", self._cluster.group(group), kind, *fields) or ())
+        err, state = checked(
+            self.name,
+            "send",
+            self.call("send", self._cluster.group(group), kind, *fields) or (),
+            self._cluster.coordinator,
+        )
         return err, state
 
     def call(self, control: str, *args: Any) -> Any:
@@ -221,11 +230,12 @@ class ShardCluster(WithClerks, Cluster):
             AssertionError: the controller reports failure, or `new` is not published.
         """
         if not self.controller.change_to(new):
-            raise CHANGE_SUCCEEDS.failed(
-                f"{host_title(self.controller.name)}'s change_to returned False for configuration {new.number}, which "
-                "follows the current one, though no other controller is at work",
-                self.controller.name,
-            )
+            with self.examining():
+                raise CHANGE_SUCCEEDS.failed(
+                    f"{host_title(self.controller.name)}'s change_to returned False for configuration {new.number}, "
+                    "which follows the current one, though no other controller is at work",
+                    self.controller.name,
+                )
         self.demand_current([new], "after change_to has returned True")
 
     def demand_current(self, allowed: Iterable[Configuration], when: str) -> None:
@@ -235,16 +245,20 @@ class ShardCluster(WithClerks, Cluster):
             AssertionError: it is not among those `allowed`, or a shard is left frozen.
         """
         found, expected = self.controller.current(), list(allowed)
+        change = latest_result("change_to", "recover")
         if found not in expected:
-            raise RIGHT_CONFIGURATION.failed(
-                f"{when}, current is {described(found)}; it must be {' or '.join(map(described, expected))}"
-            )
+            with self.examining(self.latest_call(), change):
+                raise RIGHT_CONFIGURATION.failed(
+                    f"{when}, current is {described(found)}; it must be {' or '.join(map(described, expected))}"
+                )
         for move in self.rules.left_frozen():
-            raise NOT_LEFT_FROZEN.failed(
-                f"{when}, no answer shows that group {move.group} has deleted shard {move.shard}, which it froze under "
-                f"number {move.number} (a shard is deleted at its old group before the configuration is published)",
-                shard=move.shard,
-            )
+            with self.examining(change, latest(Sent, functools.partial(_asks_for, move))):
+                raise NOT_LEFT_FROZEN.failed(
+                    f"{when}, no answer shows that group {move.group} has deleted shard {move.shard}, which it "
+                    f"froze under number {move.number} (a shard is deleted at its old group before the configuration "
+                    "is published)",
+                    shard=move.shard,
+                )
         self.configuration = found
 
     # -------------------------------------------------------------- controllers
@@ -285,6 +299,10 @@ class ShardCluster(WithClerks, Cluster):
 
     def _boot_in_group(self, name: str, peers: list[str], config: dict[str, Any]) -> None:
         self.coordinator.boot(name, self.program, peers, config)
+
+
+def _asks_for(move: Move, request: Sent) -> bool:
+    return not request.reply_to and move_of(request.method, request.target, message_body(request.payload)) == move
 
 
 def described(configuration: Configuration) -> str:

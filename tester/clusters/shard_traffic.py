@@ -8,6 +8,8 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 
 from labrpc import SHARDS, Configuration, shard_of
+from labrpc.wire.journal import Saving
+from labrpc.wire.journal_search import latest
 from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Task
 from tester.clusters.kv_traffic import TrafficClient, put_alone
@@ -120,6 +122,7 @@ def force_snapshots(cluster: ShardCluster, clerk: Clerk, shard: int) -> None:
         if not lacking:
             return
         cluster.sleep(0.002 * (version - first))
-    raise TAKES_SNAPSHOTS.failed(
-        f"server {lacking[0]} took fewer than 2 snapshots in {_MOST_PUTS} puts of 600 bytes each", lacking[0]
-    )
+    with cluster.examining(latest(Saving, host=lacking[0])):
+        raise TAKES_SNAPSHOTS.failed(
+            f"server {lacking[0]} took fewer than 2 snapshots in {_MOST_PUTS} puts of 600 bytes each", lacking[0]
+        )

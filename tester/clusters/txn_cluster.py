@@ -9,12 +9,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labrpc.base.host_names import host_title, is_clerk
-from labrpc.errors import CodeFault
 from labrpc.wire.journal import Delivered, Sent
 from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
-from tester.judge.control_results import RESULT_TYPES
 from tester.judge.linearizability import SERIALIZABLE, returned_at
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
@@ -55,7 +53,7 @@ class TxnClerk(Clerk):
         if output.err not in ENDINGS[control]:
             allowed = " or ".join(ENDINGS[control])
             text = f"{host_title(self.name)}: {control}() ended in {output.err:.40}, not in {allowed}"
-            raise RESULT_TYPES.broken(text, self.name, call=control).error(CodeFault)
+            raise self._wrong_result(control, text)
         returned = returned_at(coordinator.now, called)
         if isinstance(put, KvInput):
             return self._clerks.conclude(position, put, output, returned, only=CERTAIN_NO_KEY).err

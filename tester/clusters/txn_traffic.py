@@ -63,7 +63,8 @@ class Bank:
         found = clerk.commit(expected, writes)
         if found != outcome:
             self.cluster.assert_linearizable()
-        assert found == outcome, f"{host_title(clerk.name)}'s commit ended in {found}, but must end in {outcome}"
+        with self.cluster.examining():
+            assert found == outcome, f"{host_title(clerk.name)}'s commit ended in {found}, but must end in {outcome}"
 
     def check(self) -> None:
         """Checks that the history is strictly serializable, and that no money is lost. No clerk may be at work."""
@@ -129,11 +130,12 @@ class Bank:
         if cluster.now >= deadline:
             cluster.assert_linearizable()
             waited = cluster.now - deadline + GOES_ON_WITHIN
-            raise COMMITS_IN_TIME.failed(
-                f"{host_title(clerk.name)} tried a {kind} for {waited:.1f} s, the last time with {ending}; a clerk "
-                f"that is away may hold up others for {GOES_ON_WITHIN:g} s",
-                clerk.name,
-            )
+            with cluster.examining():
+                raise COMMITS_IN_TIME.failed(
+                    f"{host_title(clerk.name)} tried a {kind} for {waited:.1f} s, the last time with {ending}; a clerk "
+                    f"that is away may hold up others for {GOES_ON_WITHIN:g} s",
+                    clerk.name,
+                )
 
     def cut_off_commits(self, only: str = "") -> Iterator[CutOffCommit]:
         """Yields a series of commits. The first is cut off at its first request, the next at its second, and so on.

@@ -12,10 +12,11 @@ from typing import Any
 
 from labrpc.base.verdict import Rule
 from labrpc.wire.codec import CodecError, decode_record, encode
-from labrpc.wire.journal import Booted, Saved, Saving, Stopped
+from labrpc.wire.journal import Applied, Booted, Saved, Saving, Stopped
+from labrpc.wire.journal_search import latest
 from tester.base.text import contrasted, short_repr
 from tester.judge.raft_check import Check, RaftGroup
-from tester.judge.trace.payload_decoding import ApplyMsg
+from tester.judge.trace.payload_decoding import ApplyMsg, apply_msg
 
 __all__ = ["APPLY_MSG", "IN_ORDER", "SAME_COMMAND", "SNAPSHOT_AHEAD", "SNAPSHOT_STATE", "AppliedLogs"]
 
@@ -147,7 +148,16 @@ class AppliedLogs(Check):
                 f"server {server} applied a snapshot of index {index} after it had applied index {last} "
                 "(§7: a snapshot must not take the state back)"
             )
-            self.fail(SNAPSHOT_AHEAD, text, server, index=index)
+            reached = latest(
+                Applied, lambda event: apply_msg(event.payload).index == last, host=self._group.prefix + server
+            )
+            self.fail(
+                SNAPSHOT_AHEAD,
+                text,
+                server,
+                index=index,
+                earlier=max(reached(self._group.coordinator.journal), default=0),
+            )
         if not self.is_opaque:
             log = self._logs.setdefault(server, set())
             for position, command in enumerate(self._commands(server, index, snapshot), start=1):

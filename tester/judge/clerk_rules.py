@@ -15,7 +15,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator
-from itertools import takewhile
 from typing import Any
 
 from labrpc.base.host_names import is_clerk
@@ -24,6 +23,7 @@ from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Delivered, Dropped, Reported, Returned, Sent
 from tester.base.text import seconds
+from tester.judge.lock_story import latest_call, lock_story
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.payload_decoding import err_of, message_body
 from tester.porcupine import KvInput, KvOutput
@@ -39,8 +39,9 @@ __all__ = [
     "is_about",
 ]
 
-# In a verdict, the host is the clerk, and the event is the operation's return.
-# Facts: `call` is "get" or "put", and `is_refused` is whether the operation ended in VERSION.
+# In a verdict, the host is the clerk, and the latest event is the operation's return. The others are the attempt
+# that the verdict speaks of, and the latest reply. Facts: `key`, `call` ("get" or "put"), and `is_refused`, which is
+# whether the operation ended in VERSION.
 KNOWN_RESULT = Rule(
     "known-result",
     "A get ends in OK or NO_KEY; a put in OK, NO_KEY, VERSION or MAYBE.",
@@ -80,13 +81,12 @@ ONE_HOLDER = Rule(
     kind="safety",
     part="3A",
 )
-"""A verdict's hosts are the clerk that took or overwrote the lock, and then the lock's holder.
+"""A verdict's hosts are the clerk that `lock_story` blames, the clerk that took the lock, and the lock's holder.
 
-The verdict's events are the returns of the two clerks' `acquire` calls, and the reply to the write.
+The verdict's events are the returns of the two clerks' `acquire` calls, and those of the story.
 """
 
 _GET, _PUT = "KV.get", "KV.put"
-_LONGEST_VALUE = 200
 
 
 def is_about(method: str, args: Any, asked: KvInput) -> bool:
@@ -101,9 +101,10 @@ def is_about(method: str, args: Any, asked: KvInput) -> bool:
 class _Attempt:
     """A request that a clerk sent during its current operation, with the reply if one has arrived."""
 
-    __slots__ = ("args", "message", "method", "reply")
+    __slots__ = ("args", "event", "message", "method", "reply", "reply_event")
 
-    def __init__(self, message: int, method: str, args: Any) -> None:
+    def __init__(self, message: int, method: str, args: Any, event: int) -> None:
+        self.event, self.reply_event = event, 0
         self.message = message
         self.method = method
         self.args = args
@@ -127,14 +128,14 @@ class ClerkRules:
         """clerk -> the requests it has sent during its current operation, in order."""
         self._requests: dict[int, _Attempt] = {}
         """Message number of a request -> its attempt."""
-        self._replies: dict[int, tuple[_Attempt, bytes]] = {}
-        """Message number of a reply in flight -> (the attempt that it answers, its payload)."""
+        self._replies: dict[int, tuple[_Attempt, bytes, int]] = {}
+        """Message number of a reply in flight -> (the attempt that it answers, its payload, its event number)."""
         self.releasing: dict[str, str] = {}
         """clerk -> the lock that it is releasing."""
         self._puts: dict[int, tuple[str, Record]] = {}
         """Message number of a put without an answer -> (the clerk, the request)."""
-        self._done: deque[tuple[str, Any, Any, int]] = deque(maxlen=1000)
-        """(clerk, key, shortened value, the reply's event number) of the latest puts that took effect."""
+        self._done: deque[tuple[str, Any]] = deque(maxlen=1000)
+        """(clerk, key) of the latest puts that took effect."""
         self._returns: dict[str, int] = {}
         """host -> the number of the event with which its latest call returned."""
 
@@ -143,9 +144,10 @@ class ClerkRules:
         kind = type(event)
         if kind is Reported:
             lock = self.releasing.get(event.host)
-            if event.kind == "died" and lock is not None and (clause := self.who_wrote_over(event.host, lock)):
-                verdict = self.lock_taken(f"{clause}, and its release failed: {event.text}", event.host, lock)
-                self._coordinator.rule_broken(verdict)
+            if event.kind == "died" and lock is not None and self._is_overwritten(event.host, lock):
+                clause = self.who_wrote_over(event.host, lock) or f"clerk {event.host[1:]}'s lock was overwritten"
+                text = f"{clause}, and the release failed: {event.text}"
+                self._coordinator.rule_broken(self.lock_taken(text, event.host, lock))
             return
         if kind is Sent:
             if event.reply_to == 0 and is_clerk(event.source):
@@ -156,47 +158,46 @@ class ClerkRules:
                     self._puts[event.message] = event.source, body
                 attempts = self._attempts.get(event.source)
                 if attempts is not None:
-                    attempt = _Attempt(event.message, event.method, message_body(event.payload))
+                    attempt = _Attempt(event.message, event.method, message_body(event.payload), self._event)
                     attempts.append(attempt)
                     self._requests[event.message] = attempt
             elif event.reply_to:
                 put = self._puts.pop(event.reply_to, None)
                 if put is not None and (reply := message_body(event.payload)) is not None and err_of(reply) == "OK":
-                    key, value = put[1].fields.get("key"), put[1].fields.get("value")
-                    is_long = isinstance(value, str) and len(value) > _LONGEST_VALUE
-                    shown = f"{str(value)[:_LONGEST_VALUE]}…" if is_long else value
-                    self._done.append((put[0], key, shown, len(self._coordinator.journal)))
+                    self._done.append((put[0], put[1].fields.get("key")))
                 if event.reply_to in self._requests:
-                    self._replies[event.message] = self._requests[event.reply_to], event.payload
+                    self._replies[event.message] = self._requests[event.reply_to], event.payload, self._event
         elif kind in (Delivered, Dropped) and event.message in self._replies:
-            attempt, payload = self._replies.pop(event.message)
+            attempt, payload, number = self._replies.pop(event.message)
             if kind is Delivered:
-                attempt.reply = message_body(payload)
+                attempt.reply, attempt.reply_event = message_body(payload), number
         elif kind is Returned:
-            self._returns[event.host] = len(self._coordinator.journal)
+            self._returns[event.host] = self._event
+
+    @property
+    def _event(self) -> int:
+        return len(self._coordinator.journal)
 
     def who_wrote_over(self, clerk: str, key: str) -> str:
-        """Describes who overwrote the lock `key` while `clerk` held it. Returns "" if no reply shows such a write."""
-        for writer, value, _ in self._writes_after(clerk, key)[:1]:
-            return f"clerk {writer[1:]} wrote {value!r} into lock {key!r} while clerk {clerk[1:]} held it"
-        return ""
+        """Describes who overwrote the put with which `clerk` took the lock `key`, or says that it made none.
 
-    def _writes_after(self, clerk: str, key: str) -> list[tuple[str, Any, int]]:
-        """Returns (writer, value, the reply's event number) for each put to `key` since `clerk` last wrote it."""
-        writes = ((writer, value, order) for writer, written, value, order in reversed(self._done) if written == key)
-        return list(takewhile(lambda write: write[0] != clerk, writes))[::-1]
+        Returns "" if the replies show neither.
+        """
+        return lock_story(read(self._coordinator.journal), clerk, key).text
+
+    def _is_overwritten(self, clerk: str, key: str) -> bool:
+        """Whether the latest put to `key` that took effect is another clerk's."""
+        return next((writer for writer, written in reversed(self._done) if written == key), clerk) != clerk
 
     def lock_taken(self, text: str, holder: str, key: str, taker: str = "") -> Verdict:
-        """Returns the verdict that `taker` got the lock `key` while `holder` held it.
-
-        By default, `taker` is the first clerk that wrote to `key` after `holder`.
-        """
-        writes = self._writes_after(holder, key)[:1]
-        clerks = taker or writes[0][0], holder
-        calls = read(self._coordinator.journal).calls
-        got = {call.host: call.end_order for call in calls if call.name == "acquire" and call.end is not None}
-        events = [*(got[clerk] for clerk in clerks if clerk in got), *(order for *_, order in writes)]
-        return ONE_HOLDER.broken(text, *clerks, events=events)
+        """Returns the verdict that `holder` has lost the lock `key`: to `taker`, if that clerk has acquired it."""
+        trace = read(self._coordinator.journal)
+        story = lock_story(trace, holder, key)
+        calls = (latest_call(trace, clerk, "acquire", key) for clerk in (taker, holder))
+        events = sorted({*(call.end_order for call in calls if call and call.end_order), *story.events})
+        hosts = dict.fromkeys(filter(None, (story.culprit, taker, holder)))
+        facts: dict[str, Any] = {"event": story.blamed} if story.blamed else {}
+        return ONE_HOLDER.broken(text, *hosts, events=events, key=key, **facts)
 
     def begin(self, clerk: str) -> None:
         """Records that `clerk` begins an operation. Requests that it sent earlier no longer count."""
@@ -232,7 +233,8 @@ class ClerkRules:
             verdict = rule.broken(
                 f"clerk {clerk[1:]}'s {text} at {seconds(self._coordinator.now)}",
                 clerk,
-                events=[self._returns[clerk]] if clerk in self._returns else [],
+                events=sorted(filter(None, (*_events_of(rule, attempts), self._returns.get(clerk)))),
+                key=asked.key,
                 call=asked.op,
                 is_refused=result.err == "VERSION",
             )
@@ -270,6 +272,15 @@ def _put_violations(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) 
     if result.err == "NO_KEY" and unanswered and not _is_recognised(unanswered[0]):
         why = "an attempt without an answer may still take effect, once the key exists (the result should be MAYBE)"
         yield CERTAIN_NO_KEY, f"{returned}, but {why}"
+
+
+def _events_of(rule: Rule, attempts: list[_Attempt]) -> Iterator[int]:
+    """Yields the latest reply, and the attempt that a verdict of `rule` speaks of."""
+    yield max((attempt.reply_event for attempt in attempts), default=0)
+    if rule is JUSTIFIED_MAYBE:
+        yield attempts[0].event
+    elif rule in (CERTAIN_VERSION, CERTAIN_NO_KEY):
+        yield next(attempt.event for attempt in attempts if attempt.reply is None)
 
 
 def _answered(attempts: list[_Attempt]) -> list[_Attempt]:

@@ -10,6 +10,8 @@ from typing import Any
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule
 from labrpc.errors import CodeFault
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.wire.journal_search import call_events
 from tester.base.text import short_repr
 
 __all__ = ["RESULT_TYPES", "checked"]
@@ -45,10 +47,11 @@ _LONGEST = 60
 """How many characters of a result an error message shows."""
 
 
-def checked(host: str, control: str, value: Any) -> Any:
+def checked(host: str, control: str, value: Any, coordinator: Coordinator | None = None) -> Any:
     """Checks the type of `value`, which `host` returned from the call `control`, and returns `value`.
 
-    None is always allowed, because a host that is down returns None.
+    None is always allowed, because a host that is down returns None. With `coordinator`, the verdict names the
+    running task's latest call.
 
     Raises:
         CodeFault: `control` does not return values of this type.
@@ -57,7 +60,8 @@ def checked(host: str, control: str, value: Any) -> Any:
     if shape is None or value is None or _fits(value, shape):
         return value
     text = f"{host_title(host)}: {control}() returned {short_repr(value, _LONGEST)}, which has the wrong type"
-    raise RESULT_TYPES.broken(text, host, call=control).error(CodeFault)
+    events = call_events(coordinator.running_task.control)(coordinator.journal) if coordinator else []
+    raise RESULT_TYPES.broken(text, host, events=events, call=control).error(CodeFault)
 
 
 def _fits(value: Any, shape: Any) -> bool:

@@ -69,5 +69,9 @@ class Convergence(Check):
             else:
                 continue
             text = f"after {waited:g} s without a fault or a new command, server {prefix}{name} {why}"
-            return CONVERGES.broken(text, prefix + name, prefix + leader, term=term, index=index or None, group=group)
+            heard = [append.message.order for append in appends if append.message.target == name]
+            events = heard or [max(append.message.order for append in appends)]
+            return CONVERGES.broken(
+                text, prefix + name, prefix + leader, events=events, term=term, index=index or None, group=group
+            )
         return None

@@ -8,7 +8,7 @@ have been reset. If a test finds no leader, the verdict names the servers that n
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from msgspec import Struct
@@ -47,7 +47,10 @@ TIMER_RESET = Rule(
     part="2A",
     is_local=True,
 )
-"""Facts: `leader` is the leader whose message should have reset the timer, or None if a vote should have reset it."""
+"""Facts: `leader` is the leader whose message should have reset the timer, or None if a vote should have reset it.
+
+A verdict's events are the request that should have reset the timer, and the election's first request.
+"""
 
 AT_ONCE_NS = 50_000_000
 """A time shorter than any election timeout. A timeout must exceed the heartbeat interval, which is at least 1/30 s."""
@@ -74,6 +77,8 @@ class _Candidacy(Struct, gc=False):
     seen: int
     asked: set[str]
     """The servers that were asked for a vote. Only the first request to each of them dates the election's start."""
+    event: int = 0
+    """The number of the event in which the first request was sent."""
 
 
 class _Reset(Struct):
@@ -109,8 +114,10 @@ class ElectionTimers(Check):
         """
         self._last_term_sent: dict[tuple[str, str], int] = {}
         """(leader, server) -> the last term in which the leader has sent something to the server."""
-        self._outdated: dict[str, tuple[str, int]] = {}
-        """server -> (leader, time) of the last message that the server refused because the message's term was old."""
+        self._outdated: dict[str, tuple[str, int, int]] = {}
+        """server -> (leader, time, event) of the last message that the server refused because its term was old."""
+        self._boots: dict[str, int] = {}
+        """server -> the event of its latest start."""
         self._has_pre_votes = False
         self.judges = True
         """False once a storm has disturbed the timers. An election may then seem to start at any time."""
@@ -122,6 +129,8 @@ class ElectionTimers(Check):
 
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
         self._delays.on_host(server, event)
+        if type(event) is Booted:
+            self._boots[server] = self.event
 
     def on_append(self, append: Append) -> None:
         self._delays.on_request(append)
@@ -135,7 +144,9 @@ class ElectionTimers(Check):
         request, since = vote.message, self._delays.waiting_since(vote.message)
         last = self._candidacies.get(request.source) or _Candidacy(0, 0, 0, set())
         if vote.term > last.term:
-            self._candidacies[request.source] = _Candidacy(vote.term, since, request.sent, {request.target})
+            self._candidacies[request.source] = _Candidacy(
+                vote.term, since, request.sent, {request.target}, request.order
+            )
             if self.trace.has_begun_its_term(vote):
                 self._check_candidacy(vote, last)
         elif vote.term == last.term and request.target not in last.asked:
@@ -160,9 +171,10 @@ class ElectionTimers(Check):
         has_caught_up = before.earliest > server.resumed_at + AT_ONCE_NS
         if before.seen > server.booted_at and has_caught_up and now - before.earliest < AT_ONCE_NS:
             why = f"the one in term {before.term}; a candidate waits for a new, random timeout"
-            check(NEW_TIMEOUT, before.seen, _TWICE_NS, why)
+            check(NEW_TIMEOUT, before.seen, _TWICE_NS, why, earlier=before.event)
         if server.incarnation > 1:
-            check(STARTS_AS_FOLLOWER, server.booted_at, _TWICE_NS, "it restarted; servers start as followers")
+            why = "it restarted; servers start as followers"
+            check(STARTS_AS_FOLLOWER, server.booted_at, _TWICE_NS, why, earlier=self._boots.get(name, 0))
         reset = self._resets.get(name)
         if reset is not None and reset.incarnation == server.incarnation and vote.term > reset.request.term:
             other, term = reset.request.message.source, reset.request.term
@@ -171,7 +183,8 @@ class ElectionTimers(Check):
             # If threads stall at every lock, a delay can be of any length. So warn first: a missing reset will recur.
             may_have_stalled = self._group.coordinator.disturbance.locks_between_stalls and not self._has_warned
             if now - reset.steady >= _RACE_NS and not may_have_stalled:
-                check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}", leader=leader)
+                heard = reset.request.message.order
+                check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}", earlier=heard, leader=leader)
             elif now - reset.at < AT_ONCE_NS and self.judges:
                 self.warn(
                     f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term {term} "
@@ -182,7 +195,7 @@ class ElectionTimers(Check):
         if append.reply_term == append.term:
             self._reset(reply.source, append)
         elif append.reply_term > append.term:
-            self._outdated[reply.source] = reply.target, reply.sent
+            self._outdated[reply.source] = reply.target, reply.sent, append.message.order
 
     def on_vote_reply(self, vote: Vote, reply: Message) -> None:
         if vote.granted and vote.reply_term == vote.term > self._voted.get(reply.source, 0):
@@ -224,12 +237,27 @@ class ElectionTimers(Check):
             text += f"; meanwhile server {first} has refused messages of server {old[0]}, the leader of an older term"
         return list(found), f"{text}; a server that hears no leader must start one (§5.2)"
 
+    def events_behind(self, overdue: Sequence[int]) -> list[int]:
+        """Returns the message that a time-out is about, if there is one. `overdue` is a result of `who_is_overdue`.
+
+        That is the old leader's message which the first of them keeps refusing, or else the latest one that had to do
+        with its timer. If no server is overdue, it is the first request of the latest election.
+        """
+        if not overdue:
+            return sorted(candidacy.event for candidacy in self._candidacies.values())[-1:]
+        name = str(overdue[0])
+        old, reset, candidacy = self._outdated.get(name), self._resets.get(name), self._candidacies.get(name)
+        if old is not None and self.now - old[1] < _OVERDUE_NS:
+            return [old[2]]
+        latest = max(reset.request.message.order if reset else 0, candidacy.event if candidacy else 0)
+        return [latest] if latest else []
+
     def describe_missing_heartbeats(self, servers: Iterable[int]) -> str:
-        """Returns a sentence that names one of `servers` if the newest leader has sent it nothing. Otherwise ""."""
+        """Returns a sentence that names one of `servers` if the newest leader has sent it no append. Otherwise ""."""
         (term, _), leader = max(((server.led, name) for name, server in self.servers.items()), default=((0, 0), ""))
         for server in map(str, servers):
             if server != leader and term and self._last_term_sent.get((leader, server), 0) < term:
-                return f"server {leader} leads term {term}, but has never sent anything to server {server} in that term"
+                return f"server {leader} has sent appends as the leader of term {term}, but none to server {server}"
         return ""
 
     def _idle_since(self, name: str) -> int:

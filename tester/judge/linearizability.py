@@ -31,7 +31,8 @@ LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is l
 """A verdict's hosts and events are those of the operations that the checker names.
 
 The first of these operations is the culprit, which fits into no sequential order. The facts `called_ns` and
-`returned_ns` are the culprit's times. A key/value store adds the facts of `tester.clusters.clerks.RIGHT_RESULT`.
+`returned_ns` are the culprit's times, and `event` is its return. A key/value store adds the facts of
+`tester.clusters.clerks.RIGHT_RESULT`.
 """
 
 SERIALIZABLE = Rule(
@@ -73,6 +74,7 @@ class Refutation(NamedTuple):
             if returned is not None:  # the journal has the exact time; see `returned_at`
                 returned = next((call.end for call in _calls_of([self.culprit], trace)), returned)
             facts.update(called_ns=self.culprit.call_time, returned_ns=returned)
+            facts.update(("event", event) for event in events_of([self.culprit], trace)[-1:])
         text = f"the history is not {self.property}: {self.why}{more}"
         hosts = dict.fromkeys((*map(host_of, named), *servers))
         return rule.broken(text, *hosts, events=events_of(named, trace), **facts)

@@ -15,8 +15,9 @@ from labrpc.base.host_names import host_order
 from tester.base.text import seconds
 from tester.judge.clerk_rules import is_about
 from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
+from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RunTrace
+from tester.judge.trace.run_elements import Message, RunTrace
 from tester.porcupine import KvOutput, Operation
 
 __all__ = ["Answerer", "OperationStory"]
@@ -55,22 +56,26 @@ class OperationStory:
             operation: a get or put, with times in ns.
             since: mention only a snapshot that was restored at this time or later. If None, mention no snapshot.
         """
-        result, end = operation.output, operation.return_time
-        if result is None or end is None:
-            return Answerer()
-        replies = [
-            exchange.reply
-            for exchange in self._sent_for(operation)
-            if exchange.reply is not None
-            and exchange.reply.arrivals[0] <= end
-            and _explains(exchange, result, operation.input.op)
-        ]
+        replies = self.replies_behind(operation)
         if len({reply.source for reply in replies}) != 1:
             return Answerer()
         server, at = replies[-1].source, replies[-1].sent
         restored, index = ("", None) if since is None else self._restored(server, since, at)
         clause = " and ".join(filter(None, (self._run.who_led_instead(server, at), restored)))
         return Answerer(server, f"server {server}, which {clause}" if clause else f"server {server}", index)
+
+    def replies_behind(self, operation: Operation) -> list[Message]:
+        """Returns the replies that reached the clerk during `operation`, and that account for its result."""
+        result, end = operation.output, operation.return_time
+        if result is None or end is None:
+            return []
+        return [
+            exchange.reply
+            for exchange in self._sent_for(operation)
+            if exchange.reply is not None
+            and exchange.reply.arrivals[0] <= end
+            and _explains(exchange, result, operation.input.op)
+        ]
 
     def _restored(self, server: str, since: int, until: int) -> tuple[str, int | None]:
         """Describes the last snapshot that `server` restored between `since` and `until`.
@@ -110,17 +115,22 @@ class OperationStory:
 
         The error is "" if the clerk retried for lack of a reply. Both are "" if it did not retry.
         """
-        sent = self._sent_for(operation)
-        pairs = list(pairwise(sent))
-        for exchange, following in pairs:
-            request, reply = exchange.request, exchange.reply
-            if reply is None or reply.arrivals[0] > following.request.sent:
-                waited = seconds(following.request.sent - request.sent)
+        match self.retry_of(operation):
+            case [request, following]:
+                waited = seconds(following.sent - request.sent)
                 return f"its clerk sent it again after {waited} without an answer from server {request.target}", ""
-        if not pairs:
-            return "", ""
-        server, answer = sent[0].request.target, sent[0].error
-        return f"its clerk sent it again after server {server} had answered {answer}", answer
+            case [request, reply, _]:
+                answer = err_of(reply.body)
+                return f"its clerk sent it again after server {request.target} had answered {answer}", answer
+        return "", ""
+
+    def retry_of(self, operation: Operation) -> list[Message]:
+        """Returns the messages of `why_sent_again`: a request, its reply if that came in time, and the retry."""
+        pairs = list(pairwise(self._sent_for(operation)))
+        for exchange, following in pairs:
+            if exchange.reply is None or exchange.reply.arrivals[0] > following.request.sent:
+                return [exchange.request, following.request]
+        return [sent for first, second in pairs[:1] for sent in (first.request, first.reply, second.request) if sent]
 
     def what_it_did(self, clerk: str, since: int, until: int) -> str:
         """Describes the requests that `clerk` sent between `since` and `until`.
@@ -136,7 +146,8 @@ class OperationStory:
         text = f"it sent nothing for {silence / 1e9:.1f} s"
         pending = next((exchange for exchange in reversed(exchanges) if exchange.request.sent <= begin), None)
         if pending is not None and pending.reply is not None and pending.reply.arrivals[0] - begin > silence / 2:
-            text += f", while server {pending.request.target} had not answered its last request"
+            took = pending.reply.arrivals[0] - pending.request.sent
+            text += f", and waited {took / 1e9:.1f} s for an answer of server {pending.request.target}"
         return text
 
 

@@ -38,6 +38,11 @@ class Check(TraceListener):
         """The current time of the run, in ns."""
         return self._group.coordinator.now
 
+    @property
+    def event(self) -> int:
+        """The number of the latest event."""
+        return len(self._group.coordinator.journal)
+
     def fail(self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, **fields: Any) -> None:
         """Reports `rule` as broken at the latest event. The other arguments are those of `Rule.broken`.
 
@@ -52,7 +57,7 @@ class Check(TraceListener):
         if evidence := self.probe.evidence():
             fields["probe"] = evidence
         hosts = dict.fromkeys(f"{group.prefix}{server}" for server in servers)
-        events = dict.fromkeys(filter(None, (earlier, len(group.coordinator.journal))))
+        events = dict.fromkeys(filter(None, (earlier, self.event)))
         verdict = rule.broken(f"{text} at {seconds(self.now)}", *hosts, events=events, **fields)
         group.coordinator.rule_broken(verdict)
 

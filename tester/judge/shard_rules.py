@@ -9,6 +9,7 @@ first attempt. A "number" is the number of the configuration that a freeze, inst
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from labrpc import shard_of
@@ -17,6 +18,7 @@ from labrpc.base.verdict import Rule
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Controlled, Sent
+from labrpc.wire.journal_search import latest
 from tester.base.text import seconds
 from tester.judge.trace.payload_decoding import err_of, message_body, value_of
 from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
@@ -32,8 +34,9 @@ __all__ = [
     "ShardRules",
 ]
 
-# In a verdict, the hosts are the sender and the receiver of the offending message, and the event is its sending.
-# Facts: `shard`.
+# In a verdict, the hosts are the sender and the receiver of the offending message, and the latest event is its sending.
+# The others are the request that it answers, and the earlier answers that the verdict cites.
+# Facts: `shard`, and the `key` of a get or put.
 ONE_OWNER = Rule(
     "one-owner",
     "Under one number, a shard is frozen at one group and installed at one.",
@@ -84,21 +87,23 @@ _GIVEN_FIELDS = {"key", "value", "version"}
 
 
 class _Answer(NamedTuple):
-    """At `at` ns a group answered `move` with OK."""
+    """At `at` ns a group answered `move` with OK, in the event number `event`."""
 
     move: Move
     at: int
+    event: int
 
     def __str__(self) -> str:
         return f"the {self.move} at {seconds(self.at)}"
 
 
 class _Version(NamedTuple):
-    """At `at` ns the answer of `group` showed that a key has `version`."""
+    """At `at` ns the answer of `group` showed that a key has `version`, in the event number `event`."""
 
     version: int
     group: str
     at: int
+    event: int
 
 
 class _Operation(NamedTuple):
@@ -236,8 +241,8 @@ class ShardRules:
                 f"group {move.group} answered the {move} with OK, though it had answered {highest} "
                 "(an older number gets OLD, also after a delete or a restart)"
             )
-            self._violation(OLD_IS_REFUSED, event, move.shard, text)
-        answer = _Answer(move, event.at)
+            self._violation(OLD_IS_REFUSED, event, move.shard, text, earlier=[highest.event])
+        answer = _Answer(move, event.at, len(self._coordinator.journal))
         self._answers.setdefault(move.shard, []).append(answer)
         if self._highest.setdefault(place, answer).move.number < move.number:
             self._highest[place] = answer
@@ -275,7 +280,7 @@ class ShardRules:
                 f"{answered} {err}, though it had answered {frozen} "
                 "(from a freeze to the next install, gets and puts of the shard get WRONG_GROUP)"
             )
-            self._violation(FROZEN_REFUSES, event, shard, text)
+            self._violation(FROZEN_REFUSES, event, shard, text, earlier=[frozen.event], key=operation.key)
         version = 0 if err == "NO_KEY" else (reply if name == "get" else request).fields.get("version")
         if type(version) is not int:
             return
@@ -287,12 +292,26 @@ class ShardRules:
                 f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered "
                 f"with version {known.version} at {seconds(known.at)} (a key's version never goes back)"
             )
-            self._violation(NO_LOST_PUT, event, shard, text, between)
-        shown = _Version(version + (name == "put"), group, event.at)
+            earlier = [known.event, *(step.event for step in since[-1:])]
+            self._violation(NO_LOST_PUT, event, shard, text, between, earlier=earlier, key=operation.key)
+        shown = _Version(version + (name == "put"), group, event.at, len(self._coordinator.journal))
         if err == "OK" and self._versions.setdefault(operation.key, shown).version < shown.version:
             self._versions[operation.key] = shown
 
-    def _violation(self, rule: Rule, event: Sent, shard: int, text: str, more: str = "") -> None:
+    def _violation(
+        self,
+        rule: Rule,
+        event: Sent,
+        shard: int,
+        text: str,
+        more: str = "",
+        *,
+        earlier: Sequence[int] = (),
+        **facts: Any,
+    ) -> None:
         text = f"{text} at {seconds(self._coordinator.now)}{more}"
-        verdict = rule.broken(text, event.source, event.target, events=[len(self._coordinator.journal)], shard=shard)
+        journal = self._coordinator.journal
+        request = latest(Sent, message=event.reply_to)(journal) if event.reply_to else []
+        events = sorted({*earlier, *request, len(journal)})
+        verdict = rule.broken(text, event.source, event.target, events=events, shard=shard, **facts)
         self._coordinator.rule_broken(verdict)

@@ -49,10 +49,11 @@ def demand_parallel(cluster, function: str) -> None:
         cluster.worker(**{f"{function}_takes": SLOW})
     cluster.finish()
     first, *others = sorted(cluster.began[function].values()) or [0.0]
-    assert any(each < first + SLOW for each in others), (
-        f"while one worker was in {function} for {SLOW:g} s, neither of two others called {function}: "
-        f"tasks must run in parallel{', and keys must be spread over them' * (function == 'reduce')}"
-    )
+    with cluster.examining(cluster.left_idle(function, SLOW)):
+        assert any(each < first + SLOW for each in others), (
+            f"while one worker was in {function} for {SLOW:g} s, neither of two others called {function}: "
+            f"tasks must run in parallel{', and keys must be spread over them' * (function == 'reduce')}"
+        )
 
 
 @part("1A", points=4)
@@ -76,9 +77,10 @@ def test_no_task_twice(mapreduce_cluster):
     cluster.wait_for_job()
     calls = Counter(call for worker in workers for call in cluster.calls_of(worker))
     for (function, subject), times in calls.items():
-        assert times == 1, (
-            f"{function} was called {times} times for {subject!r}, though no task took {TASK_TIMEOUT:g} s"
-        )
+        with cluster.examining(cluster.handed_out(function, subject)):
+            assert times == 1, (
+                f"{function} was called {times} times for {subject!r}, though no task took {TASK_TIMEOUT:g} s"
+            )
     cluster.finish()
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from labrpc import SHARDS, Configuration
+from tester.clusters.examining import latest_answer, latest_crash, latest_request, latest_result, latest_snapshot
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
@@ -39,9 +40,12 @@ def test_store_configuration(shard_cluster):
     cluster = shard_cluster(groups=1)
     first = cluster.configuration
     found = cluster.new_controller().current()
-    assert found == first, f"a second controller reads {described(found)}, but {described(first)} was stored"
+    with cluster.examining():
+        assert found == first, f"a second controller reads {described(found)}, but {described(first)} was stored"
     third = Configuration(3, first.shards, first.groups)
-    assert not cluster.controller.change_to(third), "change_to returned True for configuration 3, while 1 was current"
+    is_changed = cluster.controller.change_to(third)
+    with cluster.examining(cluster.latest_call(), latest_result("current")):
+        assert not is_changed, "change_to returned True for configuration 3, while 1 was current"
     cluster.demand_current([first], "after change_to has refused configuration 3")
     cluster.change_to(first.moved(0, 1))
 
@@ -73,7 +77,8 @@ def test_group_joins(shard_cluster):
     keys.check(cluster.shards_of(1))
     cluster.sleep(0.5)
     if waiting.done:
-        raise SHARD_WAITS.failed("a get of shard 11 was answered while its group 2 was down", shard=11)
+        with cluster.examining(waiting, latest_crash(), key=key_in(11)):
+            raise SHARD_WAITS.failed("a get of shard 11 was answered while its group 2 was down", shard=11)
     cluster.start_group(2)
     waiting.join()
 
@@ -93,10 +98,11 @@ def test_moved_shards_are_freed(shard_cluster):
     for shard in (0, 11):
         force_snapshots(cluster, clerk, shard)
     old, new = (max(len(cluster.snapshot(name)) for name in cluster.group(group)) for group in (1, 2))
-    assert old + new <= MOST_GROWTH * before, (
-        f"group 1 had a snapshot of {before} bytes; after half of its keys have moved it has {old}, and group 2 has "
-        f"{new}: together at most {MOST_GROWTH} times as much is allowed"
-    )
+    with cluster.examining(latest_snapshot(group=1), latest_result("change_to")):
+        assert old + new <= MOST_GROWTH * before, (
+            f"group 1 had a snapshot of {before} bytes; after half of its keys have moved it has {old}, "
+            f"and group 2 has {new}: together at most {MOST_GROWTH} times as much is allowed"
+        )
     for key, value in values.items():
         clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value was put")
 
@@ -188,9 +194,11 @@ def test_shards_answer_while_others_move(shard_cluster):
         keys.check([0, 5], clerk=cluster.clerk())
 
     staying = cluster.spawn(use_staying_shards)
-    assert cluster.wait_until(lambda: staying.done, within=20), (
-        "puts and gets of shards that stay in group 1 got no answer for 20 s, while other shards were moving"
-    )
+    cluster.wait_until(lambda: staying.done, within=20)
+    with cluster.examining(staying, change):
+        assert staying.done, (
+            "puts and gets of shards that stay in group 1 did not end within 20 s, while other shards were moving"
+        )
     cluster.start_group(2)
     change.join()
     keys.check()
@@ -318,9 +326,10 @@ def test_waiting_clerk_is_patient(shard_cluster):
     waiting = cluster.spawn(lambda: clerk.get(key_in(7)))
     cluster.sleep(2)
     clerk.demand(not waiting.done, "but it asked group 2, which has never got shard 7: the answer is WRONG_GROUP")
-    assert clerk.requests <= MOST_REQUESTS, (
-        f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, {MOST_REQUESTS} are allowed"
-    )
+    with cluster.examining(latest_request(by=clerk.name), waiting):
+        assert clerk.requests <= MOST_REQUESTS, (
+            f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, {MOST_REQUESTS} are allowed"
+        )
 
 
 @part("5A", points=4)
@@ -333,11 +342,12 @@ def test_requests_come_again(shard_cluster):
     def demand(err: str, why: str, group: int, kind: str, shard: int, number: int, *state):
         found, answered = cluster.controller.send(group, kind, shard, number, *state)
         if found != err:
-            raise MOVE_ANSWERS.failed(
-                f"group {group} answered the {kind} of shard {shard} under number {number} with {found}, "
-                f"not {err}: {why}",
-                shard=shard,
-            )
+            with cluster.examining(latest_answer(cluster.controller.name, found), cluster.latest_call()):
+                raise MOVE_ANSWERS.failed(
+                    f"group {group} answered the {kind} of shard {shard} under number {number} with {found}, "
+                    f"not {err}: {why}",
+                    shard=shard,
+                )
         return answered
 
     def move(shard: int, number: int, source: int, target: int):

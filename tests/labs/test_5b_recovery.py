@@ -27,9 +27,14 @@ def test_changes_wait_for_a_group(shard_cluster):
         cluster.crash_group(2)
         change = cluster.spawn(cluster.controller.change_to, new)
         cluster.sleep(3)
-        assert not change.done, f"change_to returned {change.join()} while group 2 was down; it must wait for the group"
+        with cluster.examining(change):
+            assert not change.done, (
+                f"change_to returned {change.join()} while group 2 was down; it must wait for the group"
+            )
         cluster.start_group(2)
-        assert change.join(), "change_to returned False, though group 2 is back and no other controller is at work"
+        is_changed = change.join()
+        with cluster.examining(change):
+            assert is_changed, "change_to returned False, though group 2 is back and no other controller is at work"
         cluster.demand_current([new], "after change_to has returned True")
         keys.check()
 

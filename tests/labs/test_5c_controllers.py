@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tester.clusters.examining import latest_result
 from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
@@ -14,12 +15,13 @@ SHARD, OTHER = 7, 11
 MOST_STEPS = 60
 
 
-def demand_honesty(controller, said: bool, wanted, published) -> None:
+def demand_honesty(cluster, controller, said: bool, wanted, published) -> None:
     """A controller may say True only of the configuration that was published under its number."""
-    assert not said or wanted == published, (
-        f"controller {controller.name[1:]}'s change_to returned True for {described(wanted)}, "
-        f"but {described(published)} was published"
-    )
+    with cluster.examining(latest_result("change_to", host=controller.name)):
+        assert not said or wanted == published, (
+            f"controller {controller.name[1:]}'s change_to returned True for {described(wanted)}, "
+            f"but {described(published)} was published"
+        )
 
 
 def elsewhere(cluster, *shards: int):
@@ -44,7 +46,7 @@ def rivals(cluster) -> None:
         said = [task.join() for task in [cluster.spawn(change, *plan) for plan in plans]]
         for controller, result, new in zip(controllers, said, wanted, strict=True):
             if result:
-                demand_honesty(controller, result, new, controller.current())
+                demand_honesty(cluster, controller, result, new, controller.current())
         cluster.take_over(*wanted)
         cluster.demand_current(wanted, "after three controllers have each tried a change")
         keys.put()
@@ -101,8 +103,8 @@ def overtake(cluster, keys: Keys, step: int, later) -> bool:
         cluster.change_to(cluster.moved([SHARD], group))
     keys.put()
     cluster.network.connect(victim.name)
-    demand_honesty(victim, change.join(), wanted, published)
-    cluster.demand_current([cluster.configuration], "after an old controller has come back")
+    demand_honesty(cluster, victim, change.join(), wanted, published)
+    cluster.demand_current([cluster.configuration], "after an old controller's change_to has returned")
     keys.check()
     cluster.crash(victim.name)
     return victim.has_reached_step

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tester.clusters.examining import latest_fault, latest_result
 from tester.clusters.shard_traffic import force_snapshots, key_in
 from tester.clusters.storm.txn_storm import txn_storm
 from tester.clusters.txn_traffic import Bank
@@ -102,10 +103,10 @@ def test_other_keys_do_not_wait(txn_cluster):
         began = cluster.now
         other.demand(other.clerk, *other.plan(other.clerk, other.accounts), "COMMITTED")
         if cluster.now - began > 2:
-            text = (
-                f"a transfer took {cluster.now - began:.1f} s while a commit on other keys was cut off; 2 s are allowed"
-            )
-            raise COMMITS_IN_TIME.failed(text, other.clerk.name)
+            when = " while a commit on other keys was cut off" * commit.steps.is_cut_off
+            text = f"a transfer took {cluster.now - began:.1f} s{when}; 2 s are allowed"
+            with cluster.examining(cluster.latest_call(), latest_fault()):
+                raise COMMITS_IN_TIME.failed(text, other.clerk.name)
         commit.returns()
 
 
@@ -121,10 +122,14 @@ def test_contention_ends(txn_cluster):
 
     tasks = [cluster.spawn(increment, cluster.clerk(), cluster.random.sample(keys, 3)) for _ in range(CONTENDERS)]
     if not cluster.wait_until(lambda: all(task.done for task in tasks), within=CONTENTION_TIME):
-        left = sum(not task.done for task in tasks)
-        raise COMMITS_IN_TIME.failed(f"{left} clerks have not made {INCREMENTS} increments in {CONTENTION_TIME} s")
+        left = [task for task in tasks if not task.done]
+        with cluster.examining(*left):
+            raise COMMITS_IN_TIME.failed(
+                f"{len(left)} clerks have not made {INCREMENTS} increments in {CONTENTION_TIME} s"
+            )
     found, count = [cluster.clerk().call("get", key)[0] for key in keys], CONTENDERS * INCREMENTS
-    assert found == [str(count)] * 3, f"after {count} increments of each key, they have {found}"
+    with cluster.examining(latest_result("get", where=lambda got: got[0] != str(count))):
+        assert found == [str(count)] * 3, f"after {count} increments of each key, they have {found}"
 
 
 @part("6A", points=6)

@@ -7,6 +7,7 @@ from collections import Counter
 from labrpc.base.host_names import host_title, is_clerk
 from labrpc.base.verdict import Rule
 from labrpc.wire.journal import Sent
+from labrpc.wire.journal_search import Search, latest, naming
 from tester.clusters.cluster import Cluster
 
 __all__ = ["COMES_TO_REST", "converge", "demand_answers", "demand_rest"]
@@ -38,7 +39,13 @@ def converge(cluster: Cluster) -> None:
         if not cluster.wait_until(lambda judge=judge: not judge.convergence.lack(since), within=PATIENCE):  # type: ignore[misc]
             verdict = judge.convergence.lack(since, waited=PATIENCE)
             assert verdict is not None
+            if not verdict.events:
+                verdict = naming(verdict, cluster.journal, _latest_request_among(verdict.hosts))
             raise cluster.coordinator.stuck(verdict)
+
+
+def _latest_request_among(servers: tuple[str, ...]) -> Search:
+    return latest(Sent, lambda sent: sent.source in servers and sent.target in servers, reply_to=0)
 
 
 def demand_answers(cluster: Cluster, messages: int) -> None:
@@ -73,4 +80,5 @@ def demand_rest(cluster: Cluster) -> None:
         f"{host_title(source)} sends {method} to {host_title(target)} {times / _WINDOW:.0f} times a second, though "
         "nothing has failed and nothing was asked for 5 s"
     )
-    raise COMES_TO_REST.broken(text, source, target).error()
+    with cluster.examining(latest(Sent, source=source, target=target, method=method, reply_to=0)):
+        raise COMES_TO_REST.broken(text, source, target).error()

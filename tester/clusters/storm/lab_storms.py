@@ -13,7 +13,7 @@ from tester.clusters.kv_traffic import MOST_RAFT_STATES, demand_short_logs
 from tester.clusters.mapreduce_cluster import MapReduceCluster
 from tester.clusters.raft_cluster import RaftCluster, RaftServer
 from tester.clusters.run import Run
-from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, RSMServer, WithClerks
+from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, RSMServer, WithClerks, returning
 from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
 from tester.clusters.storm.calm import demand_rest
 from tester.clusters.storm.draws import Draws
@@ -113,14 +113,16 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
             cluster.unsure -= 1
             text = f"an increment at server {server.name} returned {value!r:.40}"
             if value in results:
-                raise DISTINCT_RESULTS.failed(f"{text}, as an earlier one did", server.name)
+                with cluster.examining(cluster.latest_call(), returning(value, count=2)):
+                    raise DISTINCT_RESULTS.failed(f"{text}, as an earlier one did", server.name)
             results.append(value)
             if type(value) is not int or not highest < value <= len(results) + cluster.unsure:
-                raise RIGHT_COUNT.failed(
-                    f"{text}, but the counter had reached {highest}, and there were at most "
-                    f"{len(results) + cluster.unsure} increments",
-                    server.name,
-                )
+                with cluster.examining():
+                    raise RIGHT_COUNT.failed(
+                        f"{text}, but the counter had reached {highest}, and there were at most "
+                        f"{len(results) + cluster.unsure} increments",
+                        server.name,
+                    )
 
     def submit_concurrently(random: Draws, server: RSMServer) -> None:
         if (server.get_state() or (0, False))[1]:

@@ -47,7 +47,8 @@ class Changes:
         elif self._is_alone:
             who = host_title(controller.name)
             text = f"{who}'s change_to returned False for configuration {new.number}, though it is the only controller"
-            raise CHANGE_SUCCEEDS.failed(text, controller.name)
+            with self._cluster.examining():
+                raise CHANGE_SUCCEEDS.failed(text, controller.name)
 
     def check(self, when: str) -> None:
         """Checks the current configuration.
@@ -78,7 +79,8 @@ class Changes:
         if known != found or found not in self._wanted:
             but = f"{described(known)} was published" if known != found else "nobody has asked for it"
             text = f"{host_title(controller.name)} says that {described(found)} is published, but {but}"
-            raise RIGHT_CONFIGURATION.failed(text, controller.name)
+            with self._cluster.examining():
+                raise RIGHT_CONFIGURATION.failed(text, controller.name)
 
 
 def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: int = 1, they_fail: bool = False) -> None:

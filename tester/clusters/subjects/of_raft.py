@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 
 from labrpc.wire.journal import Booted, Sent
+from tester.clusters.examining import latest_vote_request
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT, MOST_RAFT_STATE, RaftCluster
 from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
@@ -81,7 +82,8 @@ def _await_a_steady_leader(cluster: RaftCluster) -> None:
         cluster.sleep(ELECTION_TIMEOUT)
         if cluster.leader_and_term() == before:
             return
-    raise STEADY_TERM.failed("no leader keeps its place, though nothing fails")
+    with cluster.examining(latest_vote_request()):
+        raise STEADY_TERM.failed("no leader keeps its place, though nothing fails")
 
 
 def _has_refused_old_heartbeats(cluster: RaftCluster) -> bool:

@@ -8,6 +8,7 @@ from typing import Any
 from labrpc.base.host_names import group_of
 from labrpc.wire.journal import Controlled, Returned, Sent, Stopped
 from tester.clusters.cluster import Cluster
+from tester.clusters.examining import latest_answer, latest_result
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.mapreduce_cluster import MapReduceCluster
 from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
@@ -65,7 +66,10 @@ def _acquire(cluster: KVCluster) -> None:
     clerk = cluster.clerk()
     clerk.lock("one more").acquire()
     if not _has_put_a_lock(cluster):
-        raise SUBJECT_OCCURS.failed("acquire has put nothing, so no other client can know who holds a lock", clerk.name)
+        with cluster.examining():
+            raise SUBJECT_OCCURS.failed(
+                "acquire has put nothing, so no other client can know who holds a lock", clerk.name
+            )
 
 
 def _depose_a_leader_with_puts(cluster: ReplicatedKVCluster) -> None:
@@ -114,7 +118,8 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> Non
         cluster.change_to(new)
     if not cluster.rules.has_moved():
         text = f"configuration {new.number} gives shard {_SHARD} to group {target}, but no group has installed a shard"
-        raise SUBJECT_OCCURS.failed(text, cluster.controller.name, shard=_SHARD)
+        with cluster.examining(latest_result("change_to", "recover")):
+            raise SUBJECT_OCCURS.failed(text, cluster.controller.name, shard=_SHARD)
     clerk.get(key)
     cluster.assert_linearizable()
 
@@ -134,7 +139,8 @@ def _delete_a_shard(cluster: ShardCluster) -> None:
     number = cluster.configuration.number
     if cluster.controller.send(source, FREEZE, _SHARD, number)[0] == "OK":
         text = f"configuration {number} has moved shard {_SHARD}, but group {source} answers its freeze with OK again"
-        raise SUBJECT_OCCURS.failed(f"{text} (the freeze of a deleted shard gets WRONG_GROUP)", shard=_SHARD)
+        with cluster.examining(latest_answer(cluster.controller.name, "OK"), cluster.latest_call()):
+            raise SUBJECT_OCCURS.failed(f"{text} (the freeze of a deleted shard gets WRONG_GROUP)", shard=_SHARD)
 
 
 def _read_in_commits(cluster: TxnCluster) -> None:

@@ -11,6 +11,7 @@ from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Controlled, Delivered, Dropped, Journal, Reported, Returned, Sent
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, KNOWN_RESULT, ONE_HOLDER, TOLD_RESULT, ClerkRules
 from tester.porcupine import KvInput, KvOutput
+from tests.harness.verdicts import breaks
 
 GET = KvInput("get", "k")
 PUT = KvInput("put", "k", "v", 1)
@@ -48,8 +49,12 @@ class Wire:
         with pytest.raises(InvariantViolation) as caught:
             self.rules.judge("c0", asked, result)
         verdict = Verdict.of(caught.value)
-        assert (verdict.rule, verdict.hosts, verdict.events) == (rule.name, ("c0",), (len(self.journal),))
-        assert verdict.facts == {"call": asked.op, "is_refused": result.err == "VERSION"}
+        assert (verdict.rule, verdict.hosts, verdict.blamed_event) == (rule.name, ("c0",), len(self.journal))
+        sent = [event for number, event in enumerate(self.journal, 1) if number in verdict.events[:-1]]
+        assert all(type(event) is Sent for event in sent)
+        if rule in (CERTAIN_VERSION, JUSTIFIED_MAYBE):
+            assert [event.source for event in sent] == ["c0", "2"]
+        assert verdict.facts == {"key": "k", "call": asked.op, "is_refused": result.err == "VERSION"}
 
     def accepts(self, asked: KvInput, result: KvOutput) -> None:
         self.rules.judge("c0", asked, result)
@@ -191,19 +196,35 @@ def dies(wire: Wire, clerk: str, kind: str = "died") -> None:
     wire.journal.append(Reported(0, clerk, kind, text, "kvraft/lock.py:7", ""))
 
 
-def test_a_release_that_died_names_who_wrote_into_the_lock():
-    wire = Wire()
-    takes(wire, "c0")
-    wire.journal.append(Controlled(0, "c0", 1, "acquire", encode(("l",))))
-    wire.journal.append(Returned(0, "c0", 1, encode(None)))
-    acquired = len(wire.journal)
-    takes(wire, "c1")
-    takes(wire, "c2")
+def play(steps: str) -> tuple[Wire, dict[str, int]]:
+    """Plays c0's calls and the named clerks' puts. Also returns the event with which each step begins."""
+    wire, begins = Wire(), {}
+    for step in steps.split():
+        begins[step] = len(wire.journal) + 1
+        if step in ("acquire", "release"):
+            wire.journal.append(Controlled(0, "c0", 1 + (step == "release"), step, encode(("l",))))
+        elif step == "returns":
+            wire.journal.append(Returned(0, "c0", 1, encode(None)))
+        else:
+            takes(wire, step)
+    return wire, begins
+
+
+@pytest.mark.parametrize(
+    ("steps", "hosts", "blamed"),
+    [
+        pytest.param("acquire c0 returns c1 c2 release", ("c1", "c0"), "c1", id="while it is held"),
+        pytest.param("acquire c0 c1 returns release", ("c1", "c0"), "c1", id="before acquire returns"),
+        pytest.param("acquire c0 returns release c1", ("c0",), "release", id="after the release is called"),
+        pytest.param("c1 acquire returns release", ("c0",), "returns", id="the holder has never written"),
+        pytest.param("c0 c1 acquire returns release", ("c0",), "returns", id="it wrote only in an earlier turn"),
+    ],
+)
+def test_a_release_that_died_names_who_wrote_into_the_lock_and_when(steps, hosts, blamed):
+    wire, begins = play(steps)
     wire.rules.releasing["c0"] = "l"
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(ONE_HOLDER, *hosts, blamed_event=begins[blamed], key="l"):
         dies(wire, "c0")
-    verdict = Verdict.of(caught.value)
-    assert (verdict.rule, verdict.hosts, verdict.events) == (ONE_HOLDER.name, ("c1", "c0"), (acquired, acquired + 2))
 
 
 def nobody_else_wrote(wire: Wire) -> None:
@@ -243,9 +264,7 @@ def test_a_death_is_no_violation_of_this_rule_if(before):
 
 
 def test_only_a_death_ends_the_run():
-    wire = Wire()
-    takes(wire, "c0")
-    takes(wire, "c1")
+    wire, _ = play("acquire c0 returns c1")
     wire.rules.releasing["c0"] = "l"
     dies(wire, "c0", kind="spins")
     assert wire.rules.lock_taken("taken", "c0", "l").hosts == ("c1", "c0")

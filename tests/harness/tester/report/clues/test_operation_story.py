@@ -131,7 +131,7 @@ def test_a_silent_clerk():
 def test_a_clerk_whose_request_was_not_answered():
     run = Run()
     run.ask(10, "2", GetArgs("k"), ANSWER, 5400)
-    expected = "it sent nothing for 5.4 s, while server 2 had not answered its last request"
+    expected = "it sent nothing for 5.4 s, and waited 5.4 s for an answer of server 2"
     assert run.story.what_it_did("c0", 0, 5400 * MS) == expected
 
 

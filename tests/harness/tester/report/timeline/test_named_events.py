@@ -88,6 +88,7 @@ def test_a_lock_s_holder_and_who_wrote_over_it_are_marked():
     shown = [str(line) for line in lines(read(LOCKS), width=160, verdict=rules.lock_taken("", "c0", "l", "c1"))]
     assert [line.split("  ")[-1].strip() for line in shown if line.startswith("*  ")] == [
         "c0 holds lock 'l' from now on",
+        "c1 asks 0: put('l', '', 3)",
         "0 answers c1's put('l', '', 3): OK",
         "c1 holds lock 'l' from now on, while c0 holds it",
     ]
