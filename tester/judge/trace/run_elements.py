@@ -68,7 +68,10 @@ class Message:
 
 @dataclass(slots=True)
 class RoleSpan:
-    """From `start` to `end`, server `lane` had this `role` and `term`.
+    """From `start` to `end`, the messages showed server `lane` in this `role` and `term`.
+
+    A server counts as a candidate or a leader once it has acted as one. It counts as a follower once it has been sent a
+    newer term, until its own messages show that it has ignored that term.
 
     The roles are "F" (follower), "C" (candidate), "L" (leader) and "-" (down). If no server ever sent a Raft message,
     the role of a running server is "".
@@ -83,6 +86,12 @@ class RoleSpan:
     order: int = 0
     last_append: int = 0
     """When the server last sent a message as a leader."""
+    was_told: bool = False
+    """Whether another server's message had brought `term` to this incarnation when the span began."""
+    is_presumed: bool = False
+    """Whether the server had not yet shown `term` itself when the span began."""
+    votes: int = 0
+    """How many other servers' votes for `term` had reached the server when the span began."""
 
     @property
     def shown_term(self) -> int | str:
@@ -93,7 +102,8 @@ class RoleSpan:
 class Progress:
     """The indices of the last log entry, last committed entry and last applied entry of server `lane`, from `at` on.
 
-    Each index is the highest that the server's messages have shown.
+    Each index is the highest that the messages have shown. For `commit_index` that includes the `leader_commit` of an
+    append that the server has accepted, so the server's own commit index may be lower.
     """
 
     at: int
@@ -107,7 +117,10 @@ class Progress:
 
 @dataclass(slots=True)
 class LogEdit:
-    """A change to the log of server `lane` at time `at`: from index `first` on, the log now has these `terms`."""
+    """A change to the log of server `lane` at time `at`: from index `first` on, the log now has these `terms`.
+
+    They are the terms that the server has sent or acknowledged. Its snapshot reaches at most up to `snapshot_index`.
+    """
 
     at: int
     lane: str

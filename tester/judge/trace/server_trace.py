@@ -41,6 +41,7 @@ class ServerTrace:
     sent_term: int = -1
     received_term: int = 0
     commit_index: int = 0
+    """The highest index that it has applied, has announced as committed, or was told to be committed."""
     applied_index: int = 0
     has_saved_since: bool = False
     """Whether the server has saved since it last showed its term. It may then have saved a higher term."""

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
@@ -23,6 +24,7 @@ from tester.judge.trace.message_text import call_text, kind_of, request_text, re
 from tester.judge.trace.packet_text import SOCKET, packet_of, packet_sentence
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, pre_vote_term
+from tester.judge.trace.raft_run import MessageArrival
 from tester.judge.trace.run_elements import Call, Message, Note, RunTrace
 from tester.judge.trace.shard_moves import shard_in
 from tester.report.causes.lock_holds import Hold, holds_of
@@ -72,6 +74,7 @@ class Row:
         until: the time of the last of those rows, in ns. It is None if they were all at about the same time.
         cited: whether the verdict refers to this row. The timeline marks such a row with *.
         arrival: if the row is about a message that arrived, the journal's number of the arrival.
+        earlier: the journal's numbers of the earlier events that the text mentions, such as a first vote.
     """
 
     at: int
@@ -89,6 +92,7 @@ class Row:
     cited: bool = False
     arrival: int | None = None
     shard: int | None = None
+    earlier: tuple[int, ...] = ()
 
     @property
     def phrase(self) -> str:
@@ -136,53 +140,55 @@ def _hide_repeated_losses(rows: Iterable[Row]) -> None:
 
 def _mark_second_votes(rows: Iterable[Row]) -> None:
     """Appends ", after it voted for X" to each row in which a server votes for a second candidate in one term."""
-    first: dict[tuple[str, int | None], str] = {}
+    first: dict[tuple[str, int | None], Row] = {}
     for row in rows:
         if row.kind == "reply vote" and row.text.startswith("votes for"):
-            (candidate,) = row.targets
-            earlier = first.setdefault((row.actor, row.term), candidate)
-            if earlier != candidate:
-                row.text += f", after it voted for {earlier}"
+            earlier = first.setdefault((row.actor, row.term), row)
+            if earlier.targets != row.targets:
+                row.text += f", after it voted for {earlier.targets[0]}"
+                row.earlier = (earlier.order,)
 
 
 def _roles(trace: RunTrace) -> Iterator[Row]:
+    """Yields the changes of roles. Where the messages leave a server's own role open, the row says what they show."""
     before: dict[str, str] = {}
-    heard = _arrivals(trace, lambda msg: msg.arrivals if not msg.reply_to and msg.method in (APPEND, INSTALL) else ())
+    sizes = Counter(map(group_of, trace.servers))
+    heard = _arrivals(trace, lambda message: not message.reply_to and message.method in (APPEND, INSTALL))
     for span in trace.roles:
         was = before.get(span.lane, "F")
         before[span.lane] = span.role
         if span.order <= trace.left_out:
             continue
         if span.role == "C":
-            text = f"starts an election for term {span.term}{_silence(heard.get(span.lane, ()), span.start)}"
-            yield Row(span.start, span.order, span.lane, text, DETAIL, term=span.term)
+            # A late thread of an earlier election may send a term that the server has only been told.
+            text = f"{'asks for votes in' if span.was_told else 'starts an election for'} term {span.term}"
+            row = Row(span.start, span.order, span.lane, text, DETAIL, term=span.term)
+            if leader := _latest(heard.get(span.lane, ()), span.order):
+                row.text += f", {(span.start - leader.at) / 1e9:.3f} s after hearing leader {leader.message.source}"
+                row.earlier = (leader.order,)
+            yield row
         elif span.role == "L":
-            yield Row(span.start, span.order, span.lane, f"leads term {span.term}", KEY, term=span.term)
+            is_elected = span.votes >= sizes[group_of(span.lane)] // 2
+            text = f"{'leads' if is_elected else 'acts as leader of'} term {span.term}"
+            yield Row(span.start, span.order, span.lane, text, KEY, term=span.term)
         elif span.role == "F" and was == "L" and span.term is not None:
-            yield Row(span.start, span.order, span.lane, f"steps down, in term {span.term}", KEY, term=span.term)
+            text = f"{'is told of the newer' if span.is_presumed else 'steps down, in'} term {span.term}"
+            yield Row(span.start, span.order, span.lane, text, KEY, term=span.term)
 
 
-def _arrivals(trace: RunTrace, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
-    """Maps each host to the (arrival time, sender) of the messages that reached it, sorted by time.
-
-    `wanted(message)` returns those of the message's arrival times that count. It returns none to skip the message.
-    """
-    found: dict[str, list[tuple[int, str]]] = {}
-    for message in trace.messages.values():
-        for at in wanted(message):
-            found.setdefault(message.target, []).append((at, message.source))
-    return {host: sorted(arrivals) for host, arrivals in found.items()}
+def _arrivals(trace: RunTrace, is_wanted: Callable[[Message], bool]) -> dict[str, list[MessageArrival]]:
+    """Maps each host to the arrivals of the wanted messages there, in order. The copy of a reply does not count."""
+    found: dict[str, list[MessageArrival]] = {}
+    for message in filter(is_wanted, trace.messages.values()):
+        for order, at in zip(message.arrival_orders, message.arrivals[: 1 if message.reply_to else None], strict=False):
+            found.setdefault(message.target, []).append(MessageArrival(order, at, message))
+    return {host: sorted(arrivals, key=lambda arrival: arrival.order) for host, arrivals in found.items()}
 
 
-def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
-    """Returns a phrase such as ", 0.312 s after hearing leader 2", or "" if no leader was heard before `at`.
-
-    `heard` has the sorted (arrival time, sender) of the leaders' messages that reached one server.
-    """
-    place = bisect_right(heard, (at, "~")) - 1
-    if place < 0:
-        return ""
-    return f", {(at - heard[place][0]) / 1e9:.3f} s after hearing leader {heard[place][1]}"
+def _latest(arrivals: Sequence[MessageArrival], order: int) -> MessageArrival | None:
+    """Returns the last of `arrivals` up to event `order`, or None."""
+    place = bisect_right(arrivals, order, key=lambda arrival: arrival.order)
+    return arrivals[place - 1] if place else None
 
 
 def _commits(trace: RunTrace) -> Iterator[Row]:
@@ -352,7 +358,7 @@ def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Describ
 
 
 def _calls(trace: RunTrace) -> Iterator[Row]:
-    answers = _arrivals(trace, lambda msg: msg.arrivals[:1] if msg.reply_to and msg.is_of_the_lab else ())
+    answers = _arrivals(trace, lambda message: bool(message.reply_to) and message.is_of_the_lab)
     holds = {hold.order: hold for hold in holds_of(trace)}
     for call in trace.calls:
         if call.name == "send" and call.host.startswith("k") and trace.holdings:
@@ -363,12 +369,12 @@ def _calls(trace: RunTrace) -> Iterator[Row]:
             yield _control(call)
 
 
-def _operation(call: Call, end: int, answers: Sequence[tuple[int, str]], hold: Hold | None) -> Iterator[Row]:
+def _operation(call: Call, end: int, answers: Sequence[MessageArrival], hold: Hold | None) -> Iterator[Row]:
     """Yields the rows of a client's operation.
 
     Args:
         end: the end of the run, in ns.
-        answers: the sorted (arrival time, sender) of the replies that reached the client.
+        answers: the arrivals of replies at the client, in order.
         hold: if the operation acquired a lock, the period in which the client then held it.
     """
     text = call_text(call.name, call.args)
@@ -376,15 +382,15 @@ def _operation(call: Call, end: int, answers: Sequence[tuple[int, str]], hold: H
     if took > _LONG_NS or call.end is None:
         yield Row(call.start, call.order, call.host, f"{text} …", DETAIL)
     if hold is not None:
-        yield Row(hold.start, hold.order, hold.clerk, _held(hold), DETAIL)
+        yield Row(hold.start, hold.order, hold.clerk, _held(hold), DETAIL, earlier=hold.others_since)
     elif call.end is not None:
-        place = bisect_right(answers, (call.end, "~")) - 1
-        answered_by = answers[place][1:] if place >= 0 and answers[place][0] >= call.start else ()
+        answer = _latest(answers, call.end_order)
+        answered_by = (answer.message.source,) if answer and answer.order > call.order else ()
         by = ", told by {targets}" if answered_by else ""
         late = f", after {took / 1e9:.3f} s" if took > _LONG_NS else ""
         text = f"{text} -> {words(call.result)}{by}{late}"
         weight = ROUTINE if call.name == "release" and not late else DETAIL  # the hold's row already shows its end
-        yield Row(call.end, call.end_order, call.host, text, weight, targets=answered_by)
+        yield Row(call.end, call.end_order, call.host, text, weight, targets=answered_by, earlier=(call.order,))
 
 
 def _held(hold: Hold) -> str:

@@ -23,6 +23,7 @@ class Hold:
         order, end_order: the journal's numbers of the events at `start` and at `end`.
         released: whether the clerk released the lock. Otherwise it held the lock to the end of the run.
         others: the clerks that already held the lock at `start`.
+        others_since: the journal's numbers of the events at which those clerks acquired it.
         shared: (start, end) in ns of the time in which another clerk also held the lock, or None if none did.
     """
 
@@ -35,6 +36,7 @@ class Hold:
     released: bool = False
     others: tuple[str, ...] = ()
     shared: tuple[int, int] | None = None
+    others_since: tuple[int, ...] = ()
 
 
 def holds_of(trace: RunTrace) -> list[Hold]:
@@ -53,8 +55,9 @@ def holds_of(trace: RunTrace) -> list[Hold]:
                 _end(hold, at, order, held)
                 hold.released = True
             continue
-        others = tuple(other.clerk for other in held if other.lock == lock)
-        hold = Hold(call.host, lock, at, trace.end, order, trace.events, others=others)
+        hold = Hold(call.host, lock, at, trace.end, order, trace.events)
+        others = [other for other in held if other.lock == lock]
+        hold.others, hold.others_since = tuple(other.clerk for other in others), tuple(other.order for other in others)
         holds.append(hold)
         held.append(hold)
     while held:

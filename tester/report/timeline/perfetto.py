@@ -6,6 +6,7 @@ The trace has a process for the run, for the network, and for each server and cl
 kind of activity:
 
     role          slices: follower, candidate, leader or down, with the term; last, commit and applied index as counters
+                  (all as the messages show them; see `RoleSpan` and `Progress`)
     operations    slices: a clerk's operation from its call to its return
     controls      slices: the test's calls on a server
     calls         slices: a request from its sending until the reply arrives, or until either of them is lost

@@ -6,10 +6,10 @@
    ┏ 0.4840   L1a   F1b   F1b   1…     == partition 0 | 1 2
    ┃ 0.5120   L1a   F1b   F1b   c3     put('x', '1', 0) …
 
-A lane shows the server's role (F follower, C candidate, L leader, - down) and term, or ? if the term is unknown. A mark
-may follow: x for cut off from all others, z for paused, and a, b, … for the sides of a partition. The clients' lane
-names the client that acts, or else says how many clients wait. The bracket on the left shows how long a fault of the
-whole network lasts. Colours only repeat what the text says.
+A lane shows the server's role (F follower, C candidate, L leader, - down) and term, or ? if the term is unknown. Both
+come from messages; see `RoleSpan`. A mark may follow: x for cut off from all others, z for paused, and a, b, … for the
+sides of a partition. The clients' lane names the client that acts, or else says how many clients wait. The bracket on
+the left shows how long a fault of the whole network lasts. Colours only repeat what the text says.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from tester.report.causes.row_selection import (
 
 __all__ = ["LEGEND", "legend", "lines", "lines_of_events"]
 
-LEGEND = "role (F follower, C candidate, L leader, - down) and term of each server"
+LEGEND = "role (F follower, C candidate, L leader, - down) and term, as messages show"
 
 _MARKS = {
     "*": "* is about what the verdict names",

@@ -20,7 +20,7 @@ from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 
 __all__ = ["LEGEND", "is_about_logs", "log_lines"]
 
-LEGEND = "each entry's term, as far as the messages tell; ] ends what is committed, ▒ is in a snapshot"
+LEGEND = "terms as sent or acknowledged; ] ends what it said or was told is committed; ▒ may be compacted"
 
 _COLOURS = ("green", "yellow", "blue", "magenta", "cyan", "red")
 _MOST_COLUMNS = 24

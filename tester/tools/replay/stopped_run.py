@@ -41,7 +41,9 @@ def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
             section(console, f"{host_title(name)}: down")
             continue
         span = last.get(name)
-        role = f", {_ROLES[span.role]} in term {span.shown_term}" if span is not None and span.role in _ROLES else ""
+        role = ""
+        if span is not None and span.role in _ROLES:
+            role = f", {_ROLES[span.role]} in term {span.shown_term} by its messages"
         cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", cut off"
         section(console, f"{host_title(name)}: up{role}{cut}")
         console.print(Text(coordinator.threads_of(name)), soft_wrap=True)

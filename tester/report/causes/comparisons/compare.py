@@ -23,15 +23,16 @@ def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> lis
     only stuck work can be found.
     """
     if recorder is None:
-        stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}))
+        stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}), ())
         return [stuck] if stuck else []
     seen, source = recorder.observations, SourceFacts(recorder.recording.sources)
     state = (
-        lost_in_a_restart(verdict, seen, source)
+        lost_in_a_restart(trace, verdict, seen, source)
         or lost_in_a_snapshot(trace, verdict, seen.machines, source)
         or diverged_replicas(trace, verdict, seen.machines, recorder.recording.changes, source)
     )
     waits = seen.waits()
     if verdict.breaks(CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN):
         waits = waits | {host: seen.dumps[host] for host in verdict.hosts[:1] if host in seen.dumps}
-    return [finding for finding in (state, stuck_work(trace, verdict, waits, source)) if finding is not None]
+    stuck = stuck_work(trace, verdict, waits, source, recorder.recording.changes)
+    return [finding for finding in (state, stuck) if finding is not None]

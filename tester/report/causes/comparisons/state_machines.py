@@ -15,11 +15,11 @@ from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import RULES, Verdict
 from tester.base.text import listed, seconds, short_repr
-from tester.judge.linearizability import time_of_failure
 from tester.judge.trace.clerk_run import ClerkRun
 from tester.judge.trace.run_elements import Message, RunTrace
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.differences import difference
+from tester.report.causes.comparisons.relevance import can_explain
 from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
 
 __all__ = ["diverged_replicas", "lost_in_a_snapshot"]
@@ -38,15 +38,15 @@ def lost_in_a_snapshot(trace: RunTrace, verdict: Verdict, states: MachineStates,
     """Finds a field that was lost when a server restored a snapshot.
 
     If several restores lost a field, one that made a server wrongly refuse a put is preferred. Otherwise the latest
-    restore before the failure is chosen, if possible on a server that the verdict names.
+    is chosen. Only restores that can explain `verdict` count.
     """
-    end, differing = time_of_failure(verdict) or trace.end, _field_finder(states, source)
+    differing = _field_finder(states, source)
     losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
+    losses = [loss for loss in losses if can_explain(trace, verdict, loss.after.origin)]
     for request, reply in _repeated_and_refused(trace) if losses else ():
         for loss in losses:
             if keys := _lost_keys(loss, request, reply):
                 return _describe(loss, keys[0], reply, trace, verdict, source)
-    losses.sort(key=lambda loss: (loss.after.origin.at > end, loss.after.origin.host not in verdict.hosts))
     return _describe(losses[0], None, None, trace, verdict, source) if losses else None
 
 
@@ -88,7 +88,7 @@ def _describe(
     events = _latest(trace, after.origin, ("boot", "snapshot"))
     if refusal is None:
         found = difference(field, before.fields[field], after.fields[field])
-        text += f": {found.path} was {found.one} at the snapshot, and is {found.other} now"
+        text += f": {found.path} was {found.one} at the snapshot, and {found.other} once restored"
     else:
         text += ", and then refused a repeated put that had taken effect"
         events += (refusal.order,)
@@ -105,11 +105,13 @@ def _describe(
 def diverged_replicas(
     trace: RunTrace, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
 ) -> Finding | None:
-    """Finds the lowest log index at which the recorded states of two replicas differ."""
+    """Finds the lowest log index at which the recorded states of two replicas differ, if that can explain `verdict`."""
     differing = _field_finder(states, source)
     for _, (one, *others) in sorted(states.replicas.items()):
         for other in others:
             if one.origin.trail == other.origin.trail or not (field := differing(one, other)):
+                continue
+            if not can_explain(trace, verdict, one.origin, other.origin):
                 continue
             found = difference(field, one.fields[field], other.fields[field])
             second = (

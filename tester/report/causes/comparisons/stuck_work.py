@@ -8,10 +8,12 @@ recognised by its code. For example, the thread that applies entries is the one 
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 
+from labrpc.analysis.recording.recording import Change
 from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
 from labrpc.base.host_names import group_of, host_title
@@ -24,10 +26,11 @@ from tester.judge.convergence import CONVERGES
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.raft_exchanges import VOTE, Append, pre_vote_term
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import RAFT, Message, RunTrace
 from tester.report.causes.chain import Finding
-from tester.report.causes.comparisons.source_facts import SourceFacts
+from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
 
 __all__ = ["stuck_work"]
 
@@ -35,6 +38,9 @@ _LONG_NS = 500_000_000
 _READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
 """Names that reveal what a thread is for. For example, the election thread's code uses one of `_ELECTS`."""
+
+_COMMIT_INDEX = re.compile(r"_?commit(_?(index|idx))?", re.IGNORECASE)
+_ROLES = {"F": "a follower", "C": "a candidate", "L": "a leader"}
 
 _OF_RAFT = APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM, graded_rules.SENDS_AGAIN, graded_rules.SUBMIT_SUCCEEDS
 _OF_CALLS = (
@@ -48,16 +54,21 @@ _OF_CALLS = (
 
 
 def stuck_work(
-    trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
+    trace: RunTrace,
+    verdict: Verdict,
+    waits: Mapping[str, Sequence[Wait]],
+    source: SourceFacts,
+    changes: Sequence[Change],
 ) -> Finding | None:
     """Finds where work is stuck. Returns None if the verdict is not about progress, or if nothing looks stuck.
 
-    `waits` maps each host to the states of its threads at the end of the run.
+    `waits` maps each host to the states of its threads at the end of the run. `changes` are the recorded changes of
+    the servers' fields, if there are any.
     """
     is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
     if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
-    end = _EndOfRun(trace, verdict, waits, source)
+    end = _EndOfRun(trace, verdict, waits, source, changes)
     if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
         return next(end.longest_wait(), None)
     steps = [end.not_applied()]
@@ -72,10 +83,15 @@ def stuck_work(
 
 class _EndOfRun:
     def __init__(
-        self, trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
+        self,
+        trace: RunTrace,
+        verdict: Verdict,
+        waits: Mapping[str, Sequence[Wait]],
+        source: SourceFacts,
+        changes: Sequence[Change],
     ) -> None:
         self._trace, self._verdict, self._waits, self._source = trace, verdict, waits, source
-        self._run = RaftRun(trace)
+        self._run, self._changes = RaftRun(trace), changes
         self._roles = {span.lane: span for span in trace.roles}
         self._progress = {progress.lane: progress for progress in trace.progress}
         down = {name for name, span in self._roles.items() if span.role == "-"}
@@ -85,22 +101,32 @@ class _EndOfRun:
     # -------------------------------------------------------------- steps
 
     def not_applied(self) -> Iterator[Finding]:
-        """Finds servers that have long known an entry to be committed, but have not applied it."""
+        """Finds servers that have not applied an entry, although a message has long since called it committed."""
         known = {progress.lane: progress for progress in self._trace.progress if self._is_old(progress.at)}
         for host in self._hosts:
             last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda note: note.order, default=None)
             if host not in known or (last and not self._is_old(last.at)) or self._is_paused(host):
                 continue
             committed, applied = known[host].commit_index, self._progress[host].applied_index
-            reader, events = self._thread(host, _READS), (last.order,) if last else ()
-            if reader is not None and self._is_blocked(reader, is_work_due=applied < committed):
-                since = min(reader.origin.at, (last or reader.origin).at)
-                text = f"{host_title(host)} has applied nothing since {seconds(since)}"
-                yield self._finding(f"{text}, though index {committed} is committed", reader, events, is_cause=True)
-            elif applied < committed and not (last and last.kind == "boot" and last.snapshot_size > 0):
+            title, reader, events = host_title(host), self._thread(host, _READS), (last.order,) if last else ()
+            boot = max(self._run.notes(host, "boot"), key=lambda note: note.order, default=None)
+            append = self._first_to_commit(host, committed, boot.order if boot else 0) if applied < committed else None
+            verb = "announced" if append and append.message.source == host else "was told"
+            news = f"{verb} that index {committed} is committed"
+            own = self._commit_index(host)
+            is_work_due = applied < (committed if own is None else min(committed, int(own.value or 0)))
+            if reader is not None and self._is_blocked(reader, is_work_due=is_work_due):
+                since = max(reader.origin.at, (last or reader.origin).at)
+                text = f"{title} has applied nothing since {seconds(since)}{f', though it {news}' if append else ''}"
+                yield self._finding(text, reader, events, is_cause=True)
+            elif append and own is not None and int(own.value or 0) < committed:
+                text = f"{title} {news}, but its {attribute_of(own.field)} is {own.value}"
+                reply = append.reply if append.message.target == host else None
+                yield Finding(text, (), (append.message.order, *([reply.order] if reply else [])))
+            elif append and not (last and last.kind == "boot" and last.snapshot_size > 0):
                 after = f" after index {applied}" if applied else ""
-                text = f"{host_title(host)} knows that index {committed} is committed"
-                text += f", but has put nothing{after} into apply_ch"
+                restart = " since its restart" if boot and boot.value > 1 else ""
+                text = f"{title} {news}, but has put nothing{after} into apply_ch{restart}"
                 yield self._finding(text, self._thread(host, _APPLIES), events)
 
     def not_replicated(self) -> Iterator[Finding]:
@@ -111,7 +137,7 @@ class _EndOfRun:
         leader = max(leaders, key=lambda host: self._roles[host].term or 0)
         term, own = self._roles[leader].term or 0, self._progress[leader]
         if not self._is_old(elected := self._roles[leader].start):
-            text = f"{host_title(leader)} has led term {term} only since {seconds(elected)}"
+            text = f"{host_title(leader)} has acted as leader of term {term} only since {seconds(elected)}"
             yield self._finding(text, self._thread(leader, _ELECTS), (self._roles[leader].order,))
         index = min(self._verdict.index or own.last_index, own.last_index)
         for peer in (host for host in self._servers() if host != leader):
@@ -122,14 +148,11 @@ class _EndOfRun:
             text = f"leader {leader} has index {index}, which {host_title(peer)} has not acknowledged"
             if not appends or self._is_old(appends[-1].message.sent):
                 since = f"since {seconds(appends[-1].message.sent)}" if appends else f"in term {term}"
-                yield self._finding(f"{text}, and has sent it nothing {since}", sender)
-            answered = next((append for append in reversed(appends) if append.reply is not None), None)
+                yield self._finding(f"{text}, and has sent it no append {since}", sender)
+            answered = max(appends, key=lambda append: append.reply.order if append.reply else 0, default=None)
             if answered is not None and answered.reply is not None and not self._is_old(answered.reply.sent):
-                what = (
-                    f"accepted index {answered.last}"
-                    if answered.accepted
-                    else f"refused what follows index {answered.first - 1}"
-                )
+                refused = "a snapshot" if answered.is_snapshot else f"what follows index {answered.first - 1}"
+                what = f"accepted index {answered.last}" if answered.accepted else f"refused {refused}"
                 events = answered.message.order, answered.reply.order
                 yield self._finding(f"{text} (it last {what})", sender, events)
         if own.commit_index < index:
@@ -137,9 +160,10 @@ class _EndOfRun:
             replies = {
                 rpc.reply.source: rpc.reply.order for rpc in appends if rpc.reply and rpc.accepted and rpc.last >= index
             }
-            text = (
-                f"leader {leader} has not committed index {index}, which {len(replies)} of its followers acknowledged"
-            )
+            recorded = self._commit_index(leader)
+            is_behind = recorded is not None and int(recorded.value or 0) < index
+            what = f"committed index {index}" if is_behind else f"announced the commit of index {index}"
+            text = f"leader {leader} has not {what}, which {len(replies)} of its followers acknowledged"
             yield self._finding(
                 text, self._thread(leader, _REPLICATES, next(iter(replies), None)), tuple(replies.values())[:1]
             )
@@ -152,7 +176,10 @@ class _EndOfRun:
             return
         votes = [vote for vote in self._run.votes if vote.message.source in servers]
         if not votes:
-            if len(self._servers()) > 1:  # a single server has nobody to ask
+            # `votes` lacks the requests that are left out of a long run, and those with other fields than the paper's.
+            requests = (sent for sent in self._run.sent_by(servers[0]) if sent.method == VOTE and not sent.reply_to)
+            is_silent = self._trace.is_whole and all(map(pre_vote_term, requests))
+            if is_silent and len(self._servers()) > 1:  # a single server has nobody to ask
                 text = f"{host_title(servers[0])} has asked for no vote"
                 yield self._finding(text, self._thread(servers[0], _ELECTS))
             return
@@ -161,7 +188,7 @@ class _EndOfRun:
         asked, granted = {vote.message.target for vote in own}, {vote.message.target for vote in own if vote.granted}
         text = (
             f"{host_title(request.source)} last asked for votes in term {term} at "
-            f"{seconds(own[0].message.sent)}, and {len(granted)} of {len(asked)} granted it"
+            f"{seconds(request.sent)}, and {len(granted)} of {len(asked)} granted it"
         )
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
@@ -180,7 +207,9 @@ class _EndOfRun:
             requests = [sent for sent in self._run.sent_by(host) if not sent.reply_to and sent.service != RAFT]
             answers = [pair for pair in self._run.answers if pair[0].source == host and pair[0].service != RAFT]
             answers = [(request, reply) for request, reply in answers if reply.arrivals]
-            if answers and (answers[-1][0] is requests[-1] or not self._is_old(answers[-1][1].sent)):
+            answers.sort(key=lambda pair: pair[1].arrival_orders[0])
+            is_answered = any(request is requests[-1] for request, _ in answers)
+            if answers and (is_answered or not self._is_old(answers[-1][1].sent)):
                 request, reply = answers[-1]
                 text = f"{title} {self._answers_in_call(host, answers)}"
                 yield self._finding(text, wait, (request.order, reply.order))
@@ -188,16 +217,16 @@ class _EndOfRun:
                 handlers = (
                     wait for wait in self._waits.get(request.target, ()) if wait.origin.thread == request.method
                 )
-                if request.arrivals and (handler := next(handlers, None)):
+                has_reply = any(asked is request for asked, _ in self._run.answers)
+                if request.arrivals and not has_reply and (handler := next(handlers, None)):
                     text = f"{host_title(request.target)} has not answered {request.method} of {title}"
                     yield self._finding(text, handler, (request.order,))
                 text = f"{title} has no answer to its last {request.method}, to {host_title(request.target)}"
                 yield self._finding(text, wait, (request.order,))
             if own := self._progress.get(host):
-                role = "leads" if self._roles[host].role == "L" else "does not lead"
-                yield self._finding(
-                    f"{title} {role}, and has applied index {own.applied_index} of {own.last_index}", wait
-                )
+                role = _ROLES.get(self._roles[host].role)
+                who = f"{title}, {role} by its messages," if role else title
+                yield self._finding(f"{who} has applied index {own.applied_index} of {own.last_index}", wait)
             yield self._finding(f"{title} has sent no request", wait)
 
     def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:
@@ -210,7 +239,8 @@ class _EndOfRun:
         errors = Counter((err_of(reply.body), reply.source) for reply in replies if "err" in reply.body.fields)
         if errors:
             counts = [f"{count} {err} from {host_title(source)}" for (err, source), count in errors.most_common(3)]
-            more = [f"{others} other answers"] if (others := sum(sorted(errors.values())[:-3])) else []
+            others = sum(sorted(errors.values())[:-3])
+            more = [f"{others} other answer{'s' if others > 1 else ''}"] if others else []
             return f"has got {listed([*counts, *more])} in this call"
         reply = answers[-1][1]
         return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
@@ -229,6 +259,28 @@ class _EndOfRun:
 
     def _is_old(self, at: int) -> bool:
         return self._trace.end - at > _LONG_NS
+
+    def _first_to_commit(self, host: str, index: int, since: int) -> Append | None:
+        """Returns the first append after event `since` that `host` sent or accepted, and that commits `index`."""
+        for append in (append for append in self._run.appends if append.commit >= index):
+            if append.message.source == host and append.message.order > since:
+                return append
+            is_accepted = append.accepted and append.reply is not None and append.reply.order > since
+            if append.message.target == host and is_accepted and append.last >= index:
+                return append
+        return None
+
+    def _commit_index(self, host: str) -> Change | None:
+        """Returns the latest change of the commit index of `host`, or None unless exactly one field has such a name."""
+        latest: dict[str, Change] = {}
+        for change in self._changes:
+            if change.origin.host == host and change.origin.at <= self._trace.end:
+                if not change.field:
+                    latest.clear()
+                elif _COMMIT_INDEX.fullmatch(attribute_of(change.field)):
+                    latest[change.field] = change
+        numbers = [change for change in latest.values() if (change.value or "").isdecimal()]
+        return numbers[0] if len(numbers) == len(latest) == 1 else None
 
     def _is_paused(self, host: str) -> bool:
         return any(

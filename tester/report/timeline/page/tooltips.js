@@ -196,7 +196,8 @@ function roleParts(row, host) {
   const role = all.role[row];
   return [
     node("strong", `${hostName(host)}: ${ROLES[role].word}${role === "-" || !role ? "" : ` of term ${all.term[row]}`}`),
-    list([["from", at(all.start[row])], ["to", `${at(all.end[row])}, ${lengthText(all.end[row] - all.start[row])}`]]),
+    list([["from", at(all.start[row])], ["to", `${at(all.end[row])}, ${lengthText(all.end[row] - all.start[row])}`],
+      ...(role === "-" || !role ? [] : [["source", "its messages, not its fields"]])]),
   ];
 }
 
