@@ -5,42 +5,37 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from labrpc.base.verdict import Verdict
+from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.run_elements import Call, Message, RunTrace
 
-__all__ = ["culprit", "last_interruption", "named_events"]
+__all__ = ["last_interruption", "named_events"]
 
 _MOST_PACKETS = 3
 
 
-def culprit(verdict: Verdict) -> int:
-    """Returns the number of the event that broke the rule, or 0. It is the fact `event`, or else the latest event."""
-    named = verdict.facts.get("event")
-    return named if type(named) is int and named in verdict.events else max(verdict.events, default=0)
-
-
 def named_events(trace: RunTrace, verdict: Verdict) -> Iterator[int]:
-    """Yields the numbers of the events that `verdict` names: the culprit, and then the others, the latest first.
+    """Yields the numbers of the events that `verdict` names: the blamed one, and then the others, the latest first.
 
-    For a history that is not linearizable, these events are the clerks' operations. Each is then preceded by the last
-    answer that the clerk received during the operation.
+    If a store's results are wrong, these events are the clerks' operations. Each is then preceded by the last answer
+    that the clerk received during the operation.
     """
     calls = {number: call for call in trace.calls for number in (call.order, call.end_order)}
-    first = culprit(verdict)
+    first = verdict.blamed_event
     for event in sorted(verdict.events, key=lambda event: (event != first, -event)):
-        if verdict.breaks(LINEARIZABLE) and (call := calls.get(event)):
+        if verdict.breaks(LINEARIZABLE, RIGHT_RESULT) and (call := calls.get(event)):
             yield from _last_answer(trace, call)
         yield event
 
 
 def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
-    """Returns the event of the last pause or restart before the culprit, or no event if there is none.
+    """Returns the event of the last pause or restart before the blamed event, or [] if there is none.
 
     Only the hosts that the verdict names count, and those that sent a message which it names.
     """
     senders = (message.source for message in trace.messages.values() if message.order in verdict.events)
-    hosts, end = {*verdict.hosts, *senders}, culprit(verdict) or trace.events
+    hosts, end = {*verdict.hosts, *senders}, verdict.blamed_event or trace.events
     events = [band.order for band in trace.bands if band.kind == "paused" and not hosts.isdisjoint(band.hosts)]
     events += (note.order for note in trace.notes if note.kind == "boot" and note.value > 1 and note.host in hosts)
     return sorted(event for event in events if event < end)[-1:]
