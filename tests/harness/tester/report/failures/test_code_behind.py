@@ -172,15 +172,10 @@ def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
 @pytest.mark.parametrize(
     ("mutant", "test", "enough"),
     [
-        (
-            "applies-again-after-a-snapshot",
-            "test_snapshot_basic",
-            r"(?s)in _applier.*values at .*: first=17, last",
-        ),
         ("lock-held-across-a-call", "test_many_elections", r"waits for Raft.mu, held by"),
         ("log-not-restored", "test_persist_basic", r"found: .*_restore"),
     ],
-    ids=["exception", "deadlock", "lost field"],
+    ids=["deadlock", "lost field"],
 )
 def test_a_report_that_has_said_enough_shows_no_calls(failed, mutant, test, enough):
     text = short_report(Report.of(failed(mutant, test)), place="")

@@ -67,6 +67,54 @@ def test_a_slice_has_exactly_the_statements_that_its_value_comes_from(tmp_path, 
     assert {it.step.code.node.lineno for it in found} & marked == {line for line in marked if result >> line & 1}
 
 
+CLOSURES = """\
+import threading
+
+class Server:
+    def spawn(self, target):
+        thread = threading.Thread(target=target)
+        thread.start()
+        thread.join()
+
+    def prepare(self, given):
+        wanted = given + 1  # source
+        unused = 2
+        def inner():
+            self.result = wanted
+        self.stored = inner
+        {use}
+
+    def act(self):
+        first = 1  # source
+        self.prepare(first)
+        {later}
+        return self.result
+"""
+
+
+@pytest.mark.parametrize(
+    ("use", "later"),
+    [("inner()", "pass"), ("self.spawn(inner)", "pass"), ("pass", "self.stored()")],
+    ids=["called", "on a thread", "stored"],
+)
+def test_a_value_is_followed_through_a_closure(tmp_path, use, later):
+    source = CLOSURES.format(use=use, later=later)
+    (tmp_path / "closures.py").write_text(source)
+    options = Options(project=Project((("closures", str(tmp_path / "closures.py")),)))
+    run = Run(1, options, plan=Plan(records_code=Stretch()))
+    assert ClassCluster(run, "closures:Server", 1).server(0).act() == 2
+    run.discard()
+
+    recording = run.code_recorder.recording
+    graph = Dependencies(run.code_recorder.trails, CodeFacts(recording.sources))
+    found = [Question(graph.step_of(recording.origins[max(recording.origins)]))]
+    for question in found:
+        answers = (answer for edge in (*OF_VALUES, Edge.CLOSURE) for answer in graph.of(question).get(edge, ()))
+        found += [answer for answer in answers if answer not in found]
+    lines = {source.splitlines()[question.step.code.node.lineno - 1] for question in found}
+    assert (sum("# source" in line for line in lines), any("unused" in line for line in lines)) == (2, False)
+
+
 STREAM = """\
 import socket
 

@@ -1,0 +1,189 @@
+"""The verdict chooses the first call of a report and the rows that its timeline keeps."""
+
+from __future__ import annotations
+
+import contextlib
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from labrpc.hosts.code.project import Project
+from tester.clusters.own_cluster import ClassCluster
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
+from tester.report.failures.second_run import second_run
+from tester.report.failures.short_report import short_report
+from tests.harness.audit import calls
+from tests.harness.audit.failures import CATCHES, Failure, failure_of
+from tests.harness.solutions import changed_reference, plant_mutant
+
+
+@pytest.fixture
+def failure(tmp_path):
+    """A function that returns the failure of a mutant."""
+    with contextlib.ExitStack() as stack:
+        yield lambda name: stack.enter_context(failure_of(plant_mutant(name, tmp_path / name), *CATCHES[name]))
+
+
+def timeline_of(report):
+    return short_report(report, place="").partition("\ntimeline")[2]
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["repeated ids"])
+@pytest.mark.parametrize(
+    ("mutant", "function", "row"),
+    [
+        ("frozen-shard-answers-gets", "Shards.do_op", "if shard.status is Status.LACKING:"),
+        ("op-ids-repeat-after-restart", "RSM.submit", "op = Op((self.me, self.submitted), req)"),
+    ],
+    ids=["frozen shard", "repeated ids"],
+)
+def test_the_call_behind_the_verdicts_event_is_first_and_in_the_timeline(failure, mutant, function, row):
+    report = failure(mutant).report
+    first = report.causes.chain[0]
+    assert (first.function.partition("(")[0], first.event) == (function, report.verdict.blamed_event)
+    assert row in [line.text.strip() for line in first.lines]
+    assert f"{first.at / 1e9:.4f}" in timeline_of(report)
+
+
+@pytest.mark.slow
+def test_an_exception_has_its_traceback_the_calls_before_it_and_the_pause(failure):
+    report = failure("reports-counted").report
+    text = short_report(report, place="")
+    assert text.index("FileNotFoundError", text.index("where it happened")) < text.index("in Coordinator.ask")
+    assert "paused w0" in timeline_of(report)
+
+
+@pytest.mark.slow
+def test_the_audit_refutes_a_heading_of_another_call(failure):
+    found = failure("double-vote")
+    link = found.report.causes.chain[0]
+
+    def problems(link):
+        report = replace(found.report, causes=found.report.causes._replace(chain=[link]))
+        return list(calls.problems_of(Failure(found.evidence, report), Counter()))
+
+    assert not problems(link)
+    assert problems(link._replace(function="Raft.start"))
+    assert problems(link._replace(text="handles a request"))  # its event is a reply that leaves this server
+
+
+SHOP = """\
+class Server:
+    def __init__(self):
+        self.stock = 3
+
+    def take(self, count):
+        self.stock -= count
+        if self.stock < 0:
+            return "too many"
+        return "fine"
+
+    def sell(self, count):
+        needed = count * 2
+        if needed > self.stock:
+            self.take(needed)
+"""
+
+
+class Sale:
+    """A test whose verdict is about the second of three calls."""
+
+    name = "test_sale"
+
+    def attempt(self, run):
+        cluster = ClassCluster(run, "shop:Server", 1)
+        cluster.server(0).sell(1)
+        cluster.server(0).sell(2)
+        examined = cluster.latest_call()
+        cluster.server(0).sell(0)
+        try:
+            with cluster.examining(examined):
+                raise AssertionError("sold too much")
+        except AssertionError as error:
+            return error
+
+
+def report_of(test, module, source, folder):
+    (folder / f"{module}.py").write_text(source)
+    with attempt(test, Run(1, Options(project=Project(((module, str(folder / f"{module}.py")),))))) as made:
+        return Report.of(Evidence(made.run, made.error, test.name, recorder=second_run(made).recorder))
+
+
+def test_a_plain_assert_leads_to_its_own_call_and_not_to_the_latest(tmp_path):
+    first = report_of(Sale(), "shop", SHOP, tmp_path).causes.chain[0]
+    assert (first.function, first.text) == ("Server.sell(count=2)", "returns None from sell(2)")
+
+
+@pytest.mark.slow
+def test_a_condition_comes_with_the_line_that_computed_its_local(tmp_path):
+    """A follower commits by the position in its list, which is too little after a snapshot."""
+    before = "self._commit_locked(min(args.leader_commit, prev_log_index + len(entries)))"
+    after = """limit = min(args.leader_commit, prev_log_index - log.last_included_index + len(entries))
+        if limit > self.commit_index:
+            self._commit_locked(limit)"""
+    with failure_of(changed_reference(tmp_path, before, after), "test_snapshot_basic", 1) as found:
+        rows = [line.text.strip() for link in found.report.causes.chain for line in link.lines]
+    assert rows[rows.index("if limit > self.commit_index:") - 1] == after.splitlines()[0]
+
+
+SHELF = """\
+import socket
+
+class Server:
+    def __init__(self):
+        self.value, self.cache = b"0", {}
+
+    def serve(self):
+        listener = socket.create_server(("", 80))
+        while True:
+            with listener.accept()[0] as peer:
+                self.handle(peer, peer.recv(9))
+
+    def handle(self, peer, request):
+        if request == b"get":
+            answer = self.cache.setdefault("value", self.value)
+        else:
+            answer = self.value = request
+        peer.sendall(answer)
+
+class Client:
+    def ask(self, request):
+        with socket.create_connection(("0", 80)) as peer:
+            peer.sendall(request.encode())
+            return peer.recv(9).decode()
+"""
+
+
+class Register:
+    value = "0"
+
+    def ask(self, request):
+        self.value = self.value if request == "get" else request
+        return self.value
+
+
+class StaleRead:
+    name = "test_stale_read"
+
+    def attempt(self, run):
+        cluster = ClassCluster(run, "shelf:Server", 1)
+        cluster.spawn(cluster.server(0).serve)
+        cluster.sleep(0.1)
+        client = cluster.client("shelf:Client")
+        for request in ("get", "1", "get", "2", "3"):
+            client.ask(request)
+        try:
+            cluster.assert_linearizable(Register)
+        except AssertionError as error:
+            return error
+
+
+def test_over_sockets_the_first_call_is_the_one_that_answered_the_stale_read(tmp_path):
+    first = report_of(StaleRead(), "shelf", SHELF, tmp_path).causes.chain[0]
+    assert first.host == "0"
+    assert 'answer = self.cache.setdefault("value", self.value)' in [line.text.strip() for line in first.lines]
