@@ -153,6 +153,7 @@ def _roles(trace: RunTrace) -> Iterator[Row]:
     """Yields the changes of roles. Where the messages leave a server's own role open, the row says what they show."""
     before: dict[str, str] = {}
     sizes = Counter(map(group_of, trace.servers))
+    boots = {note.order for note in trace.notes if note.kind == "boot"}  # a restart may take no time
     heard = _arrivals(trace, lambda message: not message.reply_to and message.method in (APPEND, INSTALL))
     for span in trace.roles:
         was = before.get(span.lane, "F")
@@ -171,7 +172,7 @@ def _roles(trace: RunTrace) -> Iterator[Row]:
             is_elected = span.votes >= sizes[group_of(span.lane)] // 2
             text = f"{'leads' if is_elected else 'acts as leader of'} term {span.term}"
             yield Row(span.start, span.order, span.lane, text, KEY, term=span.term)
-        elif span.role == "F" and was == "L" and span.term is not None:
+        elif span.role == "F" and was == "L" and span.term is not None and span.order not in boots:
             text = f"{'is told of the newer' if span.is_presumed else 'steps down, in'} term {span.term}"
             yield Row(span.start, span.order, span.lane, text, KEY, term=span.term)
 

@@ -1,5 +1,171 @@
-"""Compares what the trace infers of each server with the server's recorded fields."""
+"""Compares what a report shows of each server with the journal, and with the server's recorded fields.
+
+    lanes, indices and logs             claim what the messages show, and are compared with the journal
+    "leads", "steps down", "commits"    claim the server's own state, and are compared with its fields
+
+A faulty server's fields may differ from its messages. Those of a correct design must not, so there the lanes, votes,
+indices and logs are compared with the fields too. Messages leave late, so the trace may lag. But what it shows must
+have been true in that incarnation.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from typing import Any
+
+from labrpc.wire.journal import Sent
+from tester.judge.trace.run_elements import LogEdit, Progress, RoleSpan
+from tester.report.causes.event_rows import Row, rows_of
+from tester.report.failures.evidence import Evidence
+from tests.harness.audit.recorded_fields import RecordedFields, State
+from tests.harness.audit.shown_by_messages import VOTE, ShownByMessages
+
+_Claims = Iterator[tuple[str, bool]]
+"""The name of each comparison, and whether it holds."""
+
+_OF_A_ROLE = re.compile(
+    r"(leads|acts as leader of|starts an election for|asks for votes in|steps down, in|is told of the newer) term \d+"
+)
+_ROLES = {"leads": "L", "starts an election for": "C"}
 
 
-def problems_of(evidence, looks):
-    return []
+def problems_of(evidence: Evidence, looks: Counter[str], *, is_correct: bool = False) -> list[str]:
+    """Returns what the trace shows and is false. Counts the comparisons in `looks`.
+
+    With `is_correct`, `looks` also counts how often the trace was up to date when a server sent a message.
+    """
+    trace, events = evidence.trace, list(evidence.journal)
+    if not trace.is_whole:  # the events that have shown a term or an entry may be missing
+        return []
+    times, shown_at = [event.at for event in events], defaultdict(list)
+    rows = [row for row in rows_of(trace) if row.kind == "commit" or _OF_A_ROLE.match(row.text)]
+    for element in (*trace.roles, *trace.progress, *rows):
+        shown_at[element.order].append(element)
+    for edit in trace.log_edits:
+        shown_at[bisect_right(times, edit.at)].append(edit)
+    comparison, problems = _Comparison(evidence, is_correct), []
+    for number, event in enumerate(events, 1):
+        comparison.shown.take(event)
+        is_message = is_correct and type(event) is Sent and event.message in comparison.shown.messages
+        for element in (*shown_at.get(number, ()), *([event] if is_message else ())):
+            for name, holds in comparison.claims_of(element, number):
+                looks[f"inference: {name}"] += 1
+                if not holds:
+                    problems.append(f"false inference ({name}) at event {number}: {element}")
+        if is_message:
+            looks.update(comparison.up_to_date(event))
+    return problems
+
+
+class _Comparison:
+    def __init__(self, evidence: Evidence, is_correct: bool) -> None:
+        self.shown, self._recording, self._is_correct = ShownByMessages(), evidence.recording, is_correct
+        self._fields = RecordedFields(self._recording)
+        self._has_role = bool(self._fields.layout and self._fields.layout.role)
+        self._spans: dict[str, RoleSpan] = {}
+        self._progress: dict[str, Progress] = {}
+
+    def claims_of(self, element: Any, number: int) -> _Claims:
+        match element:
+            case RoleSpan():
+                return self._of_lane(element, self._states(element.lane, element.start, number))
+            case Progress():
+                return self._of_indices(element, self._states(element.lane, element.at, number))
+            case LogEdit():
+                return self._of_log(element, self._states(element.lane, element.at, number))
+            case Row():
+                return self._of_row(element, self._states(element.actor, element.at, number))
+        return self._of_vote(element, self._states(element.source, element.at, number))
+
+    def up_to_date(self, message: Sent) -> Iterator[str]:
+        """Yields "messages", and the name of each value that the trace shows just as the sender has it now."""
+        span, progress = self._spans[message.source], self._progress.get(message.source)
+        for state in self._states(message.source, message.at, 0)[:1] if progress else ():
+            values = {
+                "messages": True,
+                "term": span.term == state.term,
+                "role": self._has_role and state.may_be(span.role),
+                "commit": progress.commit_index == state.commit,
+                "applied": progress.applied_index == state.applied,
+                "entries": state.log is not None and progress.last_index == state.log[0],
+            }
+            yield from (f"up to date: {name}" for name, is_same in values.items() if is_same)
+
+    def _states(self, host: str, at: int, number: int) -> list[State]:
+        """Returns the server's states so far, or none if the code behind event `number` may not be recorded."""
+        own, recording = self.shown.now[host], self._recording
+        if (
+            recording is None
+            or own.has_wrong_times
+            or (own.booted_at < recording.begin and number not in recording.origins)
+        ):
+            return []
+        return self._fields.until(host, own.number, at)
+
+    def _of_lane(self, span: RoleSpan, states: list[State]) -> _Claims:
+        self._spans[span.lane], own = span, self.shown.now[span.lane]
+        if span.role in ("-", "") or span.term is None:
+            return
+        yield "term, by messages", span.term in self.shown.terms[span.lane]
+        if span.role != "F":
+            yield "role, by messages", (span.role, span.term) in own.roles
+        if not self._is_correct:
+            return
+        if span.start == own.booted_at:  # it has not read its disk yet
+            restored = self._fields.incarnations(span.lane)[own.number - 1]
+            if restored and span.term in self.shown.promised[span.lane]:  # a crash may lose any other term
+                yield "term at a start, by fields", any(state.term == span.term for state in restored)
+        elif states and not span.is_presumed:
+            yield "term, by fields", any(state.term == span.term for state in states)
+            if span.role == "L" and self._has_role:
+                yield "role, by fields", any(state.term == span.term and state.may_be("L") for state in states)
+
+    def _of_indices(self, progress: Progress, states: list[State]) -> _Claims:
+        self._progress[progress.lane], own = progress, self.shown.now[progress.lane]
+        yield "applied, by messages", progress.applied_index == own.applied
+        yield "commit, by messages", progress.commit_index <= max(own.applied, own.announced, own.told_commit)
+        yield "last index, by messages", progress.last_index <= max(own.applied, self.shown.log_end[progress.lane])
+        if self._is_correct and states and (said := max(own.applied, own.announced)):
+            yield "commit, by fields", any(said <= (state.commit or 0) for state in states)
+
+    def _of_log(self, edit: LogEdit, states: list[State]) -> _Claims:
+        entries = {index: term for index, term in enumerate(edit.terms, edit.first) if term}
+        yield "snapshot, by messages", edit.snapshot_index <= self.shown.may_compact[edit.lane]
+        if not entries:
+            return
+        last = max(entries)
+        yield "entries, by messages", last <= self.shown.log_end[edit.lane] and entries.items() <= self.shown.entries
+        is_own = last > self.shown.may_compact[edit.lane]  # a snapshot may be acknowledged, and installed later
+        if self._is_correct and is_own and any(state.log for state in states):
+            logs = (state.log for state in states if state.log)
+            agrees = (
+                last <= end and all(entries.get(index, term) == term for index, term in terms.items())
+                for end, terms in logs
+            )
+            yield "entries, by fields", any(agrees)
+
+    def _of_row(self, row: Row, states: list[State]) -> _Claims:
+        own = self.shown.now[row.actor]
+        if row.kind == "commit":
+            if states and row.span:
+                yield "commits index", any(row.span[1] <= (state.commit or 0) for state in states)
+            return
+        verb = row.text.partition(" term ")[0]
+        if verb == "is told of the newer":
+            yield verb, row.term in own.told_terms and any(term < row.term for _, term in own.roles)
+        elif verb in ("acts as leader of", "asks for votes in"):
+            yield verb, ("L" if "leader" in verb else "C", row.term) in own.roles
+        elif states and self._has_role:
+            roles = _ROLES.get(verb, "FC")
+            yield verb, any(state.term == row.term and any(map(state.may_be, roles)) for state in states)
+
+    def _of_vote(self, reply: Sent, states: list[State]) -> _Claims:
+        if states and reply.reply_to and reply.method == VOTE:
+            request, answer = self.shown.messages[reply.reply_to][1], self.shown.messages[reply.message][1]
+            is_elected = ("L", request["term"]) in self.shown.now[reply.target].roles  # such a vote changes nothing
+            if answer["vote_granted"] and not request.get("pre_vote") and not is_elected:
+                vote = request["term"], request["candidate_id"]
+                yield "vote, by fields", any((state.term, state.vote) == vote for state in states)

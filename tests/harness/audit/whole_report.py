@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from labrpc.wire.journal import UNHASHED, Applied
 from tester.report.causes.event_rows import rows_of
 from tests.harness.audit import calls, clue_checks, finding_checks, inferences, sentences, verdict_checks
 from tests.harness.audit.failures import CATCHES, Failure, failure_of
@@ -15,6 +17,11 @@ from tests.harness.audit.sentences import ORDER_WORDS, Sentence
 from tests.harness.solutions import plant_mutant
 
 __all__ = ["Audit", "audit", "audit_mutant", "clue_checks", "finding_checks", "verdict_checks"]
+
+_OF_THE_USER = (*UNHASHED, Applied)
+"""The rows of these events quote free text: printed lines, annotations, diagnoses and commands."""
+_USERS_WORDS = re.compile(r"""(?<![\w}])(?:'[^']*'|"[^"]*")|\w+(?=[=(])""")
+"""Quoted values, and the names of fields and methods."""
 
 
 class Audit(NamedTuple):
@@ -32,8 +39,8 @@ def sentences_of(failure: Failure) -> Iterator[Sentence]:
     for clue in report.causes.clues:
         yield Sentence("clue", clue.text, clue.orders, failure)
     for row in rows_of(report.trace):
-        if row.actor and row.kind != "print" and ORDER_WORDS.search(row.text):
-            yield Sentence("row", row.phrase, (row.order,), failure)
+        if row.actor and ORDER_WORDS.search(row.text) and type(failure.events[row.order - 1]) not in _OF_THE_USER:
+            yield Sentence("row", _USERS_WORDS.sub("_", row.phrase), (*row.earlier, row.order), failure)
 
 
 def audit(failure: Failure) -> Audit:

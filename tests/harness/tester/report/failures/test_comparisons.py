@@ -13,6 +13,7 @@ from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.saved_first import VOTE_SAVED
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.comparisons.compare import compare
@@ -44,7 +45,7 @@ def compared(solution, test):
     with attempt(graded_test(test), Run(1, Options(solution=solution), plan=plan)) as made:
         assert made.error is None
         trace, recorder = Evidence(made.run, None, test).trace, made.run.code_recorder
-        return compare(trace, VOTE_SAVED.broken("", 0), recorder), recorder.observations
+        return compare(trace, VOTE_SAVED.broken("", *trace.servers), recorder), recorder.observations
 
 
 @pytest.mark.slow
@@ -71,6 +72,45 @@ def test_a_wrongly_restored_field_leads_to_its_line_and_leaves_no_clue(tmp_path)
     lines = SourceLines(report.recording.sources)
     assert "Raft._restore" in [lines[site].function for site in report.causes.findings[0].origins[0].stack]
     assert not report.causes.clues
+
+
+@pytest.mark.exhaustive(but=["restart"])
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mutant", "test"),
+    [
+        ("snapshot-not-read-back", "test_snapshot_init"),
+        ("snapshot-misses-versions", "test_snapshot_rpc"),
+        ("", "test_one_partition"),
+    ],
+    ids=["restart", "snapshot", "replicas"],
+)
+def test_wrong_state_is_shown_only_on_the_verdicts_servers_and_before_the_failure(mutant, test, tmp_path):
+    drawn = f"{DO_OP}        import random\n        self.mark = random.getrandbits(60)\n        assert self.mark >= 0\n"
+    solution = (
+        plant_mutant(mutant, tmp_path) if mutant else changed_reference(tmp_path, DO_OP, drawn, "kvraft/store.py")
+    )
+    plan = Plan(records_code=Stretch(0, 0, sys.maxsize))
+    with attempt(graded_test(test), Run(1, Options(solution=solution), plan=plan)) as made:
+        trace, recorder = Evidence(made.run, made.error, test).trace, made.run.code_recorder
+        trace.servers.append("idle")
+
+        def servers_shown(*hosts, **facts):
+            findings = compare(trace, LINEARIZABLE.broken("", *hosts, **facts), recorder)
+            return {origin.host for finding in findings for origin in finding.origins}
+
+        assert servers_shown()
+        assert servers_shown("c0") == servers_shown()
+        assert servers_shown(*servers_shown())
+        assert not servers_shown("idle")
+        assert not servers_shown("c0", returned_ns=1)
+
+
+@pytest.mark.slow
+def test_a_field_that_a_crash_would_lose_names_the_lines_that_save_and_load(tmp_path):
+    [finding] = report_of(plant_mutant("vote-not-restored", tmp_path), "test_persist_basic").causes.findings
+    load, save = (origin.stack[0] for origin in finding.origins)
+    assert finding.text.endswith(f"(saved at {save} in _save_locked, loaded at {load} in _restore)")
 
 
 @pytest.mark.slow
