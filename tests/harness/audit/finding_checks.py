@@ -29,6 +29,7 @@ _MACHINES = "tester/report/causes/comparisons/state_machines.py"
 _ROWS = "tester/report/causes/event_rows.py"
 
 _TIME = r"(\d+\.\d{3}) s"
+_TITLE = r"(\w+(?: [\w.]+)?)"
 _ROUNDING_NS = 500_000
 _LONGEST_START_NS = 50_000_000
 
@@ -180,7 +181,7 @@ def _(sentence, host, term, at):
     assert _is_at(at, request.at)
 
 
-@check(f"{_STUCK}:not_returned", r"^(\w+ \S+) has no answer to its last (\S+), to (\w+ [^\s;]+)")
+@check(f"{_STUCK}:not_returned", rf"^{_TITLE} has no answer to its last (\S+), to {_TITLE}")
 def _(sentence, title, method, target):
     request = sentence.event(*sentence.events)
     assert (host_title(request.source), request.method, host_title(request.target)) == (title, method, target)
@@ -197,7 +198,7 @@ def _(sentence, host, method):
     assert not _numbered(sentence, Sent, reply_to=request.message)
 
 
-@check(f"{_STUCK}:_answers_in_call", r"^(\w+ \S+) last got .* from (\w+ [^\s;]+)(?=; at |$)")
+@check(f"{_STUCK}:_answers_in_call", rf"^{_TITLE} last got .* from {_TITLE}(?=; at |$)")
 def _(sentence, title, source):
     reply = sentence.event(sentence.events[-1])
     assert (host_title(reply.target), host_title(reply.source)) == (title, source)

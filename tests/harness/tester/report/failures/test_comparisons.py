@@ -110,7 +110,7 @@ def test_wrong_state_is_shown_only_on_the_verdicts_servers_and_before_the_failur
 def test_a_field_that_a_crash_would_lose_names_the_lines_that_save_and_load(tmp_path):
     [finding] = report_of(plant_mutant("vote-not-restored", tmp_path), "test_persist_basic").causes.findings
     load, save = (origin.stack[0] for origin in finding.origins)
-    assert finding.text.endswith(f"(saved at {save} in _save_locked, loaded at {load} in _restore)")
+    assert finding.text.endswith(f"(save at {save} in _save_locked, load at {load} in _restore)")
 
 
 @pytest.mark.slow
