@@ -138,7 +138,9 @@ class MapReduceCluster(ClassCluster):
         ):
             fault = self._output_error() or "the output is complete"
             with self.examining(
-                _late_requests, latest_result("done"), first(Controlled, lambda call: call.at >= began, name="done")
+                latest(Sent, source="coordinator"),
+                latest_result("done"),
+                first(Controlled, lambda call: call.at >= began, name="done"),
             ):
                 raise JOB_ENDS.failed(
                     f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}", "coordinator"

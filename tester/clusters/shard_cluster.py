@@ -104,8 +104,8 @@ class Controller(Steps):
         try:
             return Configuration.parse(text)
         except UsageError as error:
-            verdict = RESULT_TYPES.broken(f"{host_title(self.name)}: {error}", self.name, call="current")
             with self._cluster.examining(latest_result("current", host=self.name)):
+                verdict = RESULT_TYPES.broken(f"{host_title(self.name)}: {error}", self.name, call="current")
                 raise verdict.error(CodeFault) from None
 
     def change_to(self, new: Configuration) -> bool:

@@ -116,6 +116,8 @@ class ElectionTimers(Check):
         """(leader, server) -> the last term in which the leader has sent something to the server."""
         self._outdated: dict[str, tuple[str, int, int]] = {}
         """server -> (leader, time, event) of the last message that the server refused because its term was old."""
+        self._refused_votes: dict[str, int] = {}
+        """server -> the event of the latest vote request that it has refused."""
         self._boots: dict[str, int] = {}
         """server -> the event of its latest start."""
         self._has_pre_votes = False
@@ -201,6 +203,8 @@ class ElectionTimers(Check):
         if vote.granted and vote.reply_term == vote.term > self._voted.get(reply.source, 0):
             self._voted[reply.source] = vote.term
             self._reset(reply.source, vote)
+        elif not vote.granted:
+            self._refused_votes[reply.source] = vote.message.order
 
     def _reset(self, server: str, request: Exchange) -> None:
         last, incarnation = self._resets.get(server), self.servers[server].incarnation
@@ -240,8 +244,8 @@ class ElectionTimers(Check):
     def events_behind(self, overdue: Sequence[int]) -> list[int]:
         """Returns the message that a time-out is about, if there is one. `overdue` is a result of `who_is_overdue`.
 
-        That is the old leader's message which the first of them keeps refusing, or else the latest one that had to do
-        with its timer. If no server is overdue, it is the first request of the latest election.
+        That is the old leader's message which the first of them keeps refusing, or else the latest one that has
+        or may have reset its timer. If no server is overdue, it is the first request of the latest election.
         """
         if not overdue:
             return sorted(candidacy.event for candidacy in self._candidacies.values())[-1:]
@@ -250,6 +254,7 @@ class ElectionTimers(Check):
         if old is not None and self.now - old[1] < _OVERDUE_NS:
             return [old[2]]
         latest = max(reset.request.message.order if reset else 0, candidacy.event if candidacy else 0)
+        latest = max(latest, self._refused_votes.get(name, 0))
         return [latest] if latest else []
 
     def describe_missing_heartbeats(self, servers: Iterable[int]) -> str:

@@ -1,7 +1,7 @@
 """Describes how a clerk came to lose a lock, for a verdict.
 
-    the holder:  acquire is called --put--> acquire returns ------------------> release is called
-    another:                        put "before …"           put "while …"                  put "after …"
+    the holder:  acquire is called --put--> acquire returns --------> release is called --put--> release returns
+    another:                        put "before …"        put "while …"         put "before …"    put "after …"
 
 A put counts at the moment when the server sends its OK, even if that reply is lost.
 """
@@ -61,9 +61,10 @@ def lock_story(trace: RunTrace, holder: str, key: str) -> LockStory:
         value = request.body.fields.get("value")
         value = f"{value[:_LONGEST_VALUE]}…" if isinstance(value, str) and len(value) > _LONGEST_VALUE else value
         wrote = f"clerk {request.source[1:]} wrote {value!r} into lock {key!r}"
-        if release is not None and acquire.order < release.order < reply.order:
-            text = f"{wrote} after {who} had called release"
-            return LockStory(text, holder, release.order, (release.order, reply.order))
         when = f"while {who} held it" if reply.order > acquire.end_order else f"before {who}'s acquire returned"
+        if release is not None and acquire.order < release.order < reply.order:
+            if release.order < own:
+                return LockStory(f"{wrote} after {who}'s release had written it", holder, own, (own, reply.order))
+            when = f"before {who}'s release had written it"
         return LockStory(f"{wrote} {when}", request.source, request.order, (request.order, reply.order))
     return LockStory()

@@ -207,6 +207,7 @@ def play(steps: str) -> tuple[Wire, dict[str, int]]:
             wire.journal.append(Returned(0, "c0", 1, encode(None)))
         else:
             takes(wire, step)
+            begins[f"{step}'s OK"] = begins[step] + 1
     return wire, begins
 
 
@@ -215,7 +216,8 @@ def play(steps: str) -> tuple[Wire, dict[str, int]]:
     [
         pytest.param("acquire c0 returns c1 c2 release", ("c1", "c0"), "c1", id="while it is held"),
         pytest.param("acquire c0 c1 returns release", ("c1", "c0"), "c1", id="before acquire returns"),
-        pytest.param("acquire c0 returns release c1", ("c0",), "release", id="after the release is called"),
+        pytest.param("acquire c0 returns release c1", ("c1", "c0"), "c1", id="before the release writes"),
+        pytest.param("acquire c0 returns release c0 c1", ("c0",), "c0's OK", id="after the release writes"),
         pytest.param("c1 acquire returns release", ("c0",), "returns", id="the holder has never written"),
         pytest.param("c0 c1 acquire returns release", ("c0",), "returns", id="it wrote only in an earlier turn"),
     ],
