@@ -97,11 +97,7 @@ class _Comparison:
     def _states(self, host: str, at: int, number: int) -> list[State]:
         """Returns the server's states so far, or none if the code behind event `number` may not be recorded."""
         own, recording = self.shown.now[host], self._recording
-        if (
-            recording is None
-            or own.has_wrong_times
-            or (own.booted_at < recording.begin and number not in recording.origins)
-        ):
+        if recording is None or (own.booted_at < recording.begin and number not in recording.origins):
             return []
         return self._fields.until(host, own.number, at)
 

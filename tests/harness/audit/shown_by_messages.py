@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labrpc.wire.codec import Record
-from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Faulted, Returned, Sent
+from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Sent
 from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
 
 OF_LEADERS = "Raft.append_entries", "Raft.install_snapshot"
@@ -38,11 +38,6 @@ class Shown:
 
     number: int = 0
     booted_at: int = 0
-    has_wrong_times: bool = False
-    """Whether its clock has jumped at the instant of another event.
-
-    The host may then take a step before it learns of the jump, and the recording dates that step too late.
-    """
     roles: set[tuple[str, int]] = field(default_factory=set)
     told_terms: set[int] = field(default_factory=set)
     announced: int = 0
@@ -66,10 +61,8 @@ class ShownByMessages:
         """The (index, term) that any server has shown."""
         self.messages: dict[int, tuple[Sent, dict[str, Any]]] = {}
         self._calls: dict[int, str] = {}
-        self._at = 0
 
     def take(self, event: Any) -> None:
-        before, self._at = self._at, event.at
         match event:
             case Booted():
                 self.now[event.host] = Shown(self.now[event.host].number + 1, event.at)
@@ -80,8 +73,6 @@ class ShownByMessages:
                 message, fields = self.messages[event.message]
                 self.terms[message.target].add(fields.get("term", 0))
                 self.now[message.target].told_terms.add(fields.get("term", 0))
-            case Faulted(kind="hurry") if event.at == before:
-                self.now[event.detail.split()[0]].has_wrong_times = True
             case Applied():
                 own = self.now[event.host]
                 own.applied = max(own.applied, apply_msg(event.payload).index or 0)
