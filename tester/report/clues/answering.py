@@ -7,11 +7,11 @@ import math
 from collections.abc import Iterator
 from itertools import pairwise
 
-from labrpc.base.code_rules import CALLS_RETURN
 from tester.base.text import seconds
-from tester.judge.control_results import RESULT_TYPES
+from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, TOLD_RESULT
 from tester.judge.trace.payload_decoding import member_name
-from tester.report.clues.clue import Clue, JudgedRun
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import RIGHT_RESULT, UNSPECIFIED, WRONG_RESULT
 
 __all__ = [
     "answered_from_own_state",
@@ -23,11 +23,12 @@ __all__ = [
 _AT_ONCE_NS = 1_000_000
 
 
+@explains(*WRONG_RESULT, *UNSPECIFIED)
 def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that answered the faulty operation on its own: it applied nothing between request and reply."""
     if not run.applied:
         return
-    kind = None if run.verdict.breaks(CALLS_RETURN, RESULT_TYPES) else run.facts.get("call")
+    kind = run.facts.get("call")
     called, returned = float(run.facts.get("called_ns") or 0), float(run.facts.get("returned_ns") or math.inf)
     for exchange in reversed(list(run.clerks.all())):
         request, reply = exchange.request, exchange.reply
@@ -37,16 +38,21 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
             continue
         if not called <= request.sent <= returned:
             continue
+        if run.verdict.breaks(*UNSPECIFIED) and reply.arrivals[0] < run.trace.end - _AT_ONCE_NS:
+            continue  # a lease allows such an answer, so it counts only if the test failed on getting it
         done = run.applied.get(reply.source, [])
         first = bisect.bisect_right(done, request.arrival_orders[0], key=lambda note: note.order)
         if first == len(done) or done[first].order >= reply.order:
             yield Clue(
                 f"server {reply.source} answered {request.source}'s {exchange.asked} with {exchange.error} at "
-                f"{seconds(reply.sent)}, though it had done no command since the request came",
+                f"{seconds(reply.sent)}, though it had applied no command since the request came",
                 (request.arrival_orders[0], reply.order),
+                (reply.source, request.source),
+                exchange.key,
             )
 
 
+@explains(CERTAIN_VERSION, TOLD_RESULT, *WRONG_RESULT)
 def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
     """Finds a put that returned VERSION, though an earlier attempt may have taken effect."""
     if not run.facts.get("is_refused"):  # a store that remembers requests may know that the attempt had no effect
@@ -57,17 +63,21 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
         attempts = list(run.clerks.during(call))
         earlier = [attempt for attempt in attempts[:-1] if attempt.error in ("", "WRONG_LEADER")]
         if earlier and call.end is not None:
-            how = "answered WRONG_LEADER" if earlier[0].error else "not answered"
+            answers = [order for order in [earlier[0].answer_order] if 0 < order < call.end_order]
+            how = "answered WRONG_LEADER" if answers else "not answered"
             yield Clue(
                 f"clerk {call.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(call.end)}, after its "
                 f"attempt at server {earlier[0].request.target} was {how} (a put ends in MAYBE if an earlier attempt "
                 "may have taken effect)",
-                (earlier[0].request.order, call.end_order),
+                (earlier[0].request.order, call.end_order, *answers),
+                (call.host,),
+                earlier[0].key,
             )
 
 
+@explains(RIGHT_RESULT)
 def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a server that answered WRONG_LEADER, though it stayed leader and applied a command meanwhile."""
+    """Finds a server that answered WRONG_LEADER, though it applied a command meanwhile and went on as leader."""
     if run.facts.get("sent_again_after") != "WRONG_LEADER":
         return
     for exchange in run.clerks.all():
@@ -85,11 +95,15 @@ def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
             ):
                 yield Clue(
                     f"server {server} answered {exchange.asked} with WRONG_LEADER at {seconds(reply.sent)}, though it "
-                    f"led term {term} all the time, and applied index {done[-1].value} while it had the request",
-                    (done[-1].order, reply.order),
+                    f"applied index {done[-1].value} while it had the request, and sent as the leader of term {term} "
+                    "before and afterwards",
+                    (done[-1].order, reply.order, came),
+                    (server, reply.target),
+                    exchange.key,
                 )
 
 
+@explains(CERTAIN_VERSION, JUSTIFIED_MAYBE, *WRONG_RESULT)
 def asked_all_at_once(run: JudgedRun) -> Iterator[Clue]:
     for exchanges in run.clerks.exchanges.values():
         for one, other in pairwise(exchanges):
@@ -97,7 +111,9 @@ def asked_all_at_once(run: JudgedRun) -> Iterator[Clue]:
             if same and other.request.sent - one.request.sent < _AT_ONCE_NS and one.answer_order > other.request.order:
                 yield Clue(
                     f"clerk {one.request.source[1:]} sent {one.asked} to servers {one.request.target} and "
-                    f"{other.request.target} at the same time, at {seconds(one.request.sent)}: each copy is an "
+                    f"{other.request.target} within a millisecond, at {seconds(one.request.sent)}: each copy is an "
                     "attempt that may take effect",
                     (one.request.order, other.request.order),
+                    (one.request.source,),
+                    one.key,
                 )

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from functools import cached_property, wraps
+from functools import cached_property
 
-from labrpc.base.verdict import Rule, Verdict
+from labrpc.base.code_rules import THREADS_SURVIVE
+from labrpc.base.verdict import RULES, Rule, Verdict
 from tester.judge.trace.clerk_run import ClerkRun
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RunTrace
+from tester.judge.trace.run_elements import Message, RunTrace
 
-__all__ = ["Clue", "Finder", "JudgedRun", "about", "not_about"]
+__all__ = ["Clue", "Finder", "JudgedRun", "explains"]
 
 
 @dataclass(frozen=True)
@@ -19,11 +20,15 @@ class Clue:
     """A sentence that states a fact of the run.
 
     Attributes:
-        orders: the journal's numbers of the events that show the fact.
+        orders: the journal's numbers of the events that show the fact. The most telling one comes first.
+        hosts: the server or clerk that acted, and then those that it acted on.
+        key: the key of the store that the fact is about, if any.
     """
 
     text: str
     orders: tuple[int, ...] = ()
+    hosts: tuple[str, ...] = ()
+    key: str | None = None
 
 
 class JudgedRun(RaftRun):
@@ -38,16 +43,51 @@ class JudgedRun(RaftRun):
     def clerks(self) -> ClerkRun:
         return ClerkRun(self.trace)
 
+    @cached_property
+    def failed_at(self) -> int:
+        """The number of the event by which the rule was broken.
 
-Finder = Callable[[JudgedRun], Iterator[Clue]]
-"""Searches a run for one kind of clue. A finder yields its best clue first, because the others are ignored."""
+        A breach of safety may be noticed long after its events, as in a history. Other failures are complete only
+        when the run ends; their events merely show what was waited for, or what a thread had handled.
+        """
+        rule = RULES.get(self.verdict.rule)
+        is_dated = rule is not None and rule.kind == "safety" and rule is not THREADS_SURVIVE
+        return max(self.verdict.events) if is_dated and self.verdict.events else self.trace.events
+
+    def breaks(self, rules: Iterable[Rule | str]) -> bool:
+        """Whether the verdict is about one of `rules`, which may be given by name."""
+        return any(self.verdict.rule == (rule if isinstance(rule, str) else rule.name) for rule in rules)
+
+    def carrier_of(self, index: int) -> Message:
+        """Returns the first message that carried the command `commands[index]`."""
+        carriers = (append for append in self.appends if append.first <= index <= append.last and append.entries)
+        return max(carriers, key=lambda append: append.term).message
 
 
-def about(*rules: Rule) -> Callable[[Finder], Finder]:
-    """Restricts a finder to the runs that break one of `rules`."""
-    return lambda find: wraps(find)(lambda run: find(run) if run.verdict.breaks(*rules) else iter(()))
+Search = Callable[[JudgedRun], Iterator[Clue]]
 
 
-def not_about(*rules: Rule) -> Callable[[Finder], Finder]:
-    """Skips a finder if the run breaks one of `rules`. Use it for verdicts that the finder cannot explain."""
-    return lambda find: wraps(find)(lambda run: iter(()) if run.verdict.breaks(*rules) else find(run))
+@dataclass(frozen=True)
+class Finder:
+    """Searches a run for one kind of clue, and yields the best first. Only its first relevant clue is shown."""
+
+    search: Search
+    rules: tuple[Rule | str, ...]
+    of_an_election: bool
+
+    def __call__(self, run: JudgedRun) -> Iterator[Clue]:
+        return self.search(run) if run.breaks(self.rules) else iter(())
+
+
+def explains(*rules: Rule | str, of_an_election: bool = False) -> Callable[[Search], Finder]:
+    """Declares a finder, and the rules whose breach its fact can cause or describe. It is silent for all others.
+
+    Args:
+        of_an_election: whether the fact only keeps servers from being elected, so that the next leader makes it good.
+
+    Raises:
+        ValueError: `rules` is empty.
+    """
+    if not rules:
+        raise ValueError("a finder explains no rule; name those that its fact can break")
+    return lambda search: Finder(search, rules, of_an_election)

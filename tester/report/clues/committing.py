@@ -4,9 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from tester.base.text import seconds
+from labrpc.base.code_rules import THREADS_SURVIVE
+from tester.base.text import listed, seconds
 from tester.judge.commitment import ON_A_MAJORITY
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.judge.elections import NEW_INDEX
+from tester.judge.graded_rules import FEW_RPCS
+from tester.judge.log_matching import ONE_ENTRY
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import STALLED, UNSPECIFIED
 
 __all__ = [
     "committed_too_early",
@@ -19,7 +24,7 @@ _LATE_NS = 150_000_000
 _OFTEN = 5
 
 
-@about(ON_A_MAJORITY)
+@explains(ON_A_MAJORITY)
 def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
     """If a leader committed an entry without a majority, describes whether it sent it, and who acknowledged it."""
     if "acknowledged" not in run.facts:
@@ -32,6 +37,7 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
         yield Clue(
             f"server {server} was granted a vote for term {granted[-1].term}, and has sent no entries in that term",
             (granted[-1].message.order,),
+            (server,),
         )
         return
     incarnation = run.incarnation_at(server, run.trace.events)
@@ -44,21 +50,27 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
         yield Clue(
             f"server {server} had sent index {index} to nobody in term {term}",
             (appends[-1].message.order,),
+            (server,),
         )
     elif not answered:
         yield Clue(
-            f"server {server} leads term {term} since {seconds(appends[0].message.sent)}, and no acknowledgement "
-            "has reached it in that term",
+            f"server {server} has sent as the leader of term {term} since {seconds(appends[0].message.sent)}, and no "
+            "acknowledgement has reached it in that term",
             (appends[0].message.order,),
+            (server,),
         )
     else:
-        owners = sorted({append.message.target for append in answered if append.last >= index})
-        who = f"only server {owners[0]} has" if len(owners) == 1 else f"{len(owners) or 'no'} servers have"
+        replies = {rpc.reply.source: rpc.reply for rpc in answered if rpc.reply is not None and rpc.last >= index}
+        who = f"only server {min(replies)} has" if len(replies) == 1 else f"{len(replies) or 'no'} servers have"
         yield Clue(
-            f"of the {len(run.servers) - 1} others, {who} acknowledged index {index} to server {server} in term {term}"
+            f"of the {len(run.servers) - 1} others, {who} acknowledged index {index} in a reply that reached server "
+            f"{server} in term {term}",
+            tuple(reply.arrival_orders[0] for reply in replies.values()) or (appends[-1].message.order,),
+            (server,),
         )
 
 
+@explains(*STALLED)
 def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that does not commit an entry of its term, though a majority has acknowledged it."""
     for (leader, term), appends in run.appends_by_leader.items():
@@ -70,25 +82,27 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
             if append.accepted and append.reply is not None and append.reply.arrivals and not append.is_snapshot
         )
         own = min((append.own_from for append in appends if append.own_from), default=0)
-        commits = [(append.message.order, append.commit) for append in appends]
+        commit = max(append.commit for append in appends)
         for order, at, peer, index in answers:
             had[peer] = max(had.get(peer, 0), index)
             held = sorted(had.values(), reverse=True)[run.majority - 2] if len(had) >= run.majority - 1 else 0
             if own and held >= own and (since is None or held > since[0]):
                 since = held, at, order
-                later = (commit for place, commit in commits if place > order)
                 applied = run.highest_applied(leader, run.trace.events + 1)
                 end = appends[-1].message.sent
-                if applied < held and end - at > 3 * _LATE_NS and all(commit < held for commit in later):
-                    owners = ", ".join(sorted(name for name, last in had.items() if last >= held))
+                if applied < held and end - at > 3 * _LATE_NS and commit < held:
+                    owners = sorted(name for name, last in had.items() if last >= held)
                     yield Clue(
-                        f"leader {leader} of term {term} has had the acknowledgement of index {held} by server "
-                        f"{owners} since {seconds(at)}, with its own copy {run.majority} of {len(run.servers)}, and "
-                        "has neither applied it nor sent it as leader_commit",
+                        f"leader {leader} of term {term} has had the acknowledgement of index {held} by "
+                        f"server{'s' * (len(owners) > 1)} {listed(owners)} since {seconds(at)}, with its own copy "
+                        f"{run.majority} of {len(run.servers)}, and has neither applied it nor sent it as "
+                        "leader_commit",
                         (order,),
+                        (leader,),
                     )
 
 
+@explains(*STALLED)
 def never_sent(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that accepted a command but never sent its entry to anybody."""
     for call, index, term in run.starts:
@@ -99,12 +113,14 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
         later = [append for append in due if append.message.sent > call.start + _LATE_NS]
         if len({append.message.target for append in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
             yield Clue(
-                f"start returned index {index} on leader {call.host} at {seconds(call.start)}, and it has sent nobody "
-                f"that entry in term {term}, though {len(later)} later messages were accepted",
+                f"start, called at {seconds(call.start)}, returned index {index} on leader {call.host}, and it has "
+                f"sent nobody that entry in term {term}, though {len(later)} later messages were accepted",
                 (call.order,),
+                (call.host,),
             )
 
 
+@explains(NEW_INDEX, ONE_ENTRY, FEW_RPCS, THREADS_SURVIVE, *UNSPECIFIED)
 def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that appended entries for which the test did not call `start`."""
     if not run.trace.is_whole:
@@ -121,4 +137,5 @@ def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
                     f"leader {leader} of term {term} sent a new entry at index {nobody[0]} at "
                     f"{seconds(append.message.sent)}, for which no call of start had returned that index",
                     (append.message.order,),
+                    (leader, append.message.target),
                 )

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 
 from tester.base.text import seconds
 from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, VOTE_SAVED
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
 
 __all__ = ["saved_before_the_answer"]
 
 
-@about(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
+@explains(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
 def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     """Describes what the verdict's server saved between receiving a request and answering it.
 
@@ -19,30 +19,30 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     leader's last message before the election to its first heartbeat.
     """
     server = run.host
-    sent = run.sent_by(server)
-    last = sent[-1]
-    if last.reply_to:
-        request = run.trace.messages[last.reply_to]
-        if not request.arrival_orders:
-            return
-        since, began = request.arrival_orders[0], request.arrivals[0]
+    sent = [message for message in run.sent_by(server) if message.order <= run.failed_at]
+    if not sent:
+        return
+    last, appends = sent[-1], run.appends_by_leader.get((server, run.term))
+    incarnation = run.incarnation_at(server, last.order)
+    request, candidacy = run.trace.messages.get(last.reply_to), run.candidacy(server, run.term)
+    if request is not None and request.arrivals:
+        start, since, began = "the request", request.arrival_orders[0], request.arrivals[0]
+    elif incarnation is None or candidacy is None or not appends or appends[0].message is not last:
+        return
+    elif before := [message for message in sent if incarnation.order < message.order < candidacy.order]:
+        start, since, began = "its last message before the election", before[-1].order, before[-1].sent
     else:
-        candidacy = run.candidacy(server, run.term) or last
-        before = [message for message in sent if message.order < candidacy.order]
-        since, began = (before[-1].order, before[-1].sent) if before else (0, 0)
+        start, since, began = "its start", incarnation.order, incarnation.start
     saves = [note for note in run.notes(server, "save") if note.order < last.order]
     begun = [note for note in saves if note.order > since]
-    durable = {note.value for note in run.notes(server, "saved") if note.order < last.order}
-    start = "the request" if last.reply_to else "its last message before that"
+    durable = max((note.value for note in run.notes(server, "saved") if since < note.order < last.order), default=-1)
     until = "its answer" if last.reply_to else "its first heartbeat"
     between = f"between {start} at {seconds(began)} and {until} at {seconds(last.sent)}"
     if not begun:
-        yield Clue(f"server {server} began no save {between}")
-    elif begun[-1].value not in durable:
-        yield Clue(f"the last save that server {server} began {between} was not durable by then", (begun[-1].order,))
+        text = f"server {server} began no save {between}"
+    elif begun[-1].value > durable:
+        text = f"the last save that server {server} began {between} was not durable by then"
     else:
         size = saves[-len(begun) - 1].state_size if len(saves) > len(begun) else 0
-        yield Clue(
-            f"server {server} did save {between}; its saved state went from {size} to {saves[-1].state_size} bytes",
-            (begun[-1].order,),
-        )
+        text = f"server {server} did save {between}; its saved state went from {size} to {saves[-1].state_size} bytes"
+    yield Clue(text, (*(note.order for note in begun[-1:]), last.order, since), (server,))

@@ -9,7 +9,7 @@ from tester.base.text import seconds
 from tester.judge.trace.raft_exchanges import INSTALL, METHODS, term_of
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import RAFT
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
 
 __all__ = ["before_the_death"]
 
@@ -17,7 +17,7 @@ _JUST_NS = 50_000_000
 _LATE_NS = 100_000_000
 
 
-@about(THREADS_SURVIVE)
+@explains(THREADS_SURVIVE)
 def before_the_death(run: JudgedRun) -> Iterator[Clue]:
     """Finds an unusual event just before the thread died: a late or stale message, a snapshot, or a restart."""
     server, thread = run.host, str(run.facts.get("thread"))
@@ -29,6 +29,7 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
             f"the service calls snapshot as soon as it has taken a command out of apply_ch, here index "
             f"{applied[-1].value} at {seconds(applied[-1].at)}",
             (applied[-1].order,),
+            (server,),
         )
         return
     yield from _unusual_message(run, server, thread)
@@ -36,7 +37,7 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
         yield from _snapshot(run, server, thread)
     incarnation = run.incarnation_at(server, run.trace.events)
     if incarnation is not None and incarnation.number > 1 and run.trace.end - incarnation.start < _JUST_NS:
-        yield Clue(f"server {server} had restarted at {seconds(incarnation.start)}", (incarnation.order,))
+        yield Clue(f"server {server} had restarted at {seconds(incarnation.start)}", (incarnation.order,), (server,))
 
 
 def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
@@ -49,18 +50,18 @@ def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
     if thread != last.method and (thread in METHODS or not last.reply_to):  # another thread got that message
         return
     request = run.trace.messages.get(last.reply_to, last)
-    term, now, name = term_of(request), last.receiver_term, request.method.partition(".")[2]
+    term, name = term_of(request), request.method.partition(".")[2]
     what = f"the answer to its {name}" if last.reply_to else f"the {name} of server {last.source}"
-    if 0 < term < now:
+    text = f"the last Raft message to reach server {server}, at {seconds(at)}, is {what}"
+    earlier = [(sent.sender_term, "sent", sent.order) for sent in run.sent_by(server) if sent.order < order]
+    earlier += [(arrival.message.sender_term, "received", arrival.order) for arrival in arrived[:-1]]
+    newest, how, shown_at = max(earlier, default=(0, "", 0))
+    if 0 < term < newest:
         yield Clue(
-            f"what reached server {server} last, at {seconds(at)}, is {what} of term {term}; it was in term {now} by "
-            "then",
-            (order,),
+            f"{text} of term {term}; it had {how} a message of term {newest} by then", (order, shown_at), (server,)
         )
     elif at - request.sent > _LATE_NS:
-        yield Clue(
-            f"what reached server {server} last, at {seconds(at)}, is {what}, sent at {seconds(request.sent)}", (order,)
-        )
+        yield Clue(f"{text}, sent at {seconds(request.sent)}", (order, request.order), (server,))
 
 
 def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
@@ -73,5 +74,6 @@ def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
                 yield Clue(
                     f"a snapshot of index {append.last} had reached server {server} at {seconds(message.arrivals[0])}",
                     (message.arrival_orders[0],),
+                    (server,),
                 )
             return

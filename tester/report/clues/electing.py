@@ -7,13 +7,12 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from tester.base.text import listed, seconds
-from tester.judge.convergence import CONVERGES
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
-from tester.judge.log_matching import TERMS_RISE
-from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
-from tester.judge.trace.raft_exchanges import Vote
-from tester.report.clues.clue import Clue, JudgedRun, about, not_about
+from tester.judge.progress import APPLIED_IN_TIME
+from tester.judge.trace.raft_exchanges import INSTALL, Vote
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import NO_LEADER, RIGHT_RESULT, STALLED
 
 __all__ = [
     "gave_up_leading",
@@ -36,6 +35,7 @@ _OFTEN = 4
 _LONG_AFTER_NS = 1_000_000_000
 
 
+@explains(STEADY_TERM, *NO_LEADER, *STALLED)
 def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
     votes: dict[tuple[str, int], dict[str, tuple[int, int]]] = defaultdict(dict)
     for vote in run.votes:
@@ -55,17 +55,18 @@ def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
         )
         won += 1
         if min(end, run.time_in_term(server, term)) - at > _LATE_NS:
-            then = f"sent its first heartbeat only at {seconds(end)}" if appends else "sent no heartbeat"
-            late.append((server, term, at, then, order))
-    if late and 2 * len(late) >= won:
-        server, term, at, then, order = late[0]
+            late.append((server, term, at, order, [append.message for append in (appends or [])[:1]]))
+    for server, term, at, order, first in late if 2 * len(late) >= won else ():
+        then = f"sent its first heartbeat only at {seconds(first[0].sent)}" if first else "sent no heartbeat in it"
         yield Clue(
-            f"server {server} had the votes of a majority for term {term} at {seconds(at)}, and {then}: a new leader "
-            "sends one at once (Fig. 2, Leaders)",
-            (order,),
+            f"server {server} had received the votes of a majority for term {term} at {seconds(at)}, and {then}: a new "
+            "leader sends one at once (Fig. 2, Leaders)",
+            (order, *(message.order for message in first)),
+            (server,),
         )
 
 
+@explains(*NO_LEADER, *STALLED, of_an_election=True)
 def not_asked(run: JudgedRun) -> Iterator[Clue]:
     """Finds a candidate that does not ask every peer for a vote."""
     asked: dict[tuple[str, int], dict[str, Vote]] = defaultdict(dict)
@@ -85,16 +86,18 @@ def not_asked(run: JudgedRun) -> Iterator[Clue]:
         last = votes_without[-1]
         few = [len(asked[server, vote.term]) for vote in votes_without]
         text = f"server {server} started {len(votes_without)} elections without asking server {peer} for its vote"
-        why = f", at last in term {last.term} at {seconds(last.message.sent)}"
-        waiting = run.unanswered(server, peer, last.message.order)
+        why = f", the last in term {last.term} at {seconds(last.message.sent)}"
+        waiting, orders = run.unanswered(server, peer, last.message.order), [last.message.order]
         if 2 * max(few) < len(run.servers):
             others = f"{max(few)} of the {len(run.servers) - 1} others"
-            text = f"server {server} started {len(votes_without)} elections and asked at most {others}"
+            text = f"server {server} started {len(votes_without)} elections in which it asked at most {others}"
         elif waiting is not None and last.message.sent - waiting > _LATE_NS:
             why += f"; its request of {seconds(waiting)} to {peer} had no answer by then"
-        yield Clue(text + why, (last.message.order,))
+            orders += [sent.order for sent in run.sent_by(server) if (sent.sent, sent.target) == (waiting, peer)][-1:]
+        yield Clue(text + why, tuple(orders), (server, peer))
 
 
+@explains(*NO_LEADER, *STALLED, of_an_election=True)
 def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that keeps saving its state but sends no requests."""
     for server in run.verdict.hosts if run.facts.get("overdue") else ():
@@ -106,26 +109,27 @@ def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
             since = f"since {seconds(last.sent)}" if last else "at all"
             yield Clue(
                 f"server {server} has sent no request {since}, but saved {len(saves)} times",
-                (saves[0].order,),
+                (saves[0].order, saves[-1].order, *(message.order for message in sent[-1:])),
+                (server,),
             )
 
 
-@about(TIMER_RESET)
+@explains(TIMER_RESET)
 def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that started an election too soon, after it had received only snapshots from its leader."""
     server, leader = run.host, run.facts.get("leader")
-    sent = {append.message.number: append for append in run.appends_to(server) if append.message.source == leader}
-    came = [arrival for arrival in run.arrivals_at(server) if arrival.message.number in sent]
-    recent = [arrival for arrival in came if run.trace.end - arrival.at < _LATE_NS]
-    if recent and all(sent[arrival.message.number].is_snapshot for arrival in recent):
+    came = [arrival for arrival in run.arrivals_at(server) if arrival.message.source == leader]
+    recent = [arrival for arrival in came if run.trace.end - arrival.at < _LATE_NS and not arrival.message.reply_to]
+    if recent and all(arrival.message.method == INSTALL for arrival in recent):
         yield Clue(
             f"in the last {_LATE_NS // 1_000_000} ms server {server} had heard of leader {leader} through snapshots "
             "alone",
             (recent[-1].order,),
+            (server,),
         )
 
 
-@not_about(TERMS_RISE)
+@explains(*NO_LEADER, *STALLED, of_an_election=True)
 def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that refused a vote without reason.
 
@@ -155,10 +159,11 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
             f"{seconds(reply.sent)}, though no message shows that it had voted in that term, or that its log was "
             f"more up to date{last}",
             (reply.order,),
+            (reply.source, vote.message.source),
         )
 
 
-@about(APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM)
+@explains(*NO_LEADER, *STALLED)
 def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that keeps ignoring the newer terms of candidates, though it has long been without a leader."""
     for server in run.servers:
@@ -167,6 +172,7 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
         votes = [rpc for rpc in run.votes if rpc.message.target == server and rpc.reply and rpc.message.sent > since]
         # A reply may carry the term from before its request. So the next reply shows whether the term was entered.
         ignored = [(vote, later) for vote, later in pairwise(votes) if later.reply_term < vote.term < later.term]
+        ignored = [(vote, later) for vote, later in ignored if vote.reply and vote.reply.order < later.message.order]
         if len(ignored) >= _OFTEN and (reply := ignored[-1][1].reply) is not None:
             vote, later = ignored[-1]
             yield Clue(
@@ -174,9 +180,11 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
                 f"{vote.term}, and still answered with term {later.reply_term} at {seconds(reply.sent)}; a server that "
                 "hears no leader enters that term even if it refuses the vote (Fig. 2, All Servers)",
                 (reply.order,),
+                (server, vote.message.source, later.message.source),
             )
 
 
+@explains(*NO_LEADER, *STALLED, of_an_election=True)
 def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
     began: dict[int, dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
@@ -191,12 +199,14 @@ def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
         term, servers, first = together[-1]
         yield Clue(
             f"in {len(together)} of {len(began)} terms several servers started an election within "
-            f"{_TOGETHER_NS // 1_000_000} ms of each other, at last servers {listed(servers)} in term {term} "
+            f"{_TOGETHER_NS // 1_000_000} ms of each other, the last time servers {listed(servers)} in term {term} "
             "(§5.2: election timeouts are random)",
             (first.message.order,),
+            tuple(servers),
         )
 
 
+@explains(STEADY_TERM, *NO_LEADER, *STALLED)
 def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that stopped leading, though a majority answered it and it had heard of no newer term."""
     arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.appends_by_leader}}
@@ -204,9 +214,7 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
     for (server, term), appends in run.appends_by_leader.items():
         last = appends[-1].message
         incarnation = run.incarnation_at(server, last.order)
-        newer = (
-            at for _, at, message in arrivals[server] if at > appends[0].message.sent and message.sender_term > term
-        )
+        newer = (at for _, at, message in arrivals[server] if message.sender_term > term)
         heard = min(newer, default=run.trace.end)
         candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
         end = min([heard, incarnation.end if incarnation else last.sent, *(candidacies[:1])])
@@ -217,24 +225,24 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
         }
         if len(answers) >= len(run.servers) // 2 and end - last.sent > 2 * _LATE_NS:
             ended.append((server, term, appends[0].message, last))
-    if len(ended) > 1 or (ended and run.verdict.breaks(APPLIED_IN_TIME)):
-        server, term, first, last = ended[0]
+    for server, term, first, last in ended if len(ended) > 1 or run.verdict.breaks(APPLIED_IN_TIME) else ():
         times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
         yield Clue(
-            f"{times} stopped sending, though a majority answered and it had heard of no newer term: server {server} "
+            f"{times} stopped sending, though a majority answered and it had received no newer term: server {server} "
             f"sent as the leader of term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
-            (last.order,),
+            (last.order, first.order),
+            (server,),
         )
 
 
-@about(QUIET_RESTART)
+@explains(QUIET_RESTART)
 def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
     """Finds a restarted follower that started an election before its leader had sent it anything."""
     for incarnation in run.incarnations:
         if incarnation.number == 1:
             continue
         asked = [vote.message for vote in run.votes_asked_by(incarnation.server)]
-        candidacy = next((message for message in asked if message.order > incarnation.order), None)
+        candidacy = next((sent for sent in asked if incarnation.order < sent.order < incarnation.end_order), None)
         wrote = [append.message for append in run.appends_to(incarnation.server)]
         before = [message for message in wrote if message.order < incarnation.order]
         first = next((message for message in wrote if message.order > incarnation.order), None)
@@ -243,29 +251,35 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
                 f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
                 f"{seconds(candidacy.sent)}; leader {before[-1].source} had written to it last at "
                 f"{seconds(before[-1].sent)}",
-                (before[-1].order, candidacy.order),
+                (before[-1].order, candidacy.order, incarnation.order),
+                (incarnation.server, before[-1].source),
             )
 
 
+@explains(STEADY_TERM, RIGHT_RESULT)
 def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
     """Finds a follower that started an election because its leader had paused, in a run without faults."""
     if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
         return
+    began: dict[tuple[str, int], Vote] = {}
     for vote in run.votes:
         server, at = vote.message.source, vote.message.sent
+        if began.setdefault((server, vote.term), vote) is not vote:
+            continue
         terms = [term for _, term in run.appends_by_leader if term < vote.term]
         leader = next((name for name, term in run.appends_by_leader if term == max(terms, default=0)), server)
         if leader == server:
             continue
         appends = run.appends_by_leader[leader, max(terms)]
-        sent = [rpc.message.sent for rpc in appends if rpc.message.target == server and rpc.message.sent < at]
+        sent = [rpc.message for rpc in appends if rpc.message.target == server and rpc.message.sent < at]
         others = {rpc.message.target for rpc in appends if at - rpc.message.sent < _LATE_NS and rpc.message.sent < at}
-        if at - max(sent, default=appends[0].message.sent) < _LATE_NS:
+        if at - (sent[-1] if sent else appends[0].message).sent < _LATE_NS:
             continue
-        since = f"since {seconds(max(sent))}" if sent else "in its term"
+        since = f"since {seconds(sent[-1].sent)}" if sent else "in its term"
         rest = f", but had written to server {min(others)}" if others else ""
         yield Clue(
             f"server {server} started an election at {seconds(at)}; leader {leader} had sent it no heartbeat or "
             f"entries {since}{rest}",
-            (vote.message.order,),
+            (vote.message.order, *(message.order for message in sent[-1:])),
+            (leader, server),
         )

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from tester.base.text import seconds, short_repr
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
 
 __all__ = ["command_moved", "snapshot_out_of_order"]
 
 
-@about(IN_ORDER)
+@explains(IN_ORDER)
 def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
     """If a server skipped indices, finds a snapshot from the leader that covers them but never reached the service."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
@@ -24,10 +24,11 @@ def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
                 f"the leader's snapshot of index {append.last} reached server {server} at "
                 f"{seconds(append.message.arrivals[0])}, and its service has not got it through apply_ch",
                 (append.message.arrival_orders[0],),
+                (server,),
             )
 
 
-@about(SAME_COMMAND)
+@explains(SAME_COMMAND)
 def command_moved(run: JudgedRun) -> Iterator[Clue]:
     """Finds a command that the leader sent for one index, and that a server applied at another."""
     server, command, index = run.host, run.facts["command"], run.index
@@ -41,4 +42,5 @@ def command_moved(run: JudgedRun) -> Iterator[Clue]:
             f"server {server} applied {command} at index {index}, but server {message.source} had sent it that "
             f"command as index {place}, at {seconds(message.sent)}",
             (message.order,),
+            (server, message.source),
         )

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
+from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
 from tester.judge.applied_commands import SNAPSHOT_STATE
-from tester.judge.graded_rules import FEW_RPCS
-from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.elections import NEW_INDEX
+from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
+from tester.judge.graded_rules import FEW_RPCS, RIGHT_COUNT, STEADY_TERM
 from tester.judge.trace.raft_exchanges import Append
-from tester.report.clues.clue import Clue, JudgedRun, about, not_about
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import DIVERGED, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
 
 __all__ = [
     "acknowledged_sent_again",
@@ -28,27 +31,31 @@ _OFTEN = 5
 _LONG_NS = 1_000_000_000
 
 
+@explains(STEADY_TERM, *NO_LEADER, *STALLED)
 def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that sends requests to some peers, but never to one other peer."""
     for incarnation in run.incarnations:
         if incarnation.end - incarnation.start < _LONG_NS:
             continue
         requests = [request for request in run.sent_by(incarnation.server) if not request.reply_to]
-        sent = Counter(msg.target for msg in requests if incarnation.order <= msg.order <= incarnation.end_order)
+        requests = [request for request in requests if incarnation.order <= request.order <= incarnation.end_order]
+        sent = Counter(request.target for request in requests)
         most = max(sent.values(), default=0)
         for peer in run.servers:
             if peer != incarnation.server and not sent[peer] and most >= 10:
                 others = ", ".join(f"{count} to server {name}" for name, count in sorted(sent.items()))
                 yield Clue(
-                    f"from {seconds(incarnation.start)} to {seconds(incarnation.end)} server {incarnation.server} sent "
-                    f"no request to server {peer}, but {others}"
+                    f"from {seconds(requests[0].sent)} to {seconds(requests[-1].sent)} server {incarnation.server} "
+                    f"sent no request to server {peer}, but {others}",
+                    (requests[-1].order, requests[0].order),
+                    (incarnation.server, peer),
                 )
 
 
-@about(SNAPSHOT_STATE)
+@explains(SNAPSHOT_STATE)
 def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that sent a snapshot other than the last one it saved. Only the sizes are compared."""
-    sent = [append for append in run.appends if append.is_snapshot and append.message.arrivals]
+    sent = [append for append in run.appends_to(run.host) if append.is_snapshot and append.message.arrivals]
     if not sent:
         return
     leader, order = sent[-1].message.source, sent[-1].message.order
@@ -59,11 +66,12 @@ def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
         yield Clue(
             f"leader {leader} sent the snapshot of index {sent[-1].last}, with {sent[-1].size} bytes, at "
             f"{seconds(sent[-1].message.sent)}; {saved}",
-            (order,),
+            (order, *(note.order for note in saves[-1:])),
+            (leader, run.host),
         )
 
 
-@not_about(LINEARIZABLE)
+@explains(FEW_RPCS, *STALLED)
 def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
     for (leader, peer, term), appends in run.conversations.items():
         again = 0
@@ -78,9 +86,11 @@ def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
                     f"leader {leader} of term {term} sent server {peer} the snapshot of index {first.last} again and "
                     f"again, though {peer} had answered the first one by {seconds(append.message.sent)}",
                     (append.message.order,),
+                    (leader, peer),
                 )
 
 
+@explains(KEEPS_ACKNOWLEDGED, *DIVERGED, *STALLED, *UNSPECIFIED)
 def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
     for (leader, _), appends in run.appends_by_leader.items():
         terms: dict[int, tuple[int, Append]] = {}
@@ -92,25 +102,29 @@ def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
                         f"leader {leader} says at {seconds(earlier.message.sent)} that index {index} is of term "
                         f"{other}, and at {seconds(append.message.sent)} that it is of term {term}",
                         (earlier.message.order, append.message.order),
+                        (leader, append.message.target),
                     )
 
 
+@explains(NEW_INDEX, KEEPS_ITS_LOG, *DIVERGED, *STALLED, *UNSPECIFIED)
 def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that overwrote its log: it sent an entry of its own term at an index from before its election."""
-    last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
+    # A later request may be made when the server leads already, and has new entries.
+    first_votes = {(vote.message.source, vote.term): vote for vote in reversed(run.votes)}
     for (leader, term), appends in run.appends_by_leader.items():
         own = [(append.own_from, append.message) for append in appends if append.own_from]
-        had = last_indices.get((leader, term), 0)
-        if own and min(index for index, _ in own) <= had:
+        vote = first_votes.get((leader, term))
+        if vote is not None and own and min(index for index, _ in own) <= (had := vote.last_index):
             index, message = min(own, key=lambda pair: (pair[0], pair[1].order))
             yield Clue(
                 f"server {leader} started the election for term {term} with a log up to index {had}, and at "
                 f"{seconds(message.sent)} sent an entry of term {term} as index {index}",
-                (message.order,),
+                (message.order, vote.message.order),
+                (leader, message.target),
             )
 
 
-@about(FEW_RPCS)
+@explains(FEW_RPCS)
 def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
     for (leader, peer, term), appends in run.conversations.items():
         acknowledged, again, with_entries, last = 0, 0, 0, None
@@ -135,9 +149,11 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
                 f"at {seconds(append.message.sent)} it sent index {append.first} to {append.last}, though {peer} had "
                 f"acknowledged index {had}",
                 (append.message.order,),
+                (leader, peer),
             )
 
 
+@explains(*STALLED)
 def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that does not resend an unanswered snapshot, and sends the entries after the snapshot instead."""
     for (leader, peer, term), appends in run.conversations.items():
@@ -158,22 +174,26 @@ def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
                     f"{seconds(append.message.sent)}, and got no answer; since then it has sent it no snapshot, and "
                     f"later entries were refused {len(refused)} times",
                     (append.message.order,),
+                    (leader, peer),
                 )
 
 
+@explains(SNAPSHOT_STATE, THREADS_SURVIVE, RIGHT_COUNT, *WRONG_RESULT)
 def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
     for append in run.appends:
         leader = append.message.source
         if append.size != 0:
             continue
         incarnation = run.incarnation_at(leader, append.message.order)
-        since = ""
+        since, orders = "", [append.message.order]
         if not run.has_snapshot(leader, append.message.order):
             since = "; it had saved none"
         elif incarnation is not None and incarnation.number > 1:
             since = f"; it had restarted at {seconds(incarnation.start)}"
+            orders.append(incarnation.order)
         yield Clue(
             f"leader {leader} sent server {append.message.target} the snapshot of index {append.last} with 0 bytes at "
             f"{seconds(append.message.sent)}{since}",
-            (append.message.order,),
+            tuple(orders),
+            (leader, append.message.target),
         )

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
+from tester.judge.clerk_rules import ONE_HOLDER
 from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
 from tester.judge.trace.run_elements import Call
-from tester.report.clues.clue import Clue, JudgedRun
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import UNSPECIFIED
 
 __all__ = ["freed_at_another_version", "lock_taken_wrongly", "same_name_in_two_clerks"]
 
 
+@explains(ONE_HOLDER, THREADS_SURVIVE, *UNSPECIFIED)
 def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
     """Finds an `acquire` that returned, though the replies to its clerk do not show that it got the lock."""
     marks = _marks(run.clerks)
@@ -28,21 +32,27 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
             yield Clue(
                 f"{name}, though the last answer that it had got was {last.error} for its {last.asked}",
                 (last.answer_order, call.end_order),
+                (call.host,),
             )
-        if not last.is_put and last.value not in puts:
+        if not last.is_put and last.error == "OK" and last.value not in puts:
             yield Clue(
                 f"{name}, though the last answer that it had got was {last.value!r}, which that call had not put",
                 (last.answer_order, call.end_order),
+                (call.host,),
             )
-        seen = [request for request in answered[:-1] if not request.is_put and request.key == last.key]
+        seen = [
+            get for get in answered if not get.is_put and get.key == last.key and get.answer_order < last.request.order
+        ]
         if last.is_put and seen and (last.key, seen[-1].value) in marks and seen[-1].value not in puts:
             yield Clue(
-                f"{name} by {last.asked}, though it had just been told that the lock holds {seen[-1].value!r}, "
-                "with which another acquire had taken it",
-                (seen[-1].answer_order, call.end_order),
+                f"clerk {call.host[1:]}'s acquire sent {last.asked} at {seconds(last.request.sent)}, though it had "
+                f"just been told that the lock holds {seen[-1].value!r}, with which another acquire had taken it",
+                (seen[-1].answer_order, last.request.order),
+                (call.host,),
             )
 
 
+@explains(ONE_HOLDER, THREADS_SURVIVE)
 def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
     """Finds a `release` that retried a refused put with another version."""
     for call in _calls(run.clerks, "release"):
@@ -52,10 +62,13 @@ def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
             yield Clue(
                 f"clerk {call.host[1:]}'s release, called at {seconds(call.start)}, put {puts[0].value!r} at version "
                 f"{puts[0].version}, and then {other.value!r} at version {other.version}",
-                tuple(put.request.order for put in puts),
+                (puts[0].request.order, other.request.order, call.order),
+                (call.host,),
+                other.key,
             )
 
 
+@explains(ONE_HOLDER, THREADS_SURVIVE)
 def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
     """Finds two clerks that write the same value into a lock to acquire it."""
     marks = _marks(run.clerks)
@@ -70,6 +83,7 @@ def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
                     f"clerks {other.request.source[1:]} and {put.request.source[1:]} both write {put.value!r} into "
                     "the lock to acquire it",
                     (other.request.order, put.request.order),
+                    (other.request.source, put.request.source),
                 )
 
 

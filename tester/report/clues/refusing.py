@@ -5,16 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from tester.base.text import seconds
-from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
+from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.raft_exchanges import Append
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import STALLED
 
 __all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
 
 _OFTEN = 5
 
 
+@explains(CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, *STALLED)
 def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
     """Finds a follower that accepted a heartbeat, but then refused entries at the same or an earlier log position."""
     accepted: dict[tuple[str, int], Append] = {}
@@ -38,10 +40,11 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
                 f"{seconds(before.reply.sent)}, and refused what follows index {append.first - 1} at "
                 f"{seconds(reply.sent)}, in the same term (Fig. 2, AppendEntries receiver 2)",
                 (before.reply.order, reply.order),
+                (reply.source, reply.target),
             )
 
 
-@about(APPLIED_IN_TIME)
+@explains(APPLIED_IN_TIME)
 def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     """If a follower keeps refusing the same request, describes what the follower had acknowledged before."""
     leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
@@ -50,56 +53,71 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     term = max((term for name, term in run.appends_by_leader if name == leader), default=0)
     appends = run.appends_by_leader.get((leader, term), [])
     accepted = [rpc for rpc in run.appends_to(str(follower)) if rpc.message.source == leader and rpc.accepted]
-    earlier = [(append.term, append.last) for append in accepted if not append.is_snapshot]
+    earlier = [append for append in accepted if not append.is_snapshot]
+    hosts = str(follower), leader
     snapshot = next((rpc for rpc in accepted if rpc.is_snapshot and (rpc.term, rpc.last) == (term, index)), None)
     if snapshot is not None and snapshot.reply is not None:
         yield Clue(
             f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, and since "
             f"then refuses what follows index {index} (Fig. 13)",
             (snapshot.reply.order,),
+            hosts,
         )
         return
-    in_this_term = [last for old_term, last in earlier if old_term == term]
-    before = [(old_term, last) for old_term, last in earlier if old_term < term and last >= index]
-    if before and not in_this_term:
+    if any(append.term == term for append in earlier):
+        return
+    before = [append for append in earlier if append.term < term and append.last >= index]
+    if before and appends and (reply := before[-1].reply) is not None:
         yield Clue(
-            f"server {follower} had acknowledged index {before[-1][1]} to leader {leader} in term {before[-1][0]}, and "
-            f"no entries in term {term}"
+            f"server {follower} had acknowledged index {before[-1].last} to leader {leader} in term {before[-1].term}, "
+            f"and no entries in term {term}",
+            (reply.order, appends[-1].message.order),
+            hosts,
         )
-    elif not in_this_term and appends and appends[0].commit == index < appends[0].first - 1:  # it backed up to there
+    elif appends and appends[0].commit == index < appends[0].first - 1:  # it backed up to there
         yield Clue(
-            f"index {index} is the commit index with which server {leader} began to lead term {term}, and server "
-            f"{follower} has acknowledged no entries in that term"
+            f"index {index} is the leader_commit of server {leader}'s first message in term {term}, and server "
+            f"{follower} has acknowledged no entries in that term",
+            (appends[0].message.order, appends[-1].message.order),
+            hosts,
         )
 
 
+@explains(*STALLED)
 def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that skips over entries which it has never sent to a follower."""
     for (leader, peer, term), appends in run.conversations.items():
         sent, before, refused = -1, -1, 0
         jump: Append | None = None
-        answered: Append | None = None
         for append in appends:
             if jump is not None and append.first == jump.first:
                 refused += append.reply is not None and not append.accepted and append.reply_term == term
             elif sent >= 0 and append.first > sent + 1 and not append.is_snapshot:
                 jump, refused, before = append, 0, sent
-            if jump is None and append.accepted:
-                answered = append
             sent = max(sent, append.last)
             if jump is not None and refused >= _OFTEN:
-                last = ""
+                answer, answered = _last_accepted(appends, jump.message.order)
+                last, orders = "", [jump.message.order]
                 if answered is not None and answered.is_snapshot:
-                    last = f", and {peer} had answered the snapshot of index {answered.last} last"
+                    last = f", and the last acknowledgement from {peer} was for the snapshot of index {answered.last}"
+                    orders.append(answer)
                 yield Clue(
                     f"leader {leader} of term {term} sent server {peer} what follows index {jump.first - 1} at "
                     f"{seconds(jump.message.sent)}, though it had sent it nothing after index {before} in that "
                     f"term{last}",
-                    (jump.message.order,),
+                    tuple(orders),
+                    (leader, peer),
                 )
+                jump = None
 
 
-@about(KEEPS_ACKNOWLEDGED)
+def _last_accepted(appends: list[Append], order: int) -> tuple[int, Append | None]:
+    """Returns the last arrival of an acknowledgement before event `order`, and what it acknowledges, or (0, None)."""
+    arrivals = ((at, rpc) for rpc in appends if rpc.accepted and rpc.reply for at in rpc.reply.arrival_orders)
+    return max((pair for pair in arrivals if pair[0] < order), key=lambda pair: pair[0], default=(0, None))
+
+
+@explains(KEEPS_ACKNOWLEDGED)
 def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
     """Finds a follower that acknowledged entries at indices where it had conflicting entries or a snapshot.
 
@@ -115,16 +133,18 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
                 f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, when it had saved a snapshot "
                 f"and applied index {run.highest_applied(server, reply.order)}",
                 (reply.order,),
+                (server,),
             )
         if run.replaced_by(append):
             yield Clue(
                 f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, where "
-                "it had an entry of another term (Fig. 2, AppendEntries receiver 3)",
+                "it had been seen with an entry of another term (Fig. 2, AppendEntries receiver 3)",
                 (reply.order,),
+                (server,),
             )
 
 
-@about(KEEPS_ITS_LOG)
+@explains(KEEPS_ITS_LOG)
 def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     """Finds a former leader that has lost entries of its own log, though no append has replaced them."""
     server, index = run.host, run.index
@@ -135,7 +155,8 @@ def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     since = [append for append in run.appends_to(server) if append.reply and append.reply.order > last.message.order]
     if not any(append.accepted and append.first <= min(index, append.last) for append in since):
         yield Clue(
-            f"server {server} had index {index} when it led term {last.term}, until {seconds(last.message.sent)}, and "
-            "has accepted no entry at or before that index since",
+            f"server {server} sent as the leader of term {last.term} at {seconds(last.message.sent)}, with a log up to "
+            f"index {last.last} at least, and has accepted no entry at or before index {index} since",
             (last.message.order,),
+            (server,),
         )

@@ -4,118 +4,140 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
-from tester.judge.applied_commands import IN_ORDER
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
+from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
+from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.trace.raft_run import Incarnation, RaftRun
 from tester.judge.trace.run_elements import Note
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import DIVERGED, STALLED
 
-__all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied"]
+__all__ = [
+    "applied_too_early",
+    "first_command_after_restart",
+    "forgot_what_it_had_applied",
+    "refused_what_it_had_applied",
+]
 
 
+@explains(UP_TO_DATE, OFFERS_ITS_LOG, KEEPS_ITS_LOG, *DIVERGED)
 def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
-    """Finds a server that votes, campaigns or refuses entries as if its log ended before its last applied index."""
+    """Finds a server that votes or campaigns as if its log ended before its last applied index."""
     for vote in run.votes:
         server, order = vote.message.source, vote.message.order
         had = run.highest_applied(server, order)
         if vote.last_index < had:
+            restart, events = _restart(run, server, order)
             yield Clue(
-                f"server {server} started an election at {seconds(vote.message.sent)} with a log that ends with "
-                f"index {vote.last_index}, though it had applied index "
-                f"{had}{_restart(run, server, order)}",
-                (order,),
+                f"server {server} asked for a vote at {seconds(vote.message.sent)} with a log that ends with "
+                f"index {vote.last_index}, though it had applied index {had}{restart}",
+                (order, *events),
+                (server, vote.message.target),
             )
         if not vote.granted or vote.reply is None:
             continue
         voter, order = vote.reply.source, vote.reply.order
         had = run.highest_applied(voter, order)
         if vote.last_index < had:
+            restart, events = _restart(run, voter, order)
             yield Clue(
                 f"server {voter} voted at {seconds(vote.reply.sent)} for server {vote.message.source}, whose log ends "
-                f"with index {vote.last_index}, though it had applied index {had} itself"
-                f"{_restart(run, voter, order)}",
-                (order,),
+                f"with index {vote.last_index}, though it had applied index {had} itself{restart}",
+                (order, *events),
+                (voter, server),
             )
+
+
+@explains(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, *DIVERGED, *STALLED)
+def refused_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
+    """Finds a server that refuses entries as if its log ended before its last applied index.
+
+    A server may refuse what begins before its snapshot. That matters only if it accepts nothing from then on.
+    """
+    accepted_at = {rpc.reply.source: rpc.reply.order for rpc in run.appends if rpc.reply is not None and rpc.accepted}
     for append in run.appends:
         reply = append.reply
         if append.is_snapshot or reply is None or append.accepted or append.reply_term != append.term:
             continue
         had = run.highest_applied(reply.source, reply.order)
-        if 0 < append.first <= had:
-            why = _restart(run, reply.source, reply.order)
-            if run.has_snapshot(reply.source, reply.order):
-                why = " and saved a snapshot"
-            yield Clue(
-                f"server {reply.source} refused at {seconds(reply.sent)} what follows index {append.first - 1}, though "
-                f"it had applied index {had}{why}",
-                (reply.order,),
-            )
+        if not 0 < append.first <= had:
+            continue
+        if not run.has_snapshot(reply.source, reply.order):
+            why, events = _restart(run, reply.source, reply.order)
+        elif run.verdict.breaks(*STALLED) and accepted_at.get(reply.source, 0) < reply.order:
+            why, events = " and saved a snapshot", []
+        else:
+            continue
+        yield Clue(
+            f"server {reply.source} refused at {seconds(reply.sent)} what follows index {append.first - 1}, though "
+            f"it had applied index {had}{why}",
+            (reply.order, *events),
+            (reply.source, reply.target),
+        )
 
 
-def _restart(run: RaftRun, server: str, order: int) -> str:
-    """Returns a phrase about the last restart of `server` before event `order`.
+def _restart(run: RaftRun, server: str, order: int) -> tuple[str, list[int]]:
+    """Returns a phrase about the last restart of `server` before event `order`, and the events that it names.
 
-    Returns "" unless the server had applied its highest index before that restart.
+    The phrase is "" unless the server had applied its highest index before that restart.
     """
     incarnation = run.incarnation_at(server, order)
     if incarnation is None or run.highest_applied(server, incarnation.order) < run.highest_applied(server, order):
-        return ""
-    saves = _last_saves(run, server, incarnation)
-    return f" before its restart at {seconds(incarnation.start)}{saves and f'; {saves}'}"
+        return "", []
+    saves, events = _last_saves(run, server, incarnation)
+    return f" before its restart at {seconds(incarnation.start)}{saves and f'; {saves}'}", [*events, incarnation.order]
 
 
-def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> str:
-    """Describes anything unusual about the saves of `server` before `incarnation` began. Returns "" otherwise."""
+def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> tuple[str, list[int]]:
+    """Describes anything unusual about the saves of `server` before `incarnation` began, and lists those events."""
     saves, ended = run.saves_before(incarnation)
-    durable = [note for note in saves if note.value in ended]
-    short = _short_under_way(saves, ended)
-    if short:
-        return short
-    if saves and saves[-1].value not in ended:
-        return f"its save of {seconds(saves[-1].at)} was still under way when it crashed"
+    durable = [note for note in saves if note.value <= max(ended, default=-1)]  # a save completes all earlier ones
+    pending = saves[len(durable) :]
+    if pending:
+        return _under_way(saves, pending)
     sizes = [note.state_size for note in durable]
     if sizes and 2 * sizes[-1] < max(sizes) and durable[-1].snapshot_size < 0:
-        return f"the last state that it had saved has {sizes[-1]} bytes, an earlier one {max(sizes)}"
-    starts = [(call, index) for call, index, _ in run.starts if call.host == server and call.order < incarnation.order]
+        return f"the last state that it had saved has {sizes[-1]} bytes, an earlier one {max(sizes)}", [saves[-1].order]
+    booted = max((note.order for note in run.notes(server, "boot") if note.order < incarnation.order), default=0)
+    starts = [(call, index) for call, index, _ in run.starts if call.host == server]
+    starts = [(call, index) for call, index in starts if booted < call.order < incarnation.order]
     if starts:
         call, index = starts[-1]
         after = [note for note in saves if note.order > call.order]
         before = [note for note in saves if note.order < call.order]
         started = f"the start of index {index} at {seconds(call.start)}"
         if not after:
-            return f"it saved nothing after {started}"
+            return f"it saved nothing after {started}", [call.order]
         if before and after[-1].state_size <= before[-1].state_size:
-            return f"its last save after {started} is no longer than the one before that"
-    return ""
+            return f"its last save after {started} is no longer than the one before that", [after[-1].order, call.order]
+    return "", []
 
 
-def _short_under_way(saves: list[Note], ended: set[int]) -> str:
-    """Describes a suspiciously small save that was pending at a crash. Returns "" if there is none.
-
-    A save is suspicious if it is less than half the size of the largest one.
-    """
-    pending = [note.state_size for note in saves if note.value not in ended]
-    largest = max((note.state_size for note in saves), default=0)
-    if pending and 2 * min(pending) < largest:
+def _under_way(saves: list[Note], pending: list[Note]) -> tuple[str, list[int]]:
+    """Describes one of the saves that were pending at a crash: one of under half the largest size, or else the last."""
+    shortest, largest = min(pending, key=lambda note: note.state_size), max(note.state_size for note in saves)
+    if 2 * shortest.state_size < largest:
         return (
-            f"one of the saves that were under way when it crashed has {min(pending)} bytes of Raft state, others up "
-            f"to {largest}: each save replaces all of the state, and any of them may be the last that survives"
-        )
-    return ""
+            f"one of the saves that were under way when it stopped has {shortest.state_size} bytes of Raft state, "
+            f"others up to {largest}: each save replaces all of the state, and any of them may be the last that "
+            "survives"
+        ), [shortest.order]
+    return f"its save of {seconds(pending[-1].at)} was still under way when it stopped", [pending[-1].order]
 
 
-@about(IN_ORDER)
+@explains(IN_ORDER)
 def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
     """If a server's first command after a restart came out of order, describes the snapshot that the server had."""
     server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
     incarnation = run.incarnation_at(server, run.trace.events)
     if incarnation is None or incarnation.number == 1:
         return
-    if (
-        len([note for note in run.applied.get(server, []) if note.kind == "apply" and note.order > incarnation.order])
-        > 1
-    ):
+    if [note.value for note in run.notes(server, "apply") if note.order > incarnation.order] != [first]:
         return
+    orders = [incarnation.order]
     began = (
         f"index {first} is the first that server {server} applied since its restart at {seconds(incarnation.start)}; "
     )
@@ -123,15 +145,18 @@ def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
     shrunk = run.shrunk_without_snapshot(server)
     if lost and lost[0].order < incarnation.order and expected < first:
         began += f"before that it had taken a snapshot of index {first - 1}, at {seconds(lost[0].at)}"
+        orders.append(lost[0].order)
     elif expected > 1:
         began += f"its service has a snapshot of index {expected - 1}"
     elif shrunk is not None:
         began += f"at {seconds(shrunk.at)} it saved less than half as much Raft state as before, without a snapshot"
+        orders.append(shrunk.order)
     else:
         began += "its service has no snapshot, so it needs all commands again, from index 1 on"
-    yield Clue(began, (incarnation.order,))
+    yield Clue(began, tuple(orders), (server,))
 
 
+@explains(ON_A_MAJORITY, OWN_TERM, SAME_COMMAND, THREADS_SURVIVE)
 def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
     """Finds a restarted follower that applied an entry before any leader had announced it as committed."""
     known: dict[str, int] = {}
@@ -142,7 +167,8 @@ def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
     for server, notes in run.applied.items():
         events += [(note.order, server, note.value, note.at, True) for note in notes]
     for order, server, index, at, is_applied in sorted(events):
-        incarnation = run.incarnation_at(server, order) if is_applied and index > known.get(server, 0) else None
+        is_untold = is_applied and index > known.get(server, 0) and run.index in (0, index)
+        incarnation = run.incarnation_at(server, order) if is_untold else None
         has_led = incarnation and any(
             append.message.source == server and incarnation.order < append.message.order < order
             for append in run.appends
@@ -152,5 +178,6 @@ def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
                 f"server {server} applied index {index} at {seconds(at)}, after its restart at "
                 f"{seconds(incarnation.start)} and before any AppendEntries had told it that this index is committed",
                 (incarnation.order, order),
+                (server,),
             )
         known[server] = max(known.get(server, 0), index)

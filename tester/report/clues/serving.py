@@ -9,11 +9,11 @@ from statistics import median
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
-from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import WRONG_RESULT
 
 __all__ = ["mixed_get", "same_command_twice", "time_of_a_put"]
 
@@ -25,7 +25,7 @@ def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
             yield request, reply
 
 
-@about(LINEARIZABLE)
+@explains(*WRONG_RESULT)
 def mixed_get(run: JudgedRun) -> Iterator[Clue]:
     """Finds a get whose value and version belong to different puts."""
     values: dict[tuple[str, int], str] = {}
@@ -47,10 +47,10 @@ def mixed_get(run: JudgedRun) -> Iterator[Clue]:
         text += f"{version}, but that is the value of version {other}"
         if restored:
             text += f"; it had restored a snapshot at {seconds(restored[-1].at)}"
-        yield Clue(text, (reply.order,))
+        yield Clue(text, (reply.order, *(note.order for note in restored[-1:])), (reply.source, reply.target), key)
 
 
-@about(RIGHT_COUNT, DISTINCT_RESULTS)
+@explains(RIGHT_COUNT, DISTINCT_RESULTS)
 def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
     places: dict[str, list[int]] = defaultdict(list)
     for index, command in run.commands.items():
@@ -58,17 +58,22 @@ def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
     twice = [indices for indices in places.values() if len(indices) > 1]
     if twice and 4 * len(twice) < len(places):
         first, second, *_ = twice[0]
-        yield Clue(f"index {first} and index {second} were sent with equal commands, {words(run.commands[first])}")
+        one, other = run.carrier_of(first), run.carrier_of(second)
+        yield Clue(
+            f"index {first} and index {second} were sent with equal commands, {words(run.commands[first])}",
+            (other.order, one.order),
+            tuple(run.servers),  # they all apply it twice
+        )
 
 
-@about(FAST_PUTS)
+@explains(FAST_PUTS)
 def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
     """Reports the median time of each stage of a put at the leader: arrival to send, to apply, and to answer."""
     sends: dict[str, list[int]] = defaultdict(list)
     for append in run.appends:
         if append.last >= append.first and not append.is_snapshot:
             sends[append.message.source].append(append.message.sent)
-    stages = []
+    stages, replies = [], []
     for request, reply in _accepted(run, "KV.put"):
         if not request.arrivals:
             continue
@@ -77,9 +82,12 @@ def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
         applied = next((note.at for note in run.applied.get(leader, []) if note.at >= came), None)
         if sent is not None and applied is not None and came <= sent <= applied <= answered:
             stages.append((sent - came, applied - sent, answered - applied))
+            replies.append(reply)
     if len(stages) >= 10:
         first, second, third = (median(times) / 1e6 for times in zip(*stages, strict=True))
         yield Clue(
             f"in the median, the leader sends entries {first:.1f} ms after a put has come, applies one {second:.1f} ms "
-            f"later, and answers {third:.1f} ms after that"
+            f"later, and answers {third:.1f} ms after that",
+            (replies[-1].order,),
+            (replies[-1].source, replies[-1].target),
         )

@@ -10,14 +10,14 @@ from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.base.text import listed
 from tester.judge.trace.message_text import request_text
 from tester.judge.trace.payload_decoding import err_of
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
 
 __all__ = ["what_it_keeps_asking"]
 
 _LAST_NS = 5_000_000_000
 
 
-@about(CALLS_RETURN)
+@explains(CALLS_RETURN)
 def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
     """Describes the request that the verdict's host sent most often in the run's last seconds, and the answers."""
     host, trace = run.host, run.trace
@@ -28,11 +28,13 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
     for (group, text), times in Counter(pair for pair in sent.values() if pair[0]).most_common(1):
         answers = [msg for msg in recent if msg.arrivals and sent.get(msg.reply_to) == (group, text)]
         leaders = [answer for answer in answers if err_of(answer.body) != "WRONG_LEADER"][-1:]
+        requests = [msg for msg in recent if sent.get(msg.number) == (group, text)]
         errors = Counter(err_of(answer.body) for answer in answers)
         heard = f"got {listed(f'{count} {err}' for err, count in errors.most_common()) or 'no answer'}"
         reads = "" if any(not pair[0] for pair in sent.values()) else "; it did not read the configuration in that time"
         yield Clue(
             f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}"
             f"{reads if host.startswith('c') else ''}",
-            tuple(answer.order for answer in leaders),
+            tuple(message.order for message in leaders or requests[-1:]),
+            (host,),
         )

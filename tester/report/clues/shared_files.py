@@ -4,14 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from labrpc.base.code_rules import THREADS_SURVIVE
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
+from tester.judge.graded_rules import JOB_ENDS
+from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, WHOLE_FILES
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import UNSPECIFIED
 
 __all__ = ["misused_files"]
 
 
+@explains(WHOLE_FILES, OUTPUT_FILES, KEY_ONCE, RIGHT_LINES, ALL_KEYS, JOB_ENDS, THREADS_SURVIVE, *UNSPECIFIED)
 def misused_files(run: JudgedRun) -> Iterator[Clue]:
     """Finds a file that was read while half written, or that two workers both tried to rename."""
     written: dict[str, tuple[Message, int]] = {}
@@ -29,7 +34,15 @@ def misused_files(run: JudgedRun) -> Iterator[Clue]:
                 written[new], renamed[old] = written.pop(old), request
             case "Storage.rename", (str(old), _) if old in renamed and renamed[old].source != request.source:
                 other = host_title(renamed[old].source)
-                yield Clue(f"{who} could not rename {old!r} {when}: {other} had renamed that file", (answer.order,))
+                yield Clue(
+                    f"{who} could not rename {old!r} {when}: {other} had renamed that file",
+                    (answer.order,),
+                    (request.source, renamed[old].source),
+                )
             case "Storage.read", str(name) if name in written and written[name][1] not in ended:
                 writer = host_title(written[name][0].source)
-                yield Clue(f"{who} read {name!r} {when}, when {writer} had written half of it", (answer.order,))
+                yield Clue(
+                    f"{who} read {name!r} {when}, when {writer} had written half of it",
+                    (answer.order,),
+                    (request.source, written[name][0].source),
+                )

@@ -7,22 +7,27 @@ from collections.abc import Iterator
 from tester.base.text import seconds
 from tester.judge.election_timers import NEW_TIMEOUT
 from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
+from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.trace.raft_exchanges import Vote, term_of
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, UNSPECIFIED
 
 __all__ = ["answers_to_the_candidate", "between_two_votes", "election_after_a_refusal", "led_without_an_election"]
 
 _RACE_NS = 15_000_000
 
 
+@explains(KEEPS_ACKNOWLEDGED, *FALSE_LEADER, *DIVERGED, *UNSPECIFIED)
 def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that acts as the leader of a term, without having asked for votes in it since its last start."""
     if not run.trace.is_whole or len(run.servers) < 2 or not run.votes:
         return
     candidacies = {(vote.message.source, vote.term): vote.message.order for vote in run.votes}
     for (server, term), appends in run.appends_by_leader.items():
+        if run.term not in (0, term):
+            continue
         first, last = appends[0].message.order, appends[-1].message.order
         restarts = [
             incarnation.order
@@ -38,20 +43,20 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
             text = (
                 f"server {server} sent a message as the leader of term {term} at {at} and never asked for a vote in it"
             )
-            heard = min((at for at, other in _terms_heard(run, server, order) if other == term), default=None)
+            heard = [
+                came for came in run.arrivals_at(server) if came.order < order and came.message.sender_term == term
+            ]
+            orders = [order]
             if incarnation.number > 1:
                 text += f" since its restart at {seconds(incarnation.start)} (§5.2: a server starts as a follower)"
-            elif heard is not None:
-                text += f"; the first message of that term had reached it at {seconds(heard)}"
-            yield Clue(text, (order,))
+                orders.append(incarnation.order)
+            elif heard:
+                text += f"; the first message of that term had reached it at {seconds(heard[0].at)}"
+                orders.append(heard[0].order)
+            yield Clue(text, tuple(orders), (server, append.message.target))
 
 
-def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]:
-    """Returns (time in ns, term) for each message that reached `server` before event `order`."""
-    return [(arrival.at, arrival.message.sender_term) for arrival in run.arrivals_at(server) if arrival.order < order]
-
-
-@about(ONE_VOTE)
+@explains(ONE_VOTE)
 def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
     """Finds a restart, or a newer term, between the two votes that a server gave in one term."""
     server, term = run.host, run.term
@@ -67,17 +72,20 @@ def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
     newer = next((sent for sent in run.sent_by(server) if min(term_of(sent), sent.sender_term) > term), None)
     if incarnation is not None and first < incarnation.order:
         yield Clue(
-            f"server {server} restarted at {seconds(incarnation.start)}, between its two votes", (incarnation.order,)
+            f"server {server} restarted at {seconds(incarnation.start)}, between its two votes",
+            (incarnation.order,),
+            (server,),
         )
     elif newer is not None and request.source != server and newer.order < request.arrival_orders[0]:
         yield Clue(
             f"server {server} had sent a message of term {term_of(newer)} at {seconds(newer.sent)}, before the request "
             f"of {request.source} for term {term} reached it (Fig. 2, RequestVote receiver 1)",
-            (last,),
+            (last, newer.order),
+            (server,),
         )
 
 
-@about(MAJORITY, TRUE_ROLE)
+@explains(MAJORITY, TRUE_ROLE)
 def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
     """If a server led without a majority, finds replies that it may have miscounted as votes.
 
@@ -96,9 +104,10 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
         if led and run.verdict.breaks(TRUE_ROLE):
             before, message = led[-1]
             yield Clue(
-                f"server {server} has started no election for term {term}; it led term {before}, until "
+                f"server {server} has asked for no vote in term {term}; it sent as the leader of term {before} until "
                 f"{seconds(message.sent)}",
                 (message.order,),
+                (server,),
             )
         return
     voters: set[str] = set()
@@ -109,21 +118,25 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
             yield Clue(
                 f"the vote of server {reply.source} for term {vote.term} reached server {server} at {at}, after it "
                 f"had asked for votes in term {term} (§5.2: a candidate needs a majority for one term)",
-                (reply.arrival_orders[0],),
+                (reply.arrival_orders[0], candidacy.order),
+                (server,),
             )
         if vote.term == term and vote.granted and reply.source in voters:
             yield Clue(
                 f"a second vote of server {reply.source} for term {term} reached server {server} at {at}",
                 (reply.arrival_orders[0],),
+                (server,),
             )
-        if vote.granted:
+        if vote.granted and vote.term == term:
             voters.add(reply.source)
-        else:
+        elif not vote.granted:
             refusals.append(reply)
     if refusals:
         yield Clue(
-            f"{len(refusals)} of the answers that had reached server {server} in term {term} are refusals",
+            f"{len(refusals)} of the answers that had reached server {server} since it asked for votes in term "
+            f"{term} are refusals",
             (refusals[-1].arrival_orders[0],),
+            (server,),
         )
 
 
@@ -135,7 +148,7 @@ def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, M
             yield votes[reply.reply_to], reply
 
 
-@about(NEW_TIMEOUT)
+@explains(NEW_TIMEOUT)
 def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
     """Finds a refused vote that reached a server just before it started another election."""
     server, term = run.host, run.term
@@ -149,5 +162,6 @@ def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
         yield Clue(
             f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after the "
             f"refusal of server {reply.source} had reached it (§5.2: a candidate waits for its timeout)",
-            (reply.arrival_orders[0],),
+            (reply.arrival_orders[0], candidacy.order),
+            (server,),
         )

@@ -12,7 +12,7 @@ from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.judge.trace.message_text import words
 from tester.judge.trace.run_elements import Call
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, explains
 
 __all__ = ["equal_results", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 
@@ -21,7 +21,7 @@ _LONG_NS = 1_000_000_000
 _RACE_NS = 2_000_000
 
 
-@about(CALLS_RETURN)
+@explains(CALLS_RETURN)
 def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
     """Summarises the latest requests of a clerk that hangs, and the answers to them."""
     exchanges = run.clerks.exchanges.get(run.host, [])[-_LATEST:]
@@ -43,11 +43,12 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
         text += f"; the last one, {last.asked} at {seconds(last.request.sent)}, has no answer"
     yield Clue(
         f"the latest requests of clerk {exchanges[0].request.source[1:]}, since {since}: {text}",
-        (exchanges[-1].request.order,),
+        (last.request.order, exchanges[0].request.order),
+        (run.host,),
     )
 
 
-@about(CALLS_RETURN)
+@explains(CALLS_RETURN)
 def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
     """Describes the server of a submit that hangs: whether it still leads, and how far it has applied its log."""
     submits = [call for call in run.clerks.calls[run.host] if call.name == "submit"]
@@ -56,21 +57,21 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
         return
     server, call = run.host, open_calls[0]
     led = [
-        (appends[0].message.order, appends[-1].message.sent, term)
+        (appends[0].message.order, appends[-1].message.sent, term, appends[-1].message.order)
         for (name, term), appends in run.appends_by_leader.items()
         if name == server and appends[0].message.order < call.order
     ]
-    _, last, term = max(led, default=(0, 0, 0))
+    _, last, term, last_order = max(led, default=(0, 0, 0, 0))
     began = f"the oldest submit that waits began at {seconds(call.start)}"
     if not term:
-        yield Clue(f"{began}, before server {server} had sent anything as a leader", (call.order,))
+        yield Clue(f"{began}, before server {server} had sent anything as a leader", (call.order,), (server,))
         return
     if last < call.start or run.trace.end - last > _LONG_NS:
         text = f"{began}; server {server} last sent a message as the leader of term {term} at {seconds(last)}"
         waited = [submit for submit in submits if submit.start <= last and (submit.end is None or last <= submit.end)]
         if returned := sum(submit.end is not None for submit in waited):
             text += f"; {returned} of {len(waited)} submits that waited then have returned"
-        yield Clue(text, (call.order,))
+        yield Clue(text, (call.order, last_order), (server,))
         return
     commit = max((append.commit for append in run.appends if append.message.source == server), default=0)
     last_index = run.highest_applied(server, run.trace.events)
@@ -79,10 +80,11 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
         done = (
             f"has put nothing after index {last_index} into apply_ch, though it says that index {commit} is committed"
         )
-    yield Clue(f"{began}; server {server} has led term {term} all the time, and {done}", (call.order,))
+    text = f"{began}; server {server} has sent as the leader of term {term} before and since, and {done}"
+    yield Clue(text, (call.order,), (server,))
 
 
-@about(OWN_RESULT)
+@explains(OWN_RESULT)
 def whose_result(run: JudgedRun) -> Iterator[Clue]:
     """Looks for a reason why a submit returned the wrong result.
 
@@ -97,6 +99,7 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
             f"submits at server {server} returned just as it took the leader's snapshot of index {taken[-1].value}, at "
             f"{seconds(taken[-1].at)}",
             (taken[-1].order,),
+            (server,),
         )
         return
     marks: dict[str, tuple[int, str]] = {}
@@ -106,10 +109,14 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
         name, mark = next(iter(command.fields.items()))
         first, text = marks.setdefault(repr(mark), (index, words(command)))
         if first != index:
-            yield Clue(f"index {first} and index {index} have the same {name}: {text} and {words(command)}")
+            yield Clue(
+                f"index {first} and index {index} have the same {name}: {text} and {words(command)}",
+                (run.carrier_of(index).order, run.carrier_of(first).order),
+                tuple(run.servers),
+            )
 
 
-@about(DISTINCT_RESULTS)
+@explains(DISTINCT_RESULTS)
 def equal_results(run: JudgedRun) -> Iterator[Clue]:
     results: dict[str, list[Call]] = defaultdict(list)
     for call in run.trace.calls:
@@ -121,4 +128,5 @@ def equal_results(run: JudgedRun) -> Iterator[Clue]:
                 yield Clue(
                     f"two submits at server {one.host} returned {text}, at {seconds(one.end)} and {seconds(other.end)}",
                     (one.end_order, other.end_order),
+                    (one.host,),
                 )

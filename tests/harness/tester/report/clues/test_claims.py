@@ -62,7 +62,9 @@ class Story:
         self.add(Returned, clerk, number, encode(None))
 
     def clues(self, finder: Finder, verdict: Verdict | None = None) -> list[str]:
-        return [clue.text for clue in finder(JudgedRun(read(self.events), verdict or CALLS_RETURN.broken("", "c0")))]
+        return [
+            clue.text for clue in finder.search(JudgedRun(read(self.events), verdict or CALLS_RETURN.broken("", "c0")))
+        ]
 
 
 VOTE, APPEND = "Raft.request_vote", "Raft.append_entries"

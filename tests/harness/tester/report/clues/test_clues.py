@@ -4,20 +4,25 @@ from __future__ import annotations
 
 import pytest
 
+from labrpc.base.verdict import ASSERTION
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.instructor import correct_designs
 from tester.judge.clerk_rules import ONE_HOLDER
+from tester.judge.graded_rules import SENDS_AGAIN
+from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.log_matching import TERMS_RISE
 from tester.judge.progress import LEADER_IN_TIME
-from tester.report.clues.find_clues import find_clues
+from tester.report.clues.clue import JudgedRun
+from tester.report.clues.find_clues import FINDERS, find_clues
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant, plant_mutant
 
 TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
-    "leader-silent-at-first": ("test_initial_election", 1, "had the votes of a majority for term 1"),
+    "leader-silent-at-first": ("test_initial_election", 1, "had received the votes of a majority for term 1"),
     "one-heartbeat-clock-for-all": ("test_initial_election", 1, "leader 2 had sent it no heartbeat"),
     "one-waiting-thread-woken": ("test_many_elections", 1, "asked at most 1 of the 6 others"),
     "vote-outlives-its-term": ("test_re_election", 1, "no message shows that it had voted"),
@@ -55,12 +60,12 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "late-answers-counted": (
         "test_late_acknowledgements",
         1,
-        "of term 1; it was in term 3",
+        "of term 1; it had sent a message of term 3",
     ),
     "snapshot-not-read-back": ("test_snapshot_init", 1, "with 0 bytes"),
     "followers-keep-no-snapshot": ("test_snapshot_install", 1, "the last one that it had saved has 810 bytes"),
     "snapshot-sent-once": ("test_snapshot_install", 1, "since then it has sent it no snapshot"),
-    "snapshot-sent-for-ever": ("test_snapshot_basic", 1, "the snapshot of index 19 again and again"),
+    "snapshot-sent-for-ever": ("test_snapshot_basic", 1, "the snapshot of index 39 again and again"),
     "snapshot-of-the-senders-term": ("test_snapshot_install", 1, "index 89 is of term 6"),
     "old-append-shifted": ("test_snapshot_late", 1, "had sent it that command as index 47"),
     "installed-snapshot-not-saved": ("test_snapshot_init", 1, "had taken a snapshot of index 29"),
@@ -90,7 +95,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "slow-entry-started-again": ("test_rsm_restart_replay", 1, "were sent with equal commands"),
     "result-in-a-shared-place": ("test_rsm_concurrent", 1, "two submits at server 2 returned"),
     "submit-waits-for-ever": ("test_rsm_leader_partition", 1, "1 of 100 submits that waited then"),
-    "waiter-registered-too-late": ("test_rsm_leader_partition", 1, "has led term 4 all the time"),
+    "waiter-registered-too-late": ("test_rsm_leader_partition", 1, "has sent as the leader of term 4 before and since"),
     "leadership-asked-before-the-start": (
         "test_rsm_leader_partition",
         3,
@@ -130,4 +135,9 @@ def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):
     found = next(each for each in correct_designs.load_all(ROOT) if each.name == design)
     with attempt(graded_test(test), Run(1, Options(solution=plant(found, tmp_path)))) as made:
         assert made.error is None
-        assert find_clues(Evidence(made.run, None, test).trace, ONE_HOLDER.broken(""), "raft") == []
+        run = JudgedRun(Evidence(made.run, None, test).trace, ONE_HOLDER.broken(""))
+        # The other finders only describe what their verdict has found.
+        rules = {SENDS_AGAIN, TERMS_RISE, LINEARIZABLE, ONE_HOLDER, ASSERTION}
+        finders = [find for find in FINDERS["raft"] if rules.intersection(find.rules)]
+        assert len(finders) > 20
+        assert [clue for find in finders for clue in find.search(run)] == []

@@ -1,0 +1,63 @@
+"""The clue that a watched variable has broken an invariant of Figure 2."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from itertools import islice
+
+from labrpc.base.code_rules import THREADS_SURVIVE
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Rule, Verdict
+from labrpc.wire.journal import Event, Reported
+from tester.base.text import seconds
+from tester.judge.answers import NEWER_TERM, VOTE_STAYS
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
+from tester.judge.elections import ONE_VOTE
+from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
+from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT, STEADY_TERM
+from tester.judge.recoverable import RECOVERABLE
+from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED
+from tester.report.clues.clue import Clue, JudgedRun
+from tester.report.clues.relevance import Relevance
+from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
+
+__all__ = ["Breach", "breach_clues"]
+
+_OF_A_VOTE = ONE_VOTE, VOTE_STAYS, VOTE_SAVED, OWN_VOTE_SAVED, RECOVERABLE, *FALSE_LEADER, *DIVERGED, *UNSPECIFIED
+_OF_A_TERM = NEWER_TERM, TERM_SAVED, TELLS_ITS_TERM, FOLLOWS, KEEPS_ACKNOWLEDGED, STEADY_TERM, *NO_LEADER, *STALLED
+_OF_AN_INDEX = IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE, THREADS_SURVIVE, *STALLED, *UNSPECIFIED
+_OF_A_SERVICE = RIGHT_COUNT, DISTINCT_RESULTS, OWN_RESULT, *WRONG_RESULT
+"""A service has a `last_applied` too. If it falls, commands are done twice."""
+
+_EXPLAINS: dict[str, tuple[Rule | str, ...]] = {
+    "voted_for": (*_OF_A_VOTE, *NO_LEADER),
+    "current_term": (*_OF_A_TERM, *_OF_A_VOTE),
+    "commit_index": _OF_AN_INDEX,
+    "last_applied": (*_OF_AN_INDEX, *_OF_A_SERVICE),
+}
+
+
+@dataclass(frozen=True)
+class Breach(Clue):
+    """A breach as a clue. It is shown instead of `warning`, which is about the first breach at the same line."""
+
+    warning: str = ""
+
+
+def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verdict]) -> list[Clue]:
+    """Returns the first breach in `journal` that is relevant to the verdict, if any. The others remain warnings.
+
+    Args:
+        warned: the first breach at each line of code. A later one at that line may be on the verdict's server.
+    """
+    fitting = {first.place: first for first in warned if run.breaks(_EXPLAINS[str(first.facts["variable"])])}
+    return list(islice(filter(Relevance(run).admits, _breaches_at(fitting, journal)), 1)) if fitting else []
+
+
+def _breaches_at(lines: Mapping[str, Verdict], journal: Iterable[Event]) -> Iterator[Breach]:
+    for order, event in enumerate(journal, 1):
+        if type(event) is Reported and event.kind == "breach" and event.site in lines:
+            text = f"{host_title(event.host)} at {seconds(event.at)}: {event.text} at {event.site}"
+            warning = lines[event.site].text
+            yield Breach(f"{text}, which Figure 2 does not allow", (order,), (event.host,), warning=warning)
