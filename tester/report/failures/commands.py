@@ -77,7 +77,9 @@ def failures_command(root: Root = Path()) -> None:
         console.print(f"no failing run is kept in {root / failures.FOLDER}")
         return
     runs = [
-        failure_kinds.FailedRun(kept.failure.test, kept.failure.seed_text, kept.failure.verdict, kept) for kept in found
+        failure_kinds.FailedRun(failure.test, failure.seed_text, failure.verdict, kept, failure.events, failure.replay)
+        for kept in found
+        for failure in [kept.failure]
     ]
     for test, kinds in failure_kinds.group_by_kind(runs).items():
         count = sum(len(kind.runs) for kind in kinds)
@@ -95,6 +97,8 @@ def failures_command(root: Root = Path()) -> None:
                 console.print(Text(f"      note   {note}", style="yellow"), soft_wrap=True)
             console.print(Text(f"      look   {latest.folder / 'timeline.html'}"), soft_wrap=True)
             console.print(Text(f"      replay {latest.failure.replay}"), soft_wrap=True)
+    for line in failure_kinds.rule_summary(runs):
+        console.print(Text(line), soft_wrap=True)
     if len(found) > 1:
         console.print(Text(f"all runs: {root / failures.FOLDER / 'index.html'}"), soft_wrap=True)
     raise typer.Exit(1)

@@ -2,6 +2,9 @@
 
 Two failures are of one kind if their verdicts have the same `Verdict.kind`: one rule broken at one place.
 If many runs of a test fail, the first of each kind is reported in full, and the rest are only counted.
+
+One mistake can fail many tests. So failures are also grouped by rule, across tests, and the shortest run of each group
+is named. That they break the same rule does not prove that they have the same cause.
 """
 
 from __future__ import annotations
@@ -14,18 +17,23 @@ from typing import Any, TypeVar
 import msgspec
 
 from labrpc.base.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
-from labrpc.base.verdict import Verdict
+from labrpc.base.verdict import ASSERTION, ERROR, Verdict
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
+from tester.clusters.run import Run
+from tester.judge.old_verdicts import OLD
 
 __all__ = [
     "FailedRun",
     "FailureKind",
     "alike",
     "group_by_kind",
+    "group_by_rule",
     "kinds_text",
+    "length_of",
     "of_the_code_itself",
     "reported",
+    "rule_summary",
     "summary",
     "test_of",
 ]
@@ -57,12 +65,16 @@ class FailedRun:
     Attributes:
         seed: the seed as it is displayed.
         source: pytest's report of the run, or the folder in which the run is kept.
+        events: the length of the run; None if an earlier release has kept it.
+        replay: the command that repeats the run.
     """
 
     test: str
     seed: str
     verdict: Verdict
     source: Any
+    events: int | None = None
+    replay: str = ""
 
 
 @dataclass(frozen=True)
@@ -95,7 +107,8 @@ def reported(reports: Iterable[Any]) -> list[FailedRun]:
         properties = dict(getattr(report, "user_properties", ()))
         if "details" in properties:
             verdict = msgspec.json.decode(properties["details"], type=Verdict)
-            runs.append(FailedRun(test_of(report), properties["seed"], verdict, report))
+            events, replay = int(properties["events"]), properties["replay"]
+            runs.append(FailedRun(test_of(report), properties["seed"], verdict, report, events, replay))
     return sorted(runs, key=lambda run: int(run.seed))
 
 
@@ -137,3 +150,43 @@ def summary(kinds: Mapping[str, Sequence[FailureKind]], runs: Counter[str]) -> I
         for kind in found:
             yield from kind.lines()
     yield "the first run of each kind is reported above; tester failures lists the runs that are kept"
+
+
+# ------------------------------------------------------------------ the failures of all tests
+
+
+def length_of(run: Run) -> int:
+    """Returns the number of events in all journals of `run`."""
+    return sum(len(cluster.journal) for cluster in run.clusters)
+
+
+def group_by_rule(runs: Iterable[FailedRun]) -> dict[str, list[FailedRun]]:
+    """Groups runs by the rule that they break. Plain asserts and errors have no rule of their own, and go by place.
+
+    The group with the most tests comes first, and in each group the shortest run. The order of `runs` does not matter.
+    """
+    groups: dict[str, list[FailedRun]] = {}
+    for run in sorted(runs, key=lambda run: (run.events is None, run.events, _name(run), len(run.seed), run.seed)):
+        rule, place = run.verdict.kind
+        groups.setdefault(f"{rule} at {place}" if run.verdict.breaks(ASSERTION, ERROR) else rule, []).append(run)
+    return dict(sorted(groups.items(), key=lambda group: -len({run.test for run in group[1]})))
+
+
+def rule_summary(runs: Iterable[FailedRun]) -> Iterator[str]:
+    """Yields a line for each group of `group_by_rule`, under a heading. Yields nothing for a single failure.
+
+    Runs whose rule an earlier release did not store are left out.
+    """
+    known = [run for run in runs if not run.verdict.breaks(OLD)]
+    if len(known) < 2:
+        return
+    yield "failures that break the same rule, each with the shortest run as the place to begin:"
+    for title, group in group_by_rule(known).items():
+        tests, shortest = len({run.test for run in group}), group[0]
+        count = f"{tests} test{'s' * (tests > 1)}{f', {len(group)} runs' * (len(group) > tests)}"
+        length = "length unknown" if shortest.events is None else f"{shortest.events:,} events"
+        yield f"  {title} ({count}; {length}): {shortest.replay}"
+
+
+def _name(run: FailedRun) -> str:
+    return run.test.rpartition("::")[2]

@@ -42,6 +42,7 @@ from tester.parts import PACKAGES
 from tester.porcupine import visualize
 from tester.report.failures.changed_sources import SourceFile
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.failure_kinds import length_of
 from tester.report.failures.report import Report
 from tester.report.failures.report_page import page_cause, report_page
 
@@ -74,6 +75,7 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
         text: the verdict's sentence.
         details: the whole verdict. Files of earlier versions have only the sentence.
         sources: the files under test, by their short paths. Files of earlier versions have none.
+        events: the number of events in all journals of the run. Files of earlier versions do not say.
     """
 
     test: str
@@ -86,6 +88,7 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
     version: int = 1
     details: Verdict | None = None
     sources: dict[str, SourceFile] = {}
+    events: int | None = None
 
     @property
     def verdict(self) -> Verdict:
@@ -137,6 +140,7 @@ def keep(
         replay=evidence.replay,
         is_shrunk=is_shrunk,
         details=verdict,
+        events=length_of(evidence.run),
     )
     folder = root / FOLDER / failure.name
     failure = msgspec.structs.replace(failure, sources=_sources(evidence, folder))

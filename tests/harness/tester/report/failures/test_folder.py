@@ -134,6 +134,9 @@ def test_the_command_groups_the_failures_that_are_alike(tmp_path, keep):
         "1 run:  too late",
         "seed 3",
         "replay pytest test_x --seed 3",
+        "failures that break the same rule, each with the shortest run as the place to begin:",
+        "assertion at a.py:1 (1 test, 3 runs; 14 events): pytest test_x --seed 1",
+        "assertion at a.py:2 (1 test; 14 events): pytest test_x --seed 3",
         f"all runs: {tmp_path}/.raftlab/failures/index.html",
     ]
 
