@@ -51,7 +51,8 @@ def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verd
     Args:
         warned: the first breach at each line of code. A later one at that line may be on the verdict's server.
     """
-    fitting = {first.place: first for first in warned if run.breaks(_EXPLAINS[str(first.facts["variable"])])}
+    explained = (first for first in warned if run.breaks(_EXPLAINS.get(str(first.facts["variable"]), ())))
+    fitting = {first.place: first for first in explained}
     return list(islice(filter(Relevance(run).admits, _breaches_at(fitting, journal)), 1)) if fitting else []
 
 
