@@ -1,0 +1,97 @@
+"""The releases: the files that each has stored, and its source in git's history.
+
+The archive release-VERSION.tar.xz has samples of the formats that a release introduced or extended. That release wrote
+them. HTML pages were then removed to save room, also from the gradings' table of artefacts.
+
+    0.1.0           a journal, a history, a shrunk run, an inbox, a kept failure, a grading (2), data of nodes (1)
+    0.1.0-5fdf2e1   data of nodes (2), a backup, a grading with days late (2), runs of parts 1A and 5A
+    0.2.0           a kept failure with a recording, a course's lists, saved plays, histories of transactions, seen.json
+    0.3.0           gradings (3), of which one was migrated; cause.json; the release.json of a small lab
+    0.4.0           a recording and a cause with values, a grading with scales
+"""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import sqlite3
+import subprocess
+import tarfile
+import zlib
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import pytest
+
+from tests.harness.conftest import ROOT
+
+__all__ = ["COMMITS", "assert_contains", "check_out", "hand_ins_of", "rows_of", "unpack"]
+
+COMMITS = {
+    "0.1.0": "acc5f506a490c63f4f5fe3535c1660b6a62bd39f",
+    "0.1.0-5fdf2e1": "5fdf2e173af79c63dbb4258f1ac21f0afc0994cc",
+    "0.2.0": "79f6a2d2e4d4df2eafacad0054239b84ef5229d8",
+    "0.3.0": "b5663fab644e47663cce04b470e157a9b42cc06c",
+    "0.4.0": "5b1aa0b3a2e5aef1210adc189eb3d1b2e8b6f0cd",
+}
+"""The commit of each release, the earliest first. The second release had the version number of the first."""
+
+
+def unpack(release: str, folder: Path) -> Path:
+    """Writes the samples of `release` into `folder`; returns it."""
+    return _extract(Path(__file__).with_name(f"release-{release}.tar.xz").read_bytes(), folder)
+
+
+def check_out(release: str, folder: Path, *paths: str) -> Path:
+    """Writes the source of `release`, or only `paths` of it, into `folder`; returns it. Skips without the history."""
+    commit = COMMITS[release]
+    try:
+        subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=True)
+    except (OSError, subprocess.CalledProcessError):
+        pytest.skip(f"release {release} is built from git's history, and there is no commit {commit[:7]} here")
+    return _extract(subprocess.check_output(["git", "archive", commit, *paths], cwd=ROOT), folder)
+
+
+def _extract(archive: bytes, folder: Path) -> Path:
+    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
+        files.extractall(folder, **({"filter": "data"} if hasattr(tarfile, "data_filter") else {}))
+    return folder
+
+
+def rows_of(grades: Path, query: str) -> list[sqlite3.Row]:
+    """Queries the grading in the folder `grades` without our code, and so without migrating it."""
+    with contextlib.closing(sqlite3.connect(grades / "grades.sqlite")) as database:
+        database.row_factory = sqlite3.Row
+        return database.execute(query).fetchall()
+
+
+def hand_ins_of(grades: Path, folder: Path) -> Path:
+    """Writes each student's code, which a grading stores, into a subfolder of `folder`; returns `folder`."""
+    for name, files in rows_of(grades, "SELECT name, files FROM submissions JOIN trees USING (digest)"):
+        for path, content in msgspec.msgpack.decode(zlib.decompress(files)).items():
+            (folder / name / path).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name / path).write_bytes(content)
+    return folder
+
+
+def assert_contains(read: object, stored: object) -> None:
+    """Asserts that `read`, once it is encoded again, has every field of the plain data `stored`, with its value.
+
+    It may have further fields, and further items at the end of an array: a later release may add them to a struct.
+    """
+    _assert_contains(msgspec.to_builtins(read, builtin_types=(bytes,)), stored, "")
+
+
+def _assert_contains(read: Any, stored: object, path: str) -> None:
+    if isinstance(stored, dict):
+        fields = {str(key): value for key, value in read.items()}  # JSON has only texts as keys
+        for key, value in stored.items():
+            assert str(key) in fields, f"{path}.{key} is stored, but was not read"
+            _assert_contains(fields[str(key)], value, f"{path}.{key}")
+    elif isinstance(stored, list):
+        assert len(read) >= len(stored), f"{path} has {len(stored)} items, but {len(read)} were read"
+        for place, value in enumerate(stored):
+            _assert_contains(read[place], value, f"{path}[{place}]")
+    else:
+        assert read == stored, f"{path} is {stored!r}, but was read as {read!r}"

@@ -1,0 +1,100 @@
+"""Writes a signature as text, and decides whether every call that fitted an earlier signature still fits.
+
+The text is Python's, without annotations, and with `...` for each default: `(key, /, value=..., *, timeout=...)`.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterable
+from typing import NamedTuple
+
+__all__ = ["Parameter", "incompatibility", "parameters_of", "parse", "text_of"]
+
+POSITIONAL_ONLY = inspect.Parameter.POSITIONAL_ONLY
+POSITIONAL_OR_KEYWORD = inspect.Parameter.POSITIONAL_OR_KEYWORD
+VAR_POSITIONAL = inspect.Parameter.VAR_POSITIONAL
+KEYWORD_ONLY = inspect.Parameter.KEYWORD_ONLY
+VAR_KEYWORD = inspect.Parameter.VAR_KEYWORD
+
+_STARS = {VAR_POSITIONAL: "*", VAR_KEYWORD: "**"}
+_BY_KEYWORD = (POSITIONAL_OR_KEYWORD, KEYWORD_ONLY)
+
+
+class Parameter(NamedTuple):
+    """Unlike in `inspect.Parameter`, the name may be that of a command's option, such as `--id`."""
+
+    name: str
+    kind: int
+    has_default: bool = False
+
+
+def parameters_of(function: object) -> list[Parameter]:
+    """Raises: TypeError, ValueError: `function` is not callable, or Python does not know its signature."""
+    parameters = inspect.signature(function).parameters.values()
+    return [Parameter(found.name, found.kind, found.default is not found.empty) for found in parameters]
+
+
+def text_of(parameters: Iterable[Parameter]) -> str:
+    parameters = list(parameters)
+    kinds = [parameter.kind for parameter in parameters]
+    words = [_STARS.get(kind, "") + name + "=..." * has_default for name, kind, has_default in parameters]
+    if KEYWORD_ONLY in kinds and VAR_POSITIONAL not in kinds:
+        words.insert(kinds.index(KEYWORD_ONLY), "*")
+    if POSITIONAL_ONLY in kinds:
+        words.insert(kinds.count(POSITIONAL_ONLY), "/")
+    return f"({', '.join(words)})"
+
+
+def parse(text: str) -> list[Parameter]:
+    """Reads what `text_of` has written."""
+    words = [word for word in text[1:-1].split(", ") if word]
+    kind = POSITIONAL_ONLY if "/" in words else POSITIONAL_OR_KEYWORD
+    parameters = []
+    for word in words:
+        if word == "/":
+            kind = POSITIONAL_OR_KEYWORD
+        elif word.startswith("**"):
+            parameters.append(Parameter(word[2:], VAR_KEYWORD))
+        elif word.startswith("*"):
+            parameters += [Parameter(word[1:], VAR_POSITIONAL)] if word[1:] else []
+            kind = KEYWORD_ONLY
+        else:
+            parameters.append(Parameter(word.removesuffix("=..."), kind, word.endswith("=...")))
+    return parameters
+
+
+def incompatibility(old: list[Parameter], new: list[Parameter]) -> str | None:
+    """Describes why a call that fitted `old` may fail with `new`, or mean something else. Returns None if none can.
+
+    A parameter that callers could name must keep its name even if `new` has `**options`. Otherwise a renamed parameter
+    would pass, and its argument would end up among the options.
+    """
+    old_places, new_places = (
+        [parameter for parameter in parameters if parameter.kind <= POSITIONAL_OR_KEYWORD] for parameters in (old, new)
+    )
+    by_keyword = {parameter.name: parameter for parameter in new if parameter.kind in _BY_KEYWORD}
+    new_kinds = {parameter.kind for parameter in new}
+    successors = set()
+    for place, (name, kind, has_default) in enumerate(old):
+        if kind in _STARS:
+            if kind not in new_kinds:
+                return f"{_STARS[kind]}{name} is gone"
+            if kind == VAR_POSITIONAL and len(new_places) > len(old_places):
+                return f"{new_places[len(old_places)].name} takes the first of *{name}"
+            continue
+        in_place = new_places[place] if place < len(new_places) else None
+        if kind == POSITIONAL_ONLY and in_place is None and VAR_POSITIONAL in new_kinds:
+            continue
+        successor = in_place if kind == POSITIONAL_ONLY else by_keyword.get(name)
+        if successor is None or successor in successors:
+            return f"{name} is gone"
+        if kind == POSITIONAL_OR_KEYWORD and successor != in_place:
+            return f"{name} is no longer argument {place + 1}"
+        if has_default and not successor.has_default:
+            return f"{name} has lost its default"
+        successors.add(successor)
+    for parameter in new:
+        if not (parameter.has_default or parameter.kind in _STARS or parameter in successors):
+            return f"{parameter.name} is new and has no default"
+    return None

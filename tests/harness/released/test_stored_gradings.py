@@ -1,0 +1,240 @@
+"""The gradings that releases have stored still open whole, give the same points, and go on."""
+
+from __future__ import annotations
+
+import csv
+import json
+import shutil
+import zlib
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from tester.base.course_parts import course_races
+from tester.course.rules.course_rules import load_course
+from tester.course.runs.grades_database import Store
+from tester.instructor.results.results_folder import is_edited
+from tester.instructor.term.facts import Facts, stored_course
+from tester.instructor.term.todays_rules import CourseFile
+from tests.harness.own_pytest import run_tester
+from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
+
+WITH_LISTS = {"ann": "48", "bob": "45", "cid": "42", "dee": "54"}
+POINTS = {
+    "0.1.0/course": {"ann": "10", "bob": "30"},
+    "0.1.0-5fdf2e1/course": {"ann": "48", "bob": "25"},
+    "0.2.0/course": WITH_LISTS,
+    "0.3.0/course": WITH_LISTS,
+    "0.3.0/term": {"ann": "48", "bo": "45"},
+    "0.4.0/term": {"ann": "48", "bo": "45"},
+}
+"""Each stored grading, with the points that its release gave."""
+
+PLANNED = "JOIN plan USING (digest, suite, test, run, seed)"
+ONE_WORKER = "-n", "1", "--allow-unsandboxed"
+
+
+@pytest.fixture
+def enter(tmp_path, monkeypatch):
+    """A function that unpacks a course, and makes it the current folder. It returns the folder of its grading."""
+
+    def unpack_and_enter(course: str) -> Path:
+        release, name = course.split("/")
+        monkeypatch.chdir(unpack(release, tmp_path) / name)
+        return Path("grades")
+
+    return unpack_and_enter
+
+
+def succeed(command: str, *more: str) -> str:
+    code, printed = run_tester(*command.split(), *more)
+    assert code == 0, printed
+    return printed
+
+
+def column_of(file: str, column: str, key: str = "name") -> dict[str, str]:
+    with open(file, encoding="utf-8-sig", newline="") as opened:
+        return {row[key]: row[column] for row in csv.DictReader(opened)}
+
+
+def with_defaults(struct: msgspec.Struct) -> dict[str, object]:
+    """Returns all fields by their stored names, including those that the struct omits when it is encoded."""
+    return {field.encode_name: getattr(struct, field.name) for field in msgspec.structs.fields(struct)}
+
+
+def gradebook(*students: str) -> dict[str, str]:
+    """Returns the points that `tester gradebook` gives for the grading in the current folder."""
+    Path("students.csv").write_text("name,2A\n" + "".join(f"{student},\n" for student in students))
+    Path("upload.csv").unlink(missing_ok=True)
+    succeed("gradebook students.csv --grades grades --parts 2A --out upload.csv")
+    return column_of("upload.csv", "2A")
+
+
+@pytest.mark.parametrize("course", POINTS)
+def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
+    grades = enter(course)
+    stored = dict(rows_of(grades, "SELECT name, value FROM facts"))
+    with Store(grades) as store:
+        read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
+        read["course file"] = CourseFile.load(store)
+        assert store.suite == stored["suite"]
+    rules = json.loads(stored["course"])
+    late = rules.pop("late")  # the default for parts that have no rule of their own
+    stored["course"] = json.dumps({"late_of": {"2A": late}, **rules})
+    # The rest is plain text, or is written for other programs, or is empty here.
+    for name in stored.keys() - {"after", "format", "seeds", "suite", "exceptions version", "settings", "ids"}:
+        assert_contains({name: read.get(name)}, {name: json.loads(stored[name])})
+
+
+@pytest.mark.parametrize("course", POINTS)
+def test_the_submissions_of_a_grading_are_read_field_by_field(enter, course):
+    grades = enter(course)
+    rows = rows_of(grades, "SELECT * FROM submissions JOIN trees USING (digest) ORDER BY name")
+    with Store(grades) as store:
+        submissions = store.submissions()
+    assert [submission.name for submission in submissions] == list(POINTS[course])
+    for submission, row in zip(submissions, map(dict, rows), strict=True):
+        assert (submission.parts, row.pop("refusal")) == ((row.pop("part"),), None)
+        row |= {name: json.loads(row[name] or "{}") for name in row.keys() & {"notes", "left_out", "arrival"}}
+        row["files"] = msgspec.msgpack.decode(zlib.decompress(row["files"]))
+        assert_contains(with_defaults(submission.arrival), row.pop("arrival", {}))
+        assert_contains(submission, row)
+
+
+@pytest.mark.parametrize("course", POINTS)
+def test_the_outcomes_of_a_grading_are_read_field_by_field(enter, course):
+    grades = enter(course)
+    rows = rows_of(grades, f"SELECT outcomes.* FROM outcomes {PLANNED} ORDER BY digest, test, run")
+    reports = {zlib.decompress(data) for (data,) in rows_of(grades, f"SELECT data FROM artefacts {PLANNED}")}
+    with Store(grades) as store:
+        outcomes = [outcome for digest in {row["digest"] for row in rows} for outcome in store.outcomes(digest)]
+        assert {data for outcome in outcomes for data in store.artefacts(outcome.job).values()} == reports
+        assert (store.count(), store.missing()) == (len(rows), [])
+    assert {row["status"] for row in rows} == {"passed", "failed"}
+    for outcome, row in zip(sorted(outcomes, key=lambda outcome: outcome.job), map(dict, rows), strict=True):
+        del row["suite"]
+        job = {name: row.pop(name) for name in ("digest", "part", "test", "run", "seed")}
+        text, details = row.pop("verdict"), json.loads(row.pop("details", "") or "{}")
+        verdict = {"text": text, **details} if text else None
+        warnings = json.loads(row.pop("warnings", "") or "[]")
+        assert_contains(with_defaults(outcome), {**row, "job": job, "verdict": verdict, "warnings": warnings})
+
+
+@pytest.mark.parametrize("course", POINTS)
+def test_results_that_a_release_wrote_are_told_from_edited_ones(enter, course):
+    grades = enter(course)
+    assert not is_edited(grades, "class.csv")
+    (grades / "class.csv").write_text("edited")
+    assert is_edited(grades, "class.csv")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("course", [course for course in POINTS if course.endswith("/course")])
+def test_a_grading_gives_the_points_that_it_gave(enter, course):
+    grades = enter(course)
+    [(stored_format,)] = rows_of(grades, "SELECT value FROM facts WHERE name = 'format'")
+    assert gradebook(*POINTS[course]) == POINTS[course]
+    assert (grades / "grades-2.sqlite").exists() == (stored_format == "2")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("course", ["0.3.0/term", "0.4.0/term"])
+def test_a_term_gives_its_points_and_its_stored_times_meet_a_moved_due_date(enter, course):
+    enter(course)
+    upload, rules = Path("2A/upload.csv"), Path("course.toml")
+    for due, points in (("2030-10-01T23", "80"), ("2030-10-02T23", "90")):
+        upload.unlink()
+        rules.write_text(rules.read_text().replace("2030-10-01T23", due))
+        succeed("gradebook --parts 2A --missing-as-zero")
+        assert column_of("2A/upload.csv", "2A") == {"ann": points, "bo": "75", "cid": "0"}
+
+
+@pytest.mark.slow
+def test_a_grading_of_the_first_release_goes_on(enter):
+    """The judge may have changed since. Then the runs are made anew, by the same tests and with the same points."""
+    hand_ins_of(enter("0.1.0/course"), Path("hand-ins"))
+    succeed("grade hand-ins --parts 2A --seeds seeds --runs 2 --out grades", *ONE_WORKER)
+    assert column_of("grades/class.csv", "total", "submission") == POINTS["0.1.0/course"]
+
+
+@pytest.mark.exhaustive
+def test_a_grading_with_days_late_goes_on(enter):
+    shutil.rmtree(hand_ins_of(enter("0.1.0-5fdf2e1/course"), Path("hand-ins")) / "bob")
+    Path("late.csv").write_text(Path("late.csv").read_text().replace("bob,0\n", ""))
+    succeed("grade hand-ins --course course.toml --seeds seeds --submitted late.csv --out grades", *ONE_WORKER)
+    assert gradebook("ann", "bob") == POINTS["0.1.0-5fdf2e1/course"]
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["0.2.0/course"])
+@pytest.mark.parametrize("course", ["0.2.0/course", "0.3.0/course"])
+def test_a_further_student_is_graded_and_the_earlier_points_and_reports_stay(enter, course):
+    grades = enter(course)
+    results = json.loads((grades / "class.json").read_bytes())["submissions"]
+    shutil.copytree(hand_ins_of(grades, Path("hand-ins")) / "ann", "later/eve")
+
+    succeed("grade later --course course.toml --seeds seeds --out grades", *ONE_WORKER)
+
+    assert gradebook(*WITH_LISTS, "eve") == {**WITH_LISTS, "eve": "60"}
+    assert "voted for 1 and for 6" in (grades / "submissions/bob/report.html").read_text(encoding="utf-8")
+    now = json.loads((grades / "class.json").read_bytes())["submissions"]
+    assert {name: now[name]["score"] for name in results} == {name: results[name]["score"] for name in results}
+
+
+@pytest.mark.slow
+def test_the_lists_of_teams_lateness_and_exceptions_give_the_same_points_in_a_new_grading(enter):
+    grades = enter("0.2.0/course")
+    hand_ins = hand_ins_of(grades, Path("hand-ins"))
+    (hand_ins / "cid").rename(hand_ins / "red")
+    shutil.rmtree(hand_ins / "dee")
+    shutil.rmtree(hand_ins / "bob")
+    shutil.copytree(hand_ins / "ann", hand_ins / "bob")  # a correct Raft has all points, however the tests change
+    shutil.rmtree(grades)
+
+    lists = "--submitted late.csv --teams teams.csv"
+    succeed(f"grade hand-ins --course course.toml --seeds seeds {lists} --out grades", *ONE_WORKER)
+
+    assert gradebook(*WITH_LISTS) == {**WITH_LISTS, "bob": "65"}
+    with Store(grades) as store:
+        assert Facts.load(store).exceptions["bob"]["2A"].reasons == ("the handout was unclear",)
+
+
+@pytest.mark.slow
+def test_the_stored_code_is_compared(enter):
+    enter("0.2.0/course")
+    assert "ann" in run_tester("similar", "--grades", "grades")[1]
+
+
+COURSE_WITH_EVERY_KEY = """
+name = "Distributed Systems"
+parts = ["2A", "2B"]
+runs = 3
+policy = "threshold"
+threshold = 0.5
+visibility = "hidden"
+races = "fail"
+timezone = "Europe/Berlin"
+due = 2030-10-01T23:59:00
+late = { percent_per_day = 10, most_percent = 50, grace_hours = 1, slip_days = 2 }
+part.2B = { runs = 4, policy = "fraction", visibility = "after_published", due = 2030-10-08T23:59:00 }
+test.test_idle = { points = 7, runs = 5, policy = "all", visibility = "after_due_date" }
+"""
+
+
+def test_a_course_file_with_every_rule_of_the_releases_is_read(tmp_path):
+    (tmp_path / "course.toml").write_text(COURSE_WITH_EVERY_KEY)
+    course = load_course(tmp_path / "course.toml")
+    rules = {rule.test: (rule.runs, rule.policy, rule.threshold, rule.visibility) for rule in course.tests}
+    assert rules["test_initial_election"] == (3, "threshold", 0.5, "hidden")
+    assert rules["test_basic_agree"] == (4, "fraction", 1.0, "after_published")
+    assert rules["test_idle"] == (5, "all", 1.0, "after_due_date")
+    assert [rule.points for rule in course.tests if rule.test == "test_idle"] == [7]
+    assert course_races() == "fail"
+    expected = {
+        "name": "Distributed Systems",
+        "late": {"percent_per_day": 10, "most_percent": 50, "grace_hours": 1},
+        "due": {"2A": "2030-10-01T23:59:00+02:00", "2B": "2030-10-08T23:59:00+02:00"},
+        "slip_days": 2,
+    }
+    assert_contains(course.as_json(), expected)
