@@ -24,6 +24,7 @@ from kvraft.service.process.options import NODES_VARIABLE, Access, check_writabl
 from kvraft.service.process.signals import stopped_by_signals
 from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
+from labrpc.base.output_paths import DASH_HELP, STDOUT, lasting_path, output_path, write_output
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -77,12 +78,17 @@ def measure(
     load: Load,
     data: Annotated[
         Path | None,
-        typer.Option(help="Directory for the data of the cluster that it starts; default: one that is removed."),
+        typer.Option(
+            parser=lasting_path,
+            help="Directory for the data of the cluster that it starts; default: one that is removed.",
+        ),
     ] = None,
     node_option: Annotated[
         list[str] | None, typer.Option(help="Option for the nodes of the cluster that it starts, such as --batches=2.")
     ] = None,
-    json_file: Annotated[Path | None, typer.Option("--json", help="Also write the result to this file.")] = None,
+    json_file: Annotated[
+        Path | None, typer.Option("--json", parser=output_path, help=f"Also write the result to this file. {DASH_HELP}")
+    ] = None,
     plain: Plain = False,
 ) -> None:
     """Measures how many operations a second a cluster does, and how long they take.
@@ -101,13 +107,13 @@ def measure(
     with one_line_errors():
         if nodes is not None and _is_given(context, "nodes_at"):
             raise UsageError("--nodes starts a cluster, --nodes-at names a running one; give one of them")
-        if json_file is not None:
+        if json_file is not None and json_file != STDOUT:
             _check_writable(json_file)
         options = access.for_client()
         stop = threading.Event()
         with stopped_by_signals(stop), _cluster(nodes, nodes_at, data, node_option or []) as found:
             result = _measure(load, found, options, stop, is_plain=plain)
-        report.show(result, report.console(is_plain=plain))
+        report.show(result, report.console(is_plain=plain, stderr=json_file == STDOUT))
         if json_file is not None:
             _save(result, json_file)
     if stop.is_set():
@@ -221,6 +227,9 @@ def _save(result: Result, file: Path) -> None:
 
     If `result` is incomplete and `file` holds a complete result, writes to FILE.partial instead.
     """
+    if file == STDOUT:
+        write_output(file, report.result_text(result))
+        return
     if report.shortcomings(result) and _has_content(file) and not report.shortcomings(report.read_result(file)):
         kept, file = file, file.with_name(f"{file.name}.partial")
         print(f"kvraft: {kept} holds a complete result and is kept; this one is in {file}", file=sys.stderr)

@@ -17,7 +17,7 @@ from kvraft.service.process import display
 from labrpc.errors import UsageError
 from labrpc.storage.files import fsync, replacing
 
-__all__ = ["compare", "console", "progress", "read_result", "shortcomings", "show", "write_result"]
+__all__ = ["compare", "console", "progress", "read_result", "result_text", "shortcomings", "show", "write_result"]
 
 PERCENTILES = (50, 95, 99, 99.9)
 
@@ -145,6 +145,10 @@ def _ms(seconds: float) -> str:
 # -------------------------------------------------------------- files
 
 
+def result_text(result: Result) -> str:
+    return json.dumps(result.as_json(), indent=1) + "\n"
+
+
 def write_result(result: Result, file: Path) -> None:
     """Writes `result` to `file` as JSON, atomically.
 
@@ -152,7 +156,7 @@ def write_result(result: Result, file: Path) -> None:
         OSError: the file cannot be written.
     """
     with replacing(file) as temporary, temporary.open("w") as out:
-        out.write(json.dumps(result.as_json(), indent=1) + "\n")
+        out.write(result_text(result))
         out.flush()
         fsync(out.fileno())
         temporary.chmod(0o644)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shutil
-import sys
 import tempfile
 from dataclasses import replace
 from pathlib import Path
@@ -21,6 +20,15 @@ from kvraft.service.node.settings import check_reads
 from kvraft.service.process import display
 from kvraft.service.process.exits import one_line_errors
 from kvraft.service.process.options import check_writable, parse_election, with_fields
+from labrpc.base.output_paths import (
+    DASH_HELP,
+    STDOUT,
+    check_one_stdout,
+    lasting_path,
+    name_of,
+    output_path,
+    write_output,
+)
 from labrpc.errors import UsageError
 
 __all__ = ["register", "run_scenario"]
@@ -55,15 +63,20 @@ def scenario(
         str, typer.Option(help="Shortest and longest election timeout, in seconds.")
     ] = "{:g}-{:g}".format(*Options.election),
     report: Annotated[
-        Path | None, typer.Option(help="Write a report of the run to this HTML page.", metavar="FILE.html")
+        Path | None,
+        typer.Option(
+            parser=output_path, help=f"Write a report of the run to this HTML page. {DASH_HELP}", metavar="FILE.html"
+        ),
     ] = None,
     as_json: Annotated[
-        Path | None, typer.Option("--json", help="Write the result to this file, for programs; -: to stdout.")
+        Path | None,
+        typer.Option("--json", parser=output_path, help=f"Write the result to this file, for programs. {DASH_HELP}"),
     ] = None,
     keep: Annotated[
         Path | None,
         typer.Option(
-            help="Keep data, logs and the history in this directory. Default: kept only if a property was violated."
+            parser=lasting_path,
+            help="Keep data, logs and the history in this directory. Default: kept only if a property was violated.",
         ),
     ] = None,
 ) -> None:
@@ -91,8 +104,9 @@ def scenario(
         low, high = parse_election(election)
         if not 0.1 <= low < high:
             raise UsageError(f"--election {election!r}: the shortest must be at least 0.1 s, and less than the longest")
+        check_one_stdout({"--report": report, "--json": as_json})
         for file in (report, as_json):
-            if file is not None and str(file) != "-":
+            if file is not None and file != STDOUT:
                 check_writable(file)
         outcome = run_scenario(name, replace(options, election=(low, high)), keep=keep, report=report, as_json=as_json)
     raise typer.Exit(HELD if outcome.held else BROKEN if outcome.broken else UNDECIDED)
@@ -134,13 +148,9 @@ def run_scenario(
             console.print(f"where the history is wrong, as a page: {outcome.page}", soft_wrap=True)
         if report is not None:
             write_report(outcome, report)
-            console.print(f"the run as a page: {report}", soft_wrap=True)
+            console.print(f"the run as a page: {name_of(report)}", soft_wrap=True)
         if as_json is not None:
-            text = json.dumps(outcome.as_json(), ensure_ascii=False, indent=1) + "\n"
-            if str(as_json) == "-":
-                sys.stdout.write(text)
-            else:
-                as_json.write_text(text)
+            write_output(as_json, json.dumps(outcome.as_json(), ensure_ascii=False, indent=1) + "\n")
     finally:
         if not is_kept:
             shutil.rmtree(folder, ignore_errors=True)

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kvraft.scenarios.outcome import Happened, Outcome
+from labrpc.base.output_paths import write_output
 from tester.base.pages.document import source, static_page
 from tester.base.pages.markup import Markup, filled, join, tag
 
@@ -23,7 +24,7 @@ MOST_POINTS = 600
 
 
 def write_report(outcome: Outcome, path: Path) -> None:
-    path.write_text(report_html(outcome), encoding="utf-8")
+    write_output(path, report_html(outcome))
 
 
 def report_html(outcome: Outcome) -> str:

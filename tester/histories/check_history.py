@@ -17,6 +17,7 @@ from rich.console import Console
 from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.text import Text
 
+from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, name_of, output_path, write_output
 from labrpc.errors import HarnessError, UsageError
 from labrpc.virtual.untrusted_child import harmless
 from tester.histories.any_history import FORMATS, read_any
@@ -35,7 +36,7 @@ from tester.porcupine import (
     ModelError,
     Operation,
     find_contradiction,
-    visualize,
+    visualize_html,
 )
 from tester.porcupine.explain import where
 from tester.porcupine.time_limit import TimeLimit
@@ -94,7 +95,8 @@ def check_history(
 
     Args:
         file: a path, or "-" for stdin.
-        progress_console: shows a progress bar while the file is read, if it is a terminal.
+        progress_console: shows a progress bar while the file is read, if it is a terminal. It also gets the verdict if
+            the page goes to standard output.
         timeout: seconds after which the check gives up, or 0 for no limit.
         html: where to write the history as an HTML page.
         initial, options: see `judge`.
@@ -110,6 +112,8 @@ def check_history(
         raise UsageError(f"timeout {timeout} is negative; give seconds, or 0 for no limit")
     if not file:
         raise UsageError("name the file with the history, or - for stdin")
+    check_one_stdout({"--html": html, "--json": as_json})
+    console = progress_console if html == STDOUT else console
     name = "stdin" if file == "-" else file
     try:
         recorded = _read(file, model_name, file_format, progress_console)
@@ -152,10 +156,11 @@ def _evidence(verdict: CheckedHistory, limit: TimeLimit, *, has_page: bool) -> _
 
 def _write_page(verdict: CheckedHistory, evidence: _Evidence, path: Path) -> None:
     unit = verdict.history.time_unit
+    page = visualize_html(verdict.model, evidence.info, time_unit=unit, contradiction=evidence.contradiction)
     try:
-        visualize(verdict.model, evidence.info, path, time_unit=unit, contradiction=evidence.contradiction)
+        write_output(path, page)
     except OSError as error:
-        raise UsageError(f"cannot write {path}: {error.strerror or error}") from error
+        raise UsageError(f"cannot write {name_of(path)}: {error.strerror or error}") from error
 
 
 def _lines(
@@ -180,7 +185,7 @@ def _lines(
     counts = f"{_count(operations, 'operation')} of {_count(clients, 'client')}{on_keys}"
     yield f"{counts}, checked as {verdict.history.model_name} in {verdict.seconds:.2f} s", "dim"
     if html is not None:
-        yield f"The history as a page: {html}", ""
+        yield f"The history as a page: {name_of(html)}", ""
     elif verdict.result is CheckResult.ILLEGAL:
         yield "To look at it, add: --html history.html", ""
 
@@ -249,7 +254,10 @@ def check_history_command(
     ] = "auto",
     timeout: Annotated[float, typer.Option(help="Give up after this many seconds; 0: never.")] = 60.0,
     html: Annotated[
-        Path | None, typer.Option(help="Draw the history as an HTML page in this file.", show_default=False)
+        Path | None,
+        typer.Option(
+            parser=output_path, help=f"Draw the history as an HTML page in this file. {DASH_HELP}", show_default=False
+        ),
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the verdict as one line of JSON.")] = False,
     initial: Annotated[

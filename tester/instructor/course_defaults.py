@@ -16,6 +16,7 @@ from typing import Any
 import typer
 from rich.console import Console
 
+from labrpc.base.output_paths import as_file
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE
 from tester.course.commands import names, say, warn
@@ -107,4 +108,5 @@ def _defaults(path: Path, keys: Mapping[str, str], parts: list[str], spelled: Ma
     if not parts and "submissions" in spelled and has_table(path):
         parts = [*load_course(path).parts]
     found = {name: table.value(key, parts, spelled[name]) for name, key in keys.items()}
+    found |= {name: as_file(value) for name, value in found.items() if isinstance(value, Path)}
     return {name: value for name, value in found.items() if value is not None}

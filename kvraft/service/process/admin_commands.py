@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import shlex
+import sys
+import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated
 
@@ -16,6 +20,15 @@ from kvraft.service.node.settings import parse_peers
 from kvraft.service.node.stopped_node import read_stopped_node
 from kvraft.service.process.exits import one_line_errors
 from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, with_access
+from labrpc.base.output_paths import (
+    DASH_HELP,
+    STDOUT,
+    check_no_terminal,
+    check_one_stdout,
+    name_of,
+    output_path,
+    write_output,
+)
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -76,7 +89,9 @@ def replace(
 @with_access
 def backup(
     access: Access,
-    file: File,
+    file: Annotated[
+        Path, typer.Argument(parser=output_path, help=f"The file of the backup. {DASH_HELP}", show_default=False)
+    ],
     nodes: Nodes = "",
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
@@ -93,17 +108,19 @@ def backup(
         kvraft backup saved --data /var/lib/kvraft
     """
     with one_line_errors():
+        check_one_stdout({"backup": file, "--json": as_json})
+        check_no_terminal(file, "a backup")
         if data is not None:
             _back_up_directory(data, file, as_json)
             return
         if not nodes:
             raise UsageError("give --nodes (or KVRAFT_NODES), or --data with the directory of a stopped node")
-        with access.connect(nodes, timeout) as client:
+        with access.connect(nodes, timeout) as client, _backup_file(file) as place:
             try:
-                keys = client.backup(file)
+                keys = client.backup(place)
             except Unavailable as error:
                 raise Unavailable(f"{error}; if the majority is lost, stop a survivor and use --data") from None
-    print(json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys saved in {file}: {keys:,}")
+    _say(file, json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys saved in {name_of(file)}: {keys:,}")
 
 
 @with_access
@@ -114,20 +131,43 @@ def restore(access: Access, file: File, nodes: Nodes, timeout: Timeout = 10.0, a
     print(json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys restored from {file}: {keys:,}")
 
 
+@contextlib.contextmanager
+def _backup_file(file: Path) -> Iterator[Path]:
+    """Yields the path at which to write the backup for `file`.
+
+    Standard output gets it only when it is complete, because a backup starts again if the leader changes.
+    """
+    if file != STDOUT:
+        yield file
+        return
+    with tempfile.TemporaryDirectory(prefix="kvraft-backup-") as folder:
+        yield (place := Path(folder, "backup"))
+        with place.open("rb") as lines:
+            write_output(file, lines, must_be_whole=True)
+
+
+def _say(file: Path, text: str) -> None:
+    """Prints a message about the backup `file`, but never into it."""
+    print(text, file=sys.stderr if file == STDOUT else sys.stdout)
+
+
 def _back_up_directory(data: Path, file: Path, as_json: bool) -> None:
     store, term, written, is_cut_short = asyncio.run(read_stopped_node(data))
-    with writing_backup(file) as add_keys:
+    with _backup_file(file) as place, writing_backup(place) as add_keys:
         add_keys((key, *entry) for key, entry in store.frozen().items())
     if as_json:
         age = {"term": term, "index": store.index, "written": written.isoformat(), "is_cut_short": is_cut_short}
         print(json.dumps({"file": str(file), "keys": len(store), **age}))
         return
-    print(f"keys saved in {file}: {len(store):,}")
-    print(f"as of term {term}, entry {store.index}; the log was last written at {written:%Y-%m-%d %H:%M:%S} UTC")
+    _say(file, f"keys saved in {name_of(file)}: {len(store):,}")
+    _say(file, f"as of term {term}, entry {store.index}; the log was last written at {written:%Y-%m-%d %H:%M:%S} UTC")
     if is_cut_short:
-        print("this log is cut short, or an older copy: the node once had more entries")
-    print("the backup lacks writes that did not reach this node, and may hold recent ones that were never acknowledged")
-    print("if several nodes survive, use the one with the highest term, and then the highest entry")
+        _say(file, "this log is cut short, or an older copy: the node once had more entries")
+    _say(
+        file,
+        "the backup lacks writes that did not reach this node, and may hold recent ones that were never acknowledged",
+    )
+    _say(file, "if several nodes survive, use the one with the highest term, and then the highest entry")
 
 
 def _add(client: Client, instead_of: int | None, text: str, as_json: bool) -> None:

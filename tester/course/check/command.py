@@ -11,6 +11,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from labrpc.base.output_paths import DASH_HELP, STDOUT, check_no_terminal, name_of, output_path
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.clusters.run import reference_root
@@ -74,7 +75,13 @@ class CheckRequest:
     all_runs: Annotated[bool, ALL_RUNS] = False
     github: Annotated[bool, typer.Option("--github", help="Also report the points to GitHub Actions.")] = False
     hand_in: Annotated[
-        Path | None, typer.Option(metavar="ZIP", help="Also pack the graded files into this zip.", show_default=False)
+        Path | None,
+        typer.Option(
+            metavar="ZIP",
+            parser=output_path,
+            help=f"Also pack the graded files into this zip. {DASH_HELP}",
+            show_default=False,
+        ),
     ] = None
 
 
@@ -90,6 +97,8 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         UsageError: there is nothing to grade, or an argument is invalid.
     """
     folder, course_file, runs = request.folder, request.course, request.runs
+    check_no_terminal(request.hand_in, "a zip")
+    out = err if request.hand_in == STDOUT else out
     report = GitHubReport() if request.github else None
     if not folder.is_dir():
         raise UsageError(f"there is no folder {folder}")
@@ -100,7 +109,8 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         runs = known.most
     course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
-    submission = take_folder(folder, parts=course.parts, without=request.hand_in or Path(folder, "hand-in.zip"))
+    zip_file = None if request.hand_in == STDOUT else request.hand_in
+    submission = take_folder(folder, parts=course.parts, without=zip_file or Path(folder, "hand-in.zip"))
     if isinstance(submission, Refusal):
         raise UsageError(f"{folder} would be refused: {submission.reason}")
     source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
@@ -134,8 +144,8 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         say(out, sentence, "yellow")
         if command:
             say(out, f"      {command}", "bold")
-    if packed:
-        say(out, f"{request.hand_in} has the {packed} files that were graded; hand it in", "bold")
+    if request.hand_in and packed:
+        say(out, f"{name_of(request.hand_in)} has the {packed} files that were graded; hand it in", "bold")
     elif paths := uncommitted(folder, submission, course.parts):
         warn(err, f"not committed: {some(paths)}; a course that collects repositories grades only what you push")
     if report is not None:

@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from labrpc.base.output_paths import DASH_HELP, STDOUT, check_no_terminal, name_of, output_path, write_output
 from labrpc.errors import UsageError
 from tester.course.commands import WORKERS, on_os_error, say, warn
 from tester.course.commands import names as split
@@ -46,7 +47,9 @@ def gradescope_command(
     allow_unsandboxed: Annotated[
         bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
     ] = False,
-    out: Annotated[Path, typer.Option(help="The zip to write.")] = Path("autograder.zip"),
+    out: Annotated[Path, typer.Option(parser=output_path, help=f"The zip to write. {DASH_HELP}")] = Path(
+        "autograder.zip"
+    ),
 ) -> None:
     """Make the autograder zip for Gradescope.
 
@@ -58,6 +61,7 @@ def gradescope_command(
 
     For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
     """
+    check_no_terminal(out, "a zip")
     console = Console(stderr=True, highlight=False)
     names = split(parts)
     settings = AutograderSettings(tuple(names), runs, minutes, workers, allow_unsandboxed)
@@ -69,8 +73,9 @@ def gradescope_command(
         )
     content = autograder_zip(course, hidden_seed_file, settings)
     with on_os_error(f"--out {out} cannot be written"):
-        out.write_bytes(content)
-        out.chmod(0o600)
+        write_output(out, content, must_be_whole=True)
+        if out != STDOUT:
+            out.chmod(0o600)
     needed = cpu_seconds(rules) / 60
     if needed / DEFAULT_CPUS > minutes - 1:
         text = (
@@ -82,4 +87,4 @@ def gradescope_command(
     if allow_unsandboxed:
         text = "without a sandbox, a submission can read the secret and write its own result"
         warn(console, text)
-    say(console, f"{out}: {len(content) / 1e6:.1f} MB; it contains your secret, so show it to nobody")
+    say(console, f"{name_of(out)}: {len(content) / 1e6:.1f} MB; it contains your secret, so show it to nobody")

@@ -21,6 +21,7 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
+from labrpc.base.output_paths import STDOUT, lasting_path, write_output
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
 from tester.course.commands import as_command, say
@@ -76,7 +77,9 @@ class FalseAlarmsRequest:
     out: Page = None
     record: Annotated[
         Path | None,
-        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
+        typer.Option(
+            parser=lasting_path, help="Skip the runs that this file records, and add the new ones.", show_default=False
+        ),
     ] = None
     schedule: Schedule = Options.schedule
     carry_over: Annotated[
@@ -154,6 +157,7 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
     """
     names, parts, schedule, record_file = request.names or [], request.part or [], request.schedule, request.record
     check_arguments(parts, schedule, request.out, record_file)
+    out = err if request.out == STDOUT else out
     if request.carry_over and (record_file is None or not record_file.exists()):
         raise UsageError("--carry-over takes its runs from a record; name one that exists with --record")
     root = reference_root()
@@ -181,7 +185,7 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
         return STOPPED
     tallies = {name: _tallies(variant, results.known((name, schedule))) for name, variant in designs.items()}
     if request.out is not None:
-        request.out.write_text(_page(designs, tallies, measurement), encoding="utf-8")
+        write_output(request.out, _page(designs, tallies, measurement))
     out.print(_table(tallies))
     out.print()
     say(out, _verdict(tallies))

@@ -13,6 +13,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, output_path, write_output
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import SCHEDULES, check_schedule
 from tester.clusters.run import Options, reference_root
@@ -51,7 +52,10 @@ __all__ = [
 Runs = Annotated[int, typer.Option(min=1, help="Runs of each test, under the seeds 1, 2, 3, …")]
 Workers = Annotated[int, typer.Option("--workers", "-n", min=1, help="Worker processes.")]
 Fresh = Annotated[bool, typer.Option("--fresh", help="Repeat runs whose results are known.")]
-Page = Annotated[Path | None, typer.Option(help="Write a page (Markdown) into this file.", show_default=False)]
+Page = Annotated[
+    Path | None,
+    typer.Option(parser=output_path, help=f"Write a page (Markdown) into this file. {DASH_HELP}", show_default=False),
+]
 Folder = Annotated[Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")]
 Schedule = Annotated[str, typer.Option(help=f"{', '.join(SCHEDULES)}.")]
 
@@ -89,7 +93,10 @@ class MutantsRequest:
     all_parts: Annotated[bool, typer.Option("--all-parts", help="Also run the tests of the other parts.")] = False
     fresh: Fresh = False
     as_json: Annotated[
-        Path | None, typer.Option("--json", help="Write all results into this file.", show_default=False)
+        Path | None,
+        typer.Option(
+            "--json", parser=output_path, help=f"Write all results into this file. {DASH_HELP}", show_default=False
+        ),
     ] = None
     out: Page = None
     folder: Folder = None
@@ -124,6 +131,8 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     """
     names, parts, schedule, folder = request.names or [], request.part or [], request.schedule, request.folder
     check_arguments(parts, schedule, request.as_json, request.out)
+    check_one_stdout({"--json": request.as_json, "--out": request.out})
+    out = err if STDOUT in (request.as_json, request.out) else out
     root = reference_root()
     chosen = chosen_mutants(folder or root / mutants.FOLDER, names, parts)
     compared = [schedule, *(name for name in SCHEDULES if request.schedules and name != schedule)]
@@ -152,9 +161,9 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
             return STOPPED
     comparison = compare(by_schedule) if request.schedules else []
     if request.as_json is not None:
-        request.as_json.write_text(json.dumps(_as_json(findings, comparison), indent=1) + "\n", encoding="utf-8")
+        write_output(request.as_json, json.dumps(_as_json(findings, comparison), indent=1) + "\n")
     if request.out is not None:
-        request.out.write_text(page(findings, measurement, comparison), encoding="utf-8")
+        write_output(request.out, page(findings, measurement, comparison))
     out.print(table(findings))
     _print_rates(out, findings)
     if comparison:
@@ -185,7 +194,7 @@ def check_arguments(parts: Sequence[str], schedule: str, *files: Path | None) ->
         if part not in PARTS:
             raise UsageError(f"there is no part {part}; there are {', '.join(PARTS)}")
     for file in files:
-        if file is None:
+        if file is None or file == STDOUT:
             continue
         if not file.parent.is_dir():
             raise UsageError(f"{file} cannot be written: {file.parent} is not a folder")

@@ -19,6 +19,7 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
+from labrpc.base.output_paths import DASH_HELP, STDOUT, name_of, output_path, write_output
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
 from tester.course.commands import as_command, on_os_error, say
@@ -66,7 +67,10 @@ class TuneRunsRequest:
         typer.Option(min=0.15, max=1, help="The CPU time to spend, as a share of that of 20 runs of each test."),
     ] = 0.26
     workers: Workers = 2
-    out: Annotated[Path | None, typer.Option(help="Write the table into this new file.", show_default=False)] = None
+    out: Annotated[
+        Path | None,
+        typer.Option(parser=output_path, help=f"Write the table into this new file. {DASH_HELP}", show_default=False),
+    ] = None
     folder: Folder = None
 
 
@@ -111,7 +115,9 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
         HarnessError: a run ended in an error that is not a verdict.
     """
     check_arguments(request.part or [], Options.schedule, request.out)
-    if request.out is not None and request.out.exists():
+    if request.out == STDOUT:
+        out = err
+    elif request.out is not None and request.out.exists():
         raise UsageError(f"{request.out} exists, and a course may depend on its run counts; choose a new name")
     chosen = chosen_mutants(request.folder or reference_root() / mutants.FOLDER, [], request.part or [])
     campaign = _Campaign(err, [mutant for mutant in chosen if not mutant.survives], request.workers)
@@ -143,8 +149,8 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
     if missed := sorted(by_equal[DEFAULT_RUNS] - by_tuned):
         say(out, f"caught only by {DEFAULT_RUNS} runs: {', '.join(missed)}")
     if request.out is not None:
-        with on_os_error(f"{request.out} cannot be written"):
-            request.out.write_text(_as_toml(table, request.share), encoding="utf-8")
+        with on_os_error(f"{name_of(request.out)} cannot be written"):
+            write_output(request.out, _as_toml(table, request.share))
     return 0
 
 

@@ -16,6 +16,15 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from labrpc.base.output_paths import (
+    DASH_HELP,
+    STDOUT,
+    check_no_terminal,
+    check_one_stdout,
+    name_of,
+    output_path,
+    write_output,
+)
 from labrpc.errors import UsageError
 from tester.course.commands import names as split
 from tester.course.commands import on_os_error, say, warn
@@ -81,9 +90,9 @@ class Filled:
 
 def _write(path: Path, content: bytes, option: str) -> Path | None:
     with on_os_error(f"{option} {path} cannot be written"):
-        is_other = path.is_file() and path.read_bytes() not in (b"", content)
+        is_other = path != STDOUT and path.is_file() and path.read_bytes() not in (b"", content)
         copy = keep_copy(path, path.with_stem(f"{path.stem}-before")) if is_other else None
-        path.write_bytes(content)
+        write_output(path, content, must_be_whole=True)
     return copy
 
 
@@ -309,7 +318,9 @@ def gradebook_command(
     ],
     grades: Annotated[Path, typer.Option(help="The folder with the results of tester grade.", show_default=False)],
     parts: Annotated[str, typer.Option(help="The parts whose points to write, such as 2A.", show_default=False)],
-    out: Annotated[Path, typer.Option(help="The CSV file to write.", show_default=False)],
+    out: Annotated[
+        Path, typer.Option(parser=output_path, help=f"The CSV file to write. {DASH_HELP}", show_default=False)
+    ],
     column: Annotated[
         str, typer.Option(help="The column for the points.", show_default="the one that is named like the part")
     ] = "",
@@ -323,7 +334,11 @@ def gradebook_command(
     ] = None,
     feedback: Annotated[
         Path | None,
-        typer.Option(help="A zip to write, with the students' reports for Moodle or Canvas.", show_default=False),
+        typer.Option(
+            parser=output_path,
+            help=f"A zip to write, with the students' reports for Moodle or Canvas. {DASH_HELP}",
+            show_default=False,
+        ),
     ] = None,
     course: Annotated[
         Path | None, typer.Option(help="The course's rules.", show_default="the file that the grading used")
@@ -349,7 +364,9 @@ def gradebook_command(
     course.toml can hold the options; see docs/guides/instructor.md.
     Then, in its folder: tester gradebook --parts 2A
     """
-    if feedback is not None and (feedback.suffix.lower() != ".zip" or feedback.resolve() == out.resolve()):
+    check_one_stdout({"--out": out, "--feedback": feedback})
+    check_no_terminal(feedback, "a zip")
+    if feedback and feedback != STDOUT and (feedback.suffix.lower() != ".zip" or feedback.resolve() == out.resolve()):
         raise UsageError(f"--feedback {feedback} must be a zip file of its own; name one such as feedback.zip")
     found = fill(
         gradebook,
@@ -366,11 +383,11 @@ def gradebook_command(
     err = Console(stderr=True, highlight=False)
     if copy := found.write(out):
         warn(err, f"{out} had other content, which is now in {copy}")
-    say(err, f"{out}: {found.column!r} of {found.count} students")
+    say(err, f"{name_of(out)}: {found.column!r} of {found.count} students")
     if feedback is not None:
         if copy := found.write_reports(feedback):
             warn(err, f"{feedback} had other content, which is now in {copy}")
-        say(err, f"{feedback}: {len(found.reports)} reports")
+        say(err, f"{name_of(feedback)}: {len(found.reports)} reports")
     warn(err, *found.notes, *found.left_out)
     if found.missing:
         what = (

@@ -6,7 +6,6 @@ journal --jsonl--> export_jsonl: one line an event
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Iterable
 from contextlib import closing
@@ -18,6 +17,7 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.text import Text
 
+from labrpc.base.output_paths import DASH_HELP, STDOUT, name_of, output_path, write_output
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Journal
 from tester.judge.trace.journal_reader import read
@@ -44,16 +44,17 @@ def export(console: Console, progress_console: Console, found: KeptRun, *, file_
     """
     if file_format not in FORMATS:
         raise UsageError(f"no format {file_format!r}; there are {', '.join(FORMATS)}")
-    path = None if out == "-" else Path(out) if out else found.journal.with_suffix(FORMATS[file_format])
-    if path is not None and path.exists() and path.samefile(found.journal):
+    path = output_path(out) if out else found.journal.with_suffix(FORMATS[file_format])
+    if path != STDOUT and path.exists() and path.samefile(found.journal):
         raise UsageError(f"{path} is the journal itself; give another file, or - for stdout")
     with closing(load(found, progress_console)) as journal:
         count = len(journal)
         columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
-        is_shown = progress_console.is_terminal and not (path is None and sys.stdout.isatty())
-        with Progress(*columns, console=progress_console, transient=True, disable=not is_shown) as progress:
+        is_shown = progress_console.is_terminal and not (path == STDOUT and sys.stdout.isatty())
+        bar_console = progress_console if is_shown else Console(quiet=True)  # older Rich prints an empty line anyway
+        with Progress(*columns, console=bar_console, transient=True, disable=not is_shown) as progress:
             _write(path, _lines(file_format, journal, found, progress))
-    if path is not None:
+    if path != STDOUT:
         hint = "; open it at ui.perfetto.dev" if file_format == "perfetto" else ""
         console.print(Text(f"{count:,} events of {found.title}: {path}{hint}"), soft_wrap=True)
 
@@ -66,18 +67,11 @@ def _lines(file_format: str, journal: Journal, run: KeptRun, progress: Progress)
     return perfetto.trace_lines(trace, title=run.title, verdict=run.failure.verdict if run.failure else None)
 
 
-def _write(path: Path | None, lines: Iterable[bytes]) -> None:
+def _write(path: Path, lines: Iterable[bytes]) -> None:
     try:
-        if path is not None:
-            with path.open("wb") as file:
-                file.writelines(lines)
-            return
-        sys.stdout.buffer.writelines(lines)
-        sys.stdout.buffer.flush()
-    except BrokenPipeError:  # the reader, such as `head`, has closed the pipe
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        write_output(path, lines)
     except OSError as error:
-        raise UsageError(f"cannot write {path or 'stdout'}: {error.strerror or error}") from error
+        raise UsageError(f"cannot write {name_of(path)}: {error.strerror or error}") from error
 
 
 def register(app: typer.Typer) -> None:
@@ -91,7 +85,7 @@ def export_command(
         str, typer.Option("--format", help="jsonl: every event; perfetto: a trace for ui.perfetto.dev.")
     ] = "jsonl",
     out: Annotated[
-        str | None, typer.Option(help="The file to write; - writes to stdout.", show_default="beside the journal")
+        str | None, typer.Option(help=f"The file to write. {DASH_HELP}", show_default="beside the journal")
     ] = None,
     root: Root = Path(),
 ) -> None:

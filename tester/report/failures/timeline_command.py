@@ -12,6 +12,7 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
+from labrpc.base.output_paths import DASH_HELP, STDOUT, name_of, output_path
 from labrpc.errors import UsageError
 from tester.base.terminal_excerpt import Excerpt
 from tester.judge.trace.journal_reader import read
@@ -77,8 +78,8 @@ def show_timeline(
         try:
             write_page(trace, html, title=found.title, verdict=verdict, facts=facts, cause=cause, recording=recording)
         except OSError as error:
-            raise UsageError(f"cannot write {html}: {error.strerror or error}") from None
-        out.print(Text(f"{html} shows {found.title}"), soft_wrap=True)
+            raise UsageError(f"cannot write {name_of(html)}: {error.strerror or error}") from None
+        (err if html == STDOUT else out).print(Text(f"{name_of(html)} shows {found.title}"), soft_wrap=True)
         return None
     if failure is not None:
         out.print(Text(found.headline, style="bold red"), soft_wrap=not out.is_terminal)
@@ -152,7 +153,11 @@ def timeline_command(
     ] = None,
     html: Annotated[
         Path | None,
-        typer.Option(help="Write the whole run as an HTML page into this file instead.", show_default=False),
+        typer.Option(
+            parser=output_path,
+            help=f"Write the whole run as an HTML page into this file instead. {DASH_HELP}",
+            show_default=False,
+        ),
     ] = None,
     watch: Annotated[
         list[str] | None,

@@ -15,6 +15,7 @@ from types import MappingProxyType
 from typing import Any
 
 from labrpc.analysis.recording.recording import Recording
+from labrpc.base.output_paths import write_output
 from labrpc.base.verdict import Verdict
 from tester.base.pages.document import chart_page, source
 from tester.base.pages.markup import Markup, filled, join, tag
@@ -38,7 +39,7 @@ _SCRIPTS = (
 
 
 def write_page(trace: RunTrace, path: Path, **options: Any) -> None:
-    path.write_text(page_html(trace, **options), encoding="utf-8", newline="\n")
+    write_output(path, page_html(trace, **options))
 
 
 def page_html(

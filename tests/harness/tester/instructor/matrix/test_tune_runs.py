@@ -115,6 +115,13 @@ def test_runs_come_from_one_half_and_are_tried_on_the_other(made):
     assert len(set(made)) == len(made)
 
 
+@pytest.mark.slow
+def test_a_dash_gets_the_table_alone(made):
+    assert CliRunner().invoke(app, ["tune-runs", "--folder=few", "--share=0.25", "--out=./-"]).exit_code == 0
+    done = CliRunner().invoke(app, ["tune-runs", "--folder=few", "--share=0.25", "--out=-"])
+    assert (done.exit_code, done.stdout_bytes) == (0, Path("-").read_bytes())
+
+
 def test_a_table_is_never_overwritten(made):
     Path("used.toml").write_text("in use")
     done = CliRunner().invoke(app, ["tune-runs", "--folder=few", "--out=used.toml"])
