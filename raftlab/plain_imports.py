@@ -4,6 +4,8 @@ pytest rewrites every module of a plugin's distribution, and ignores the bytecod
 seconds in each new tree or environment, and the lab's reports do not use the added detail. Tests are still rewritten.
 
 When loading a plugin of the lab with `-p`, load this module first, also with `-p`.
+
+PYTEST_DONT_REWRITE: without this word, pytest 8.4 warns if `-p` finds this module already imported.
 """
 
 from __future__ import annotations

@@ -397,6 +397,13 @@ def test_only_what_is_needed_is_pinned():
     assert needed.splitlines()[1:] == ["Pygments==2", "pytest==1"]
 
 
+def test_what_only_an_older_python_needs_is_not_looked_for(monkeypatch):
+    requires = {"rich": ['backport; python_version < "3.9"']}
+    monkeypatch.setattr("importlib.metadata.requires", requires.__getitem__)
+    needed = constraints("backport==1\nrich==2\n", '[project]\ndependencies = ["rich"]\n')
+    assert needed.splitlines()[1:] == ["rich==2"]
+
+
 # ------------------------------------------------------------------ the command
 
 
