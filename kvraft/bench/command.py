@@ -24,7 +24,7 @@ from kvraft.service.process.options import NODES_VARIABLE, Access, check_writabl
 from kvraft.service.process.signals import stopped_by_signals
 from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
-from labrpc.base.output_paths import DASH_HELP, STDOUT, lasting_path, output_path, write_output
+from labrpc.base.output_paths import DASH_HELP, STDOUT, output_path, write_output
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -78,10 +78,7 @@ def measure(
     load: Load,
     data: Annotated[
         Path | None,
-        typer.Option(
-            parser=lasting_path,
-            help="Directory for the data of the cluster that it starts; default: one that is removed.",
-        ),
+        typer.Option(help="Directory for the data of the cluster that it starts; default: one that is removed."),
     ] = None,
     node_option: Annotated[
         list[str] | None, typer.Option(help="Option for the nodes of the cluster that it starts, such as --batches=2.")

@@ -20,15 +20,7 @@ from kvraft.service.node.settings import check_reads
 from kvraft.service.process import display
 from kvraft.service.process.exits import one_line_errors
 from kvraft.service.process.options import check_writable, parse_election, with_fields
-from labrpc.base.output_paths import (
-    DASH_HELP,
-    STDOUT,
-    check_one_stdout,
-    lasting_path,
-    name_of,
-    output_path,
-    write_output,
-)
+from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, name_of, output_path, write_output
 from labrpc.errors import UsageError
 
 __all__ = ["register", "run_scenario"]
@@ -75,8 +67,7 @@ def scenario(
     keep: Annotated[
         Path | None,
         typer.Option(
-            parser=lasting_path,
-            help="Keep data, logs and the history in this directory. Default: kept only if a property was violated.",
+            help="Keep data, logs and the history in this directory. Default: kept only if a property was violated."
         ),
     ] = None,
 ) -> None:

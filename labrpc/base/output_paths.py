@@ -1,10 +1,7 @@
-"""Decides what `-` means where a command of `tester` or `kvraft` is told where to write.
+"""Makes `-` mean standard output where a command of `tester` or `kvraft` is told which file to write.
 
-    output_path   one file                                 `-` is standard output
-    lasting_path  a folder, or a file that is read again   `-` is refused, unless it exists
-
-Give one of them to Typer as the `parser` of an option. A parser is needed because `Path("./-") == Path("-")`: only the
-typed text tells the file from standard output. With `-`, a command prints its messages to standard error.
+Give `output_path` to Typer as the `parser` of the option. A parser is needed because `Path("./-") == Path("-")`: only
+the typed text tells the file from standard output. With `-`, a command prints its messages to standard error.
 """
 
 from __future__ import annotations
@@ -14,18 +11,14 @@ import sys
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-import typer
-
 from labrpc.errors import UsageError
 
 __all__ = [
     "DASH_HELP",
     "STDOUT",
     "as_file",
-    "check_lasting",
     "check_no_terminal",
     "check_one_stdout",
-    "lasting_path",
     "name_of",
     "output_path",
     "write_output",
@@ -48,22 +41,7 @@ def as_file(path: Path) -> Path:
     return path.absolute() if path == STDOUT else path
 
 
-def lasting_path(text: str | Path) -> Path:
-    """Parses the name of a folder to make, or of a file that the command also reads; see `check_lasting`."""
-    try:
-        check_lasting(str(text))
-    except UsageError as error:
-        raise typer.BadParameter(str(error)) from None  # Typer adds the option's name
-    return Path(text)
-
-
-output_path.__name__ = lasting_path.__name__ = "path"  # older Typers show a parser's name in the help
-
-
-def check_lasting(text: str, option: str = "this") -> None:
-    """Raises `UsageError` for `-`, unless that exists: a node or a grading may have its data there."""
-    if text == "-" and not os.path.lexists(text):
-        raise UsageError(f"{option} cannot go to standard output; name a path, or write ./- for one called -")
+output_path.__name__ = "path"  # the help shows a parser's name
 
 
 def check_one_stdout(outputs: Mapping[str, Path | bool | None]) -> None:

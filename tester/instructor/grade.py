@@ -14,7 +14,6 @@ from typing import Annotated, Any
 import typer
 from rich.console import Console
 
-from labrpc.base.output_paths import lasting_path
 from labrpc.base.systems import demand_fork
 from labrpc.errors import UsageError
 from tester.base.text import some
@@ -87,7 +86,7 @@ class GradeRequest:
             show_default=False,
         ),
     ]
-    out: Annotated[Path, typer.Option(parser=lasting_path, help="The folder for the results.", show_default=False)]
+    out: Annotated[Path, typer.Option(help="The folder for the results.", show_default=False)]
     parts: Annotated[str, PARTS] = ""
     runs: Annotated[
         int | None,

@@ -8,7 +8,6 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.base.output_paths import lasting_path
 from labrpc.errors import UsageError
 from tester.base.material import LABS, material_root
 from tester.base.shell_words import quoted, relative
@@ -27,10 +26,7 @@ def register(app: typer.Typer) -> None:
 def plant(
     name: Annotated[str, typer.Argument(help="The mutant: a file's name in tests/mutants.", show_default=False)],
     folder: Annotated[
-        Path,
-        typer.Argument(
-            parser=lasting_path, help="The folder in which to write the changed packages.", show_default=False
-        ),
+        Path, typer.Argument(help="The folder in which to write the changed packages.", show_default=False)
     ],
 ) -> None:
     """Write a mutant: a solution with one known mistake.

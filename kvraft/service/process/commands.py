@@ -29,7 +29,6 @@ from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, parse
 from kvraft.service.process.serve import log_to_stderr, serve_as_process
 from kvraft.service.process.signals import end_with_stdin
 from kvraft.service.process.survey import Survey
-from labrpc.base.output_paths import lasting_path
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -86,9 +85,7 @@ def serve(
     data: Annotated[
         Path,
         typer.Option(
-            parser=lasting_path,
-            help="This node's own directory, on a disk that does not lose what was synced.",
-            show_default=False,
+            help="This node's own directory, on a disk that does not lose what was synced.", show_default=False
         ),
     ],
     peers: Annotated[
@@ -207,8 +204,7 @@ def serve(
 def cluster(
     nodes: Annotated[int, typer.Option(help="Number of nodes.", min=1, max=15)] = 3,
     data: Annotated[
-        Path | None,
-        typer.Option(parser=lasting_path, help="Directory for their data; default: one that is removed at the end."),
+        Path | None, typer.Option(help="Directory for their data; default: one that is removed at the end.")
     ] = None,
     reads: Annotated[str, typer.Option(help="How gets are answered: index, lease or log.")] = "index",
     seconds: Annotated[float | None, typer.Option(help="End after so many seconds, but not before it serves.")] = None,

@@ -11,7 +11,6 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.base.output_paths import lasting_path
 from labrpc.errors import UsageError
 from raftlab.labs import INSTALL
 from raftlab.new import ENVIRONMENT, is_free
@@ -30,9 +29,7 @@ def register(app: typer.Typer) -> None:
 def new(
     folder: Annotated[
         Path,
-        typer.Argument(
-            metavar="DIR", parser=lasting_path, help="The folder to make: not there yet, or empty.", show_default=False
-        ),
+        typer.Argument(metavar="DIR", help="The folder to make: not there yet, or empty.", show_default=False),
     ],
 ) -> None:
     """Make a lab with tests, handouts and code to complete.

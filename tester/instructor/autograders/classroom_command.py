@@ -7,7 +7,6 @@ from typing import Annotated
 
 import typer
 
-from labrpc.base.output_paths import lasting_path
 from tester.course.commands import PARTS, names
 from tester.instructor.platforms.classroom50 import write_autograder
 from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW, write_workflow
@@ -53,7 +52,6 @@ def classroom50_command(
     out: Annotated[
         Path,
         typer.Option(
-            parser=lasting_path,
             help="The folder CLASSROOM/autograders/ASSIGNMENT in your clone of the repository classroom50.",
             show_default=False,
         ),

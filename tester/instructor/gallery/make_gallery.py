@@ -12,7 +12,6 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.base.output_paths import lasting_path
 from labrpc.errors import HarnessError, UsageError
 from tester.course.commands import on_os_error, say
 from tester.engine.progress_line import ProgressLine
@@ -138,10 +137,7 @@ def gallery_command(
         list[str] | None, typer.Argument(metavar="NAME", help="The mutants to show.", show_default="all")
     ] = None,
     out: Annotated[
-        Path | None,
-        typer.Option(
-            parser=lasting_path, help="The folder for the pages and their saved runs.", show_default="docs/gallery"
-        ),
+        Path | None, typer.Option(help="The folder for the pages and their saved runs.", show_default="docs/gallery")
     ] = None,
     search: Annotated[
         bool,

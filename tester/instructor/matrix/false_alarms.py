@@ -21,7 +21,7 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
-from labrpc.base.output_paths import STDOUT, lasting_path, write_output
+from labrpc.base.output_paths import STDOUT, write_output
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
 from tester.course.commands import as_command, say
@@ -77,9 +77,7 @@ class FalseAlarmsRequest:
     out: Page = None
     record: Annotated[
         Path | None,
-        typer.Option(
-            parser=lasting_path, help="Skip the runs that this file records, and add the new ones.", show_default=False
-        ),
+        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
     ] = None
     schedule: Schedule = Options.schedule
     carry_over: Annotated[

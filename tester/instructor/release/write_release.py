@@ -11,7 +11,6 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.base.output_paths import lasting_path
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
 from tester.base.course_parts import files_of_tests, use_course
@@ -222,10 +221,7 @@ def register(app: typer.Typer) -> None:
 
 def release_command(
     out: Annotated[
-        Path,
-        typer.Argument(
-            parser=lasting_path, help="The folder to write the tree into: empty, or not there yet.", show_default=False
-        ),
+        Path, typer.Argument(help="The folder to write the tree into: empty, or not there yet.", show_default=False)
     ],
     course: Annotated[
         Path | None,
@@ -239,12 +235,7 @@ def release_command(
     git: Annotated[bool, typer.Option(help="Make OUT a git repository, and commit the release there.")] = False,
     wheel: Annotated[
         Path | None,
-        typer.Option(
-            metavar="FOLDER",
-            parser=lasting_path,
-            help="Also write the tree as a package for students.",
-            show_default=False,
-        ),
+        typer.Option(metavar="FOLDER", help="Also write the tree as a package for students.", show_default=False),
     ] = None,
 ) -> None:
     """Write the lab that students get, without the solution.

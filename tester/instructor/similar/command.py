@@ -8,7 +8,6 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.base.output_paths import lasting_path
 from tester.course.commands import names, say, warn
 from tester.course.rules.course_rules import load_course
 from tester.instructor.course_defaults import with_course_defaults
@@ -39,9 +38,7 @@ def similar_command(
     ] = None,
     export: Annotated[
         Path | None,
-        typer.Option(
-            parser=lasting_path, help="A new folder for the code, as JPlag, Dolos and MOSS read it.", show_default=False
-        ),
+        typer.Option(help="A new folder for the code, as JPlag, Dolos and MOSS read it.", show_default=False),
     ] = None,
 ) -> None:
     """List submissions that may contain copied code.

@@ -1,4 +1,4 @@
-"""`-` means standard output wherever a command writes one file, and no command makes a file or folder of that name."""
+"""`-` means standard output wherever a command writes one file."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ import typer.utils
 from typer.testing import CliRunner
 
 from kvraft.service.client.backup_file import read_backup
-from labrpc.base.output_paths import DASH_HELP, STDOUT, lasting_path, output_path, write_output
+from labrpc.base.output_paths import DASH_HELP, STDOUT, output_path, write_output
 from tester.cli import app
 from tests.harness.commands import all_commands
 from tests.harness.conftest import ROOT
@@ -78,6 +78,14 @@ NOT_MADE = {
 }  # fmt: skip
 """These, and the options of `READ_ANYWHERE` in any command, name something that must exist."""
 
+NO_STREAMS = {
+    "kvraft bench --data", "kvraft cluster --data", "kvraft scenario --keep", "kvraft serve --data",
+    "tester classroom50 --out", "tester false-alarms --record", "tester gallery --out", "tester grade --out",
+    "tester new folder", "tester plant folder", "tester release --wheel", "tester release out",
+    "tester similar --export",
+}  # fmt: skip
+"""Folders that are made, and a file that is also read."""
+
 PARSED_LATER = {"tester export --out"}
 """Options of type `str`, whose commands call `output_path` themselves."""
 
@@ -96,10 +104,12 @@ def path_options() -> dict[str, Any]:
     return found
 
 
-def test_each_path_is_declared_as_an_output_or_known_to_be_an_input():
-    """Give a new option `parser=output_path` or `parser=lasting_path`. If it is only read, list it above."""
-    undeclared = {name for name, info in path_options().items() if info.parser not in (output_path, lasting_path)}
-    assert {name for name in undeclared if name.split()[-1] not in READ_ANYWHERE} == NOT_MADE | PARSED_LATER
+def test_each_path_is_declared_as_an_output_or_known_to_be_none():
+    """Give a new option that writes one file `parser=output_path`. List any other path above."""
+    undeclared = {name for name, info in path_options().items() if info.parser is not output_path}
+    assert {
+        name for name in undeclared if name.split()[-1] not in READ_ANYWHERE
+    } == NOT_MADE | NO_STREAMS | PARSED_LATER
 
 
 def test_each_output_says_so_in_its_help_and_has_a_test():
@@ -249,20 +259,3 @@ def test_a_zip_or_a_backup_is_refused_on_a_terminal(line):
     with open(screen, "rb"), open(terminal, "wb") as stdout:
         done = run(line, stdout=stdout)
     assert (done.returncode, b"not written to a terminal" in done.stderr) == (2, True)
-
-
-@pytest.mark.parametrize(
-    "line", ["tester new -", "tester grade work --out -", "tester false-alarms --record -", "kvraft scenario --keep -"]
-)
-def test_a_dash_is_refused_for_a_folder_or_a_record(line):
-    assert "cannot go to standard output" in refusal(line)
-
-
-def test_pytest_refuses_a_dash_for_the_journals(run_pytest):
-    result = run_pytest("--journal", "-")
-    assert (result.ret, Path("-").exists()) == (pytest.ExitCode.USAGE_ERROR, False)
-
-
-def test_a_folder_called_dash_can_be_made_and_is_then_found():
-    assert run_tester("plant", "double-vote", "./-")[0] == 0
-    assert (lasting_path("-") / "raft").is_dir()
