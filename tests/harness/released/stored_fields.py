@@ -17,6 +17,7 @@ from labrpc.analysis.recording.recording import Recording
 from labrpc.base.verdict import Verdict
 from labrpc.virtual.recorded_inbox import Born, Ended, InboxHead, Stepped
 from labrpc.wire.journal import Event
+from tester.base import course_parts
 from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import LateRule, TestRule
 from tester.course.runs.scores import Scale
@@ -61,6 +62,7 @@ def field_lines() -> Iterator[str]:
     for file, kind in _STORED_TYPES.items():
         yield from (f"field {file} {name}" for name in names_in(kind))
     yield from (f"field course.toml instructor.{key}" for key in instructor_table.KEYS)
+    yield from (f"field course.toml part.{key}" for key in course_parts.KEYS)
 
 
 def names_in(kind: object) -> set[str]:

@@ -7,10 +7,12 @@ import json
 import shutil
 import zlib
 from pathlib import Path
+from unittest import mock
 
 import msgspec
 import pytest
 
+from labrpc.errors import UsageError
 from tester.base.course_parts import course_races
 from tester.course.rules.course_rules import load_course
 from tester.course.runs.grades_database import Store
@@ -85,6 +87,27 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     # The rest is plain text, or is written for other programs, or is empty here.
     for name in stored.keys() - {"after", "format", "seeds", "suite", "exceptions version", "settings", "ids"}:
         assert_contains({name: read.get(name)}, {name: json.loads(stored[name])})
+
+
+@pytest.mark.parametrize("course", ["0.2.0/course", "0.4.0/term"])
+def test_every_stored_fact_is_asked_for_by_its_name(enter, course):
+    """A fact that is empty in the samples has the same value whether it is read or not."""
+    grades = enter(course)
+    stored = {name for (name,) in rows_of(grades, "SELECT name FROM facts")}
+    with mock.patch.object(Store, "fact", autospec=True, side_effect=Store.fact) as fact, Store(grades) as store:
+        Facts.load(store)
+        CourseFile.load(store)
+        stored_course(store)
+        store.missing()
+        with pytest.raises(UsageError):
+            store.begin([], [], parts=["2A"], suite=store.suite, seeds="public 999")
+    assert stored - {call.args[1] for call in fact.call_args_list} == {"settings"}  # it is for other programs
+
+
+def test_the_slip_days_of_a_grading_are_read(enter):
+    with Store(enter("0.2.0/course")) as store:
+        store.set_fact("course", store.fact("course").replace('"slip_days": null', '"slip_days": 2'))
+        assert stored_course(store).slip_days == 2
 
 
 @pytest.mark.parametrize("course", POINTS)
