@@ -50,6 +50,7 @@ class Race(Struct, frozen=True, array_like=True):
         first, second: the accesses. If only one of them holds a lock, that is `second`.
         guard: the lock that protects the variable elsewhere, or "" if there is none.
         others: further variables that race for the same reason.
+        seen: (host, time in ns) for each detection of this race, or of one that it stands for.
     """
 
     variable: str
@@ -59,3 +60,4 @@ class Race(Struct, frozen=True, array_like=True):
     host: str = ""
     incarnation: int = 0
     others: tuple[str, ...] = ()
+    seen: tuple[tuple[str, int], ...] = ()

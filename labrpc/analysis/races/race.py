@@ -50,4 +50,5 @@ def _summary(races: list[Race], racing: set[Function]) -> Race:
     """
     called = {race.first.function for race in races if _outermost(race.first, racing)[1] != race.first.function}
     best = min(races, key=lambda r: (not r.guard, r.first.function in called, not r.second.locks, r.first.line))
-    return replace(best, others=tuple(sorted({race.variable for race in races} - {best.variable})))
+    seen = tuple(sighting for race in races for sighting in race.seen)
+    return replace(best, seen=seen, others=tuple(sorted({race.variable for race in races} - {best.variable})))

@@ -11,15 +11,14 @@ from tester.report.clues.relevance import Relevance
 __all__ = ["relevant_races"]
 
 
-def relevant_races(run: JudgedRun, races: Iterable[Race]) -> list[Race]:
-    """Returns the races of hosts that the verdict concerns, in incarnations that began before the failure.
+def relevant_races(run: JudgedRun, races: Iterable[Race], failed_ns: int) -> list[Race]:
+    """Returns the races that were seen before the failure, on a host that the verdict concerns.
 
     A race can corrupt any state, so it may explain any rule.
     """
     relevance = Relevance(run)
-    return [race for race in races if relevance.concerns(race.host) and _had_begun(run, race.host, race.incarnation)]
 
+    def is_relevant(race: Race) -> bool:
+        return any(relevance.concerns(host) and at <= failed_ns for host, at in race.seen or [(race.host, 0)])
 
-def _had_begun(run: JudgedRun, host: str, incarnation: int) -> bool:
-    boots = [note.value for note in run.notes(host, "boot") if note.order <= run.failed_at]
-    return incarnation <= max(boots, default=incarnation)  # the trace of a long run may lack the boot
+    return list(filter(is_relevant, races))

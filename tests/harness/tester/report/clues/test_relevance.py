@@ -11,7 +11,7 @@ import tester.report.clues
 from labrpc.base.code_rules import CALLS_RETURN, FIGURE_2
 from labrpc.base.verdict import Verdict
 from labrpc.wire.codec import Record, encode
-from labrpc.wire.journal import Applied, Booted, Controlled, Reported, Saving, Stopped
+from labrpc.wire.journal import Applied, Booted, Controlled, Reported, Saving
 from labrpc.wire.races import Access, Race
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
@@ -188,12 +188,11 @@ def test_the_first_breach_that_fits_the_verdict_is_its_clue():
     assert [[clue.orders for clue in clues] for clues in found] == [[(8,)], [(6,)], []]
 
 
-def test_a_race_is_shown_only_on_the_verdicts_host_and_not_from_a_later_incarnation():
-    story, access = Story(), Access("raft.py", 1, "Raft.vote", True)
-    story.add(Stopped, "1", 1, "crash")
-    story.add(Booted, "1", 2, 0, 0)
-    races = [Race("Raft.log", access, access, "", host, life) for host, life in (("2", 1), ("1", 2), ("1", 1))]
-    assert relevant_races(judged(story, ONE_VOTE.broken("", "1", events=[5])), races) == races[2:]
+def test_a_race_is_shown_only_if_it_was_seen_on_the_verdicts_host_before_the_failure():
+    access = Access("raft.py", 1, "Raft.vote", True)
+    sightings = (("2", 1),), (("2", 1), ("1", 9)), (("2", 1), ("1", 5))
+    races = [Race("Raft.log", access, access, host="2", seen=seen) for seen in sightings]
+    assert relevant_races(judged(Story(), ONE_VOTE.broken("", "1")), races, 5) == races[2:]
 
 
 @pytest.mark.parametrize(
