@@ -65,7 +65,9 @@ class Evidence:
         if self._was_stopped and (isinstance(self.error, TookTooLong) or self.trace.gap is not None):
             text = "; ".join(filter(None, (text, last_moments(self.trace))))
         text, place = text.replace(unnamed, ""), verdict.place.replace(unnamed, "")
-        return replace(verdict, text=text, place=place, events=self.as_kept(verdict.events))
+        facts = {name: value for name, value in verdict.facts.items() if name != "event"}
+        facts.update(("event", event) for event in self.as_kept((verdict.blamed_event,)) if "event" in verdict.facts)
+        return replace(verdict, text=text, place=place, events=self.as_kept(verdict.events), facts=facts)
 
     def as_kept(self, events: tuple[int, ...]) -> tuple[int, ...]:
         """Converts event numbers of the full journal to those of `journal`.

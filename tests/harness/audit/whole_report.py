@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from labrpc.wire.journal import UNHASHED, Applied
 from tester.report.causes.event_rows import rows_of
-from tests.harness.audit import calls, clue_checks, finding_checks, inferences, sentences, verdict_checks
+from tests.harness.audit import calls, clue_checks, finding_checks, inferences, named_events, sentences, verdict_checks
 from tests.harness.audit.failures import CATCHES, Failure, failure_of
 from tests.harness.audit.sentences import ORDER_WORDS, Sentence
 from tests.harness.solutions import plant_mutant
@@ -46,6 +46,8 @@ def sentences_of(failure: Failure) -> Iterator[Sentence]:
 def audit(failure: Failure) -> Audit:
     looks = Counter(failures=1)
     problems = [*inferences.problems_of(failure.evidence, looks), *calls.problems_of(failure, looks)]
+    if failure.report.trace.is_whole:  # or else the verdict's events may be left out
+        problems += named_events.problems_of(failure.report.verdict, failure.events)
     for sentence in sentences_of(failure):
         problems += sentences.problems_of(sentence, looks)
     return Audit(problems, looks)
