@@ -20,12 +20,14 @@ class SavedState(NamedTuple):
     Attributes:
         fields: a shallow copy of its fields.
         changed: where each field was last changed.
+        snapshot: the latest snapshot that this incarnation had saved by then, or None if it had saved none.
     """
 
     origin: Origin
     data: bytes
     fields: State
     changed: dict[str, Origin]
+    snapshot: bytes | None
 
 
 class Restart(NamedTuple):
@@ -58,12 +60,15 @@ class SavedStates:
         self.probes: dict[str, Restart] = {}
         """For each host, the latest start of a throwaway server from that host's disk."""
 
-    def record_start(self, host: str, data: bytes, fields: State, changed: dict[str, Origin], event: int) -> None:
-        """Records that `host` has restarted from `data`, and pairs the restart with the latest save of that data.
+    def record_start(
+        self, host: str, data: bytes, snapshot: bytes, fields: State, changed: dict[str, Origin], event: int
+    ) -> None:
+        """Records that `host` has restarted from `data` and `snapshot`, and pairs that with the latest save of both.
 
-        Does nothing if no such save was recorded.
+        Does nothing if no such save was recorded. A save of equal data with another snapshot was lost in the crash.
         """
-        saved = next((save for save in reversed(self.saves[host]) if save.data == data), None)
+        saves = (save for save in reversed(self.saves[host]) if save.snapshot in (None, snapshot))
+        saved = next((save for save in saves if save.data == data), None)
         if saved is None or host not in self.reads:
             return
         restart = Restart(saved, fields, self.reads[host], changed, event, saved is self.saves[host][-1])
