@@ -13,7 +13,6 @@ from typing import Any
 from labrpc.base.verdict import Rule
 from labrpc.wire.codec import CodecError, decode_record, encode
 from labrpc.wire.journal import Applied, Booted, Saved, Saving, Stopped
-from labrpc.wire.journal_search import latest
 from tester.base.text import contrasted, short_repr
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.trace.payload_decoding import ApplyMsg, apply_msg
@@ -133,7 +132,7 @@ class AppliedLogs(Check):
                 f"server {server} applied index {index} when index {expected} was next "
                 "(Fig. 2: entries are applied in log order, each once)"
             )
-            self.fail(IN_ORDER, text, server, index=index, expected=expected)
+            self.fail(IN_ORDER, text, server, index=index, earlier=self._event_of(server, last), expected=expected)
         self._agree(server, index, command)
         if index not in self.moments:
             self.moments[index] = self.now
@@ -148,22 +147,23 @@ class AppliedLogs(Check):
                 f"server {server} applied a snapshot of index {index} after it had applied index {last} "
                 "(§7: a snapshot must not take the state back)"
             )
-            reached = latest(
-                Applied, lambda event: apply_msg(event.payload).index == last, host=self._group.prefix + server
-            )
-            self.fail(
-                SNAPSHOT_AHEAD,
-                text,
-                server,
-                index=index,
-                earlier=max(reached(self._group.coordinator.journal), default=0),
-            )
+            self.fail(SNAPSHOT_AHEAD, text, server, index=index, earlier=self._event_of(server, last))
         if not self.is_opaque:
             log = self._logs.setdefault(server, set())
             for position, command in enumerate(self._commands(server, index, snapshot), start=1):
                 self._agree(server, position, command)
                 log.add(position)
         self._last[server] = index
+
+    def _event_of(self, server: str, index: int | None) -> int:
+        """Returns the last event before the current one in which `server` applied `index`, or 0."""
+        journal, host = self._group.coordinator.journal, self._group.prefix + server
+        applies = (
+            number
+            for number, event in enumerate(journal, 1)
+            if type(event) is Applied and event.host == host and apply_msg(event.payload).index == index
+        )
+        return max((number for number in applies if number < self.event), default=0) if index else 0
 
     def _commands(self, server: str, index: int, snapshot: Any) -> list[Any]:
         try:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labrpc.base.verdict import Verdict
+from labrpc.base.host_names import is_clerk
+from labrpc.base.verdict import RULES, Verdict
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.run_elements import Call, Message, RunTrace
 
-__all__ = ["last_interruption", "named_events"]
+__all__ = ["last_interruption", "named_events", "span_of"]
 
 _MOST_PACKETS = 3
 
@@ -29,16 +30,28 @@ def named_events(trace: RunTrace, verdict: Verdict) -> Iterator[int]:
         yield event
 
 
-def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
-    """Returns the event of the last pause or restart before the blamed event, or [] if there is none.
+def span_of(trace: RunTrace, verdict: Verdict) -> range:
+    """Returns the numbers of the events at which a pause or a restart can explain `verdict`.
 
-    Only the hosts that the verdict names count, and those that sent a message which it names.
+    They end with the blamed event. If two events of one server contradict each other, such as two votes, they begin
+    with the earlier one.
+    """
+    rule = RULES.get(verdict.rule)
+    is_between = rule is not None and rule.is_local and len(verdict.events) > 1
+    return range(min(verdict.events) if is_between else 0, (verdict.blamed_event or trace.events) + 1)
+
+
+def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
+    """Returns the event of the last pause or restart in the verdict's span, or [] if there is none.
+
+    These hosts count: the one at fault, the first server that the verdict names, and the senders of its messages.
     """
     senders = (message.source for message in trace.messages.values() if message.order in verdict.events)
-    hosts, end = {*verdict.hosts, *senders}, verdict.blamed_event or trace.events
+    servers = [host for host in verdict.hosts if not is_clerk(host)]
+    hosts, span = {*verdict.hosts[:1], *servers[:1], *senders}, span_of(trace, verdict)
     events = [band.order for band in trace.bands if band.kind == "paused" and not hosts.isdisjoint(band.hosts)]
     events += (note.order for note in trace.notes if note.kind == "boot" and note.value > 1 and note.host in hosts)
-    return sorted(event for event in events if event < end)[-1:]
+    return sorted(event for event in events if event in span)[-1:]
 
 
 def _last_answer(trace: RunTrace, call: Call) -> list[int]:

@@ -53,7 +53,17 @@ def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verd
     """
     explained = (first for first in warned if run.breaks(_EXPLAINS.get(str(first.facts["variable"]), ())))
     fitting = {first.place: first for first in explained}
-    return list(islice(filter(Relevance(run).admits, _breaches_at(fitting, journal)), 1)) if fitting else []
+    if not fitting:
+        return []
+    since = _start_of_the_term(run)
+    breaches = (breach for breach in _breaches_at(fitting, journal) if breach.orders[0] > since)
+    return list(islice(filter(Relevance(run).admits, breaches), 1))
+
+
+def _start_of_the_term(run: JudgedRun) -> int:
+    """If the verdict is about the votes or the leader of one term, returns the event of that term's first message."""
+    messages = run.trace.messages.values() if run.term and run.breaks((ONE_VOTE, VOTE_STAYS, *FALSE_LEADER)) else ()
+    return next((message.order for message in messages if message.sender_term >= run.term), 0)
 
 
 def _breaches_at(lines: Mapping[str, Verdict], journal: Iterable[Event]) -> Iterator[Breach]:

@@ -13,7 +13,7 @@ __all__ = ["saved_before_the_answer"]
 
 @explains(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
 def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
-    """Describes what the verdict's server saved between receiving a request and answering it.
+    """Finds that the verdict's server completed no save between receiving a request and answering it.
 
     If the verdict is about a leader's unsaved vote for itself, there is no such request. The period then runs from the
     leader's last message before the election to its first heartbeat.
@@ -33,8 +33,7 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
         start, since, began = "its last message before the election", before[-1].order, before[-1].sent
     else:
         start, since, began = "its start", incarnation.order, incarnation.start
-    saves = [note for note in run.notes(server, "save") if note.order < last.order]
-    begun = [note for note in saves if note.order > since]
+    begun = [note for note in run.notes(server, "save") if since < note.order < last.order]
     durable = max((note.value for note in run.notes(server, "saved") if since < note.order < last.order), default=-1)
     until = "its answer" if last.reply_to else "its first heartbeat"
     between = f"between {start} at {seconds(began)} and {until} at {seconds(last.sent)}"
@@ -43,6 +42,5 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     elif begun[-1].value > durable:
         text = f"the last save that server {server} began {between} was not durable by then"
     else:
-        size = saves[-len(begun) - 1].state_size if len(saves) > len(begun) else 0
-        text = f"server {server} did save {between}; its saved state went from {size} to {saves[-1].state_size} bytes"
+        return  # another thread may have made that save, before the change that it lacks
     yield Clue(text, (*(note.order for note in begun[-1:]), last.order, since), (server,))

@@ -23,8 +23,9 @@ _RACE_NS = 2_000_000
 
 @explains(CALLS_RETURN)
 def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
-    """Summarises the latest requests of a clerk that hangs, and the answers to them."""
-    exchanges = run.clerks.exchanges.get(run.host, [])[-_LATEST:]
+    """Summarises the latest requests of a clerk's call that hangs, and the answers to them."""
+    began = max((call.order for call in run.clerks.calls[run.host]), default=0)
+    exchanges = [sent for sent in run.clerks.exchanges.get(run.host, [])[-_LATEST:] if sent.request.order > began]
     if not exchanges:
         return
     kinds: Counter[str] = Counter()

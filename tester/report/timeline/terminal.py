@@ -125,15 +125,22 @@ def lines(
 
 
 def lines_of_events(
-    trace: RunTrace, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int, least: int = 0
+    trace: RunTrace,
+    events: Sequence[int],
+    others: Sequence[int] = (),
+    *,
+    width: int,
+    most: int,
+    kept: Sequence[int] = (),
 ) -> list[Text]:
     """Returns a timeline that shows only `events` and `others`, in at most `most` lines.
 
-    If the rows do not all fit, the events that are listed last are dropped first, but `least` rows stay, and at least
-    two. If `others` is given, the rows of `events` are marked with *. The result is empty if no event has a row.
+    If the rows do not all fit, the events that are listed last are dropped first, but two rows always stay, and so do those of
+    `kept`. If `others` is given, the rows of `events` are marked with *. The result is empty if no event has a row.
     """
-    least = max(least, _LEAST_ROWS)
-    rows = rows_of_events(rows_of(trace), [*events, *others])[: max(most, least)]
+    rows = rows_of_events(rows_of(trace), [*kept, *events, *others])
+    least = max(sum(row.order in kept or row.arrival in kept for row in rows), _LEAST_ROWS)
+    del rows[max(most, least) :]
     for row in rows if others else ():
         row.cited = row.order in events
     drawing = _Drawing(trace, width)

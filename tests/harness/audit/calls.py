@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from labrpc.wire.journal import Controlled, Delivered, Returned, Sent
+from labrpc.wire.journal import Controlled, Delivered, Returned
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.chain import Link
 from tests.harness.audit.failures import Failure
@@ -30,11 +30,12 @@ def _is_inside(failure: Failure, link: Link) -> bool:
     """Whether the function was on the stack when the event was made, or the event is the result of that function."""
     recording, event = failure.evidence.recording, failure.events[link.event - 1]
     origin, function = recording.origins[link.event], link.function.partition("(")[0]
-    if origin.host != link.host or origin.at < link.at:
+    is_sent = link.text.startswith(("answers ", "calls ", "sends "))
+    if origin.host != link.host or link.at != (event.at if is_sent else origin.at):
         return False
+    if link.text.startswith("answers "):  # only the handler itself answers
+        return event.method.rpartition(".")[2] == function.rpartition(".")[2]
     if type(event) is Returned:
         calls = (other for other in failure.events if type(other) is Controlled and other.control == event.control)
         return next(calls).name == function.rpartition(".")[2]
-    if type(event) is Sent and event.reply_to and event.method.rpartition(".")[2] == function.rpartition(".")[2]:
-        return True
     return function in map(SourceLines(recording.sources).function, origin.stack)
