@@ -186,7 +186,15 @@ class ElectionTimers(Check):
             may_have_stalled = self._group.coordinator.disturbance.locks_between_stalls and not self._has_warned
             if now - reset.steady >= _RACE_NS and not may_have_stalled:
                 heard = reset.request.message.order
-                check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}", earlier=heard, leader=leader)
+                check(
+                    TIMER_RESET,
+                    reset.at,
+                    AT_ONCE_NS,
+                    f"it {why} term {term}",
+                    earlier=heard,
+                    event=heard,
+                    leader=leader,
+                )
             elif now - reset.at < AT_ONCE_NS and self.judges:
                 self.warn(
                     f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term {term} "

@@ -135,8 +135,9 @@ def lines_of_events(
 ) -> list[Text]:
     """Returns a timeline that shows only `events` and `others`, in at most `most` lines.
 
-    If the rows do not all fit, the events that are listed last are dropped first, but two rows always stay, and so do those of
-    `kept`. If `others` is given, the rows of `events` are marked with *. The result is empty if no event has a row.
+    If the rows do not all fit, the events that are listed last are dropped first, but two rows always stay, and so do
+    those of `kept`. If `others` is given, the rows of `events` are marked with *. The result is empty if none of the
+    events has a row.
     """
     rows = rows_of_events(rows_of(trace), [*kept, *events, *others])
     least = max(sum(row.order in kept or row.arrival in kept for row in rows), _LEAST_ROWS)
