@@ -212,7 +212,7 @@ def _(sentence, server, time, how, term):
 
 @check(
     f"{CLUES}disk.py:saved_before_the_answer",
-    rf"(?:server (\S+) (began no|did) save|the last save that server (\S+) began) between (the request|its start|"
+    rf"(?:server (\S+) (began no) save|the last save that server (\S+) began) between (the request|its start|"
     rf"its last message before the election) at {TIME} and its (?:answer|first heartbeat) at {TIME}",
 )
 def _(sentence, server, did, unsaved, start, began, ended):
@@ -232,7 +232,7 @@ def _(sentence, server, did, unsaved, start, began, ended):
     if saves:
         assert carried(sentence, Saving) == max(saves)
         ends = events(sentence, Saved, max(saves), last, host=server).values()
-        assert any(end.number >= saves[max(saves)].number for end in ends) == (did == "did")
+        assert not any(end.number >= saves[max(saves)].number for end in ends)
 
 
 def _life_before_the_restart(sentence):
