@@ -126,8 +126,8 @@ def test_a_follower_that_commits_too_little_is_not_said_to_know_more(tmp_path):
         (finding,) = failure.report.causes.findings
         append, reply = (failure.events[number - 1] for number in finding.events)
         problems = audit(failure).problems
-        put_back = Sentence("clue", f"server {reply.source} knows that index 2 is committed", (), failure)
-        true = Sentence("clue", f"server {reply.source} knows that index 1 is committed", (), failure)
+        put_back = Sentence("finding", f"server {reply.source} knows that index 2 is committed", (), failure)
+        true = Sentence("finding", f"server {reply.source} knows that index 1 is committed", (), failure)
 
         assert finding.text == f"server {reply.source} was told that index 2 is committed, but its commit_index is 1"
         assert reply.reply_to == append.message

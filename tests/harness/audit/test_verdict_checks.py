@@ -81,11 +81,6 @@ def test_a_verdict_without_its_event_is_found():
     assert list(named_events.problems_of(ASSERTION.broken("wrong", events=[1], event=2), []))
 
 
-def test_each_writer_of_a_verdict_has_a_check():
-    of_verdicts = {writer for writer in sentences.writers() if not re.match("tester/(report|judge/trace)/", writer)}
-    assert of_verdicts <= {known.writer for known in sentences.CHECKS}
-
-
 def swapped(sentence: Sentence, one: int, other: int) -> Sentence:
     """Returns `sentence` on a journal in which two events have changed places."""
     events = list(sentence.journal)

@@ -89,6 +89,15 @@ def test_the_request_without_an_answer_is_named():
     golden("\n".join(story.clues(waiting.what_a_clerk_hears)))
 
 
+def test_the_requests_of_a_call_that_has_returned_are_not_counted():
+    story = Story()
+    story.lock_call("c0", "get", "get earlier")
+    story.begin("c0", "get")
+    story.rpc("c0", "0", "KV.get", {"key": "a"}, value="later", version=1, err="OK")
+    [clue] = story.clues(waiting.what_a_clerk_hears)
+    assert ("earlier" in clue, "later" in clue) == (False, True)
+
+
 @pytest.mark.parametrize(("seen", "clues"), [("free", 0), ("first", 1)])
 def test_the_mark_of_a_free_lock_is_not_a_holders(seen, clues):
     story = Story()

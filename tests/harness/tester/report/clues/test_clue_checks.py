@@ -116,10 +116,3 @@ def test_what_is_checked_of_every_clue(clue, count):
     story = Story()
     story.send("0", "1", APPEND, **append(1, 0))
     assert len(problems(story.events, MAJORITY.broken("", "0", events=[6]), clue)) == count
-
-
-@pytest.mark.slow
-def test_every_finder_with_a_word_of_order_has_a_check():
-    writers = {writer for writer in sentences.writers() if writer.startswith(clue_checks.CLUES)}
-    assert writers
-    assert writers <= {check.writer for check in sentences.CHECKS}

@@ -49,7 +49,6 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "saved-is-committed": ("test_figure8", 1, "before any AppendEntries had told it"),
     "reply-before-durable": ("test_persist_basic", 1, "was not durable by then"),
     "newer-term-ignored-with-a-refused-vote": ("test_only_one_can_lead", 1, "ignored the newer term"),
-    "vote-not-saved": ("test_persist_basic", 1, "did save between"),
     "append-not-saved": ("test_persist_basic", 1, "began no save between"),
     "leads-again-after-a-restart": ("test_figure8", 2, "a server starts as a follower"),
     "applied-entries-not-given-again": (

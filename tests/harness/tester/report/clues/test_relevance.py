@@ -188,6 +188,15 @@ def test_the_first_breach_that_fits_the_verdict_is_its_clue():
     assert [[clue.orders for clue in clues] for clues in found] == [[(8,)], [(6,)], []]
 
 
+def test_a_vote_that_was_cleared_in_an_earlier_term_is_no_clue():
+    story, warned = Story(), [FIGURE_2.broken("", place="raft.py:1", variable="voted_for")]
+    for term in (1, 2):
+        story.send("0", "1", APPEND, **append(term, 0))
+        story.add(Reported, "1", "breach", "voted_for changed", "raft.py:1", "")
+    [clue] = breach_clues(judged(story, ONE_VOTE.broken("", "1", term=2)), story.events, warned)
+    assert clue.orders == (len(story.events),)
+
+
 def test_a_race_is_shown_only_if_it_was_seen_on_the_verdicts_host_before_the_failure():
     access = Access("raft.py", 1, "Raft.vote", True)
     sightings = (("2", 1),), (("2", 1), ("1", 9)), (("2", 1), ("1", 5))

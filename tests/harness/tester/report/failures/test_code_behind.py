@@ -54,7 +54,7 @@ def functions(evidence):
 @pytest.mark.parametrize(
     ("mutant", "test", "function"),
     [
-        ("double-vote", "test_many_elections", "Raft._grant_vote_locked"),
+        ("double-vote", "test_many_elections", "Raft.request_vote"),
         ("reduce-before-maps-end", "test_index", "Coordinator.ask"),
     ],
 )
@@ -165,7 +165,9 @@ def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
     evidence = failed("double-vote", "test_many_elections", [2])
     [link] = Report.of(evidence).causes.chain
     assert (link.host, link.event) == (evidence.verdict.hosts[0], max(evidence.verdict.events))
-    assert ("if self.voted_for is None:", "false: voted_for=1") in [(row.text, row.outcome) for row in link.lines]
+    assert ("if self.voted_for is None:", "false: voted_for=1") in [
+        (row.text.strip(), row.outcome) for row in link.lines
+    ]
 
 
 @pytest.mark.slow

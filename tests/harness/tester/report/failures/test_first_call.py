@@ -51,6 +51,21 @@ def test_the_call_behind_the_verdicts_event_is_first_and_in_the_timeline(failure
 
 
 @pytest.mark.slow
+def test_a_message_of_a_deposed_leader_leads_to_the_call_that_made_it(failure):
+    report = failure("request-made-after-the-lock").report
+    first = report.causes.chain[0]
+    assert (first.host, first.event) == (report.verdict.hosts[0], report.verdict.blamed_event)
+
+
+@pytest.mark.slow
+def test_the_timeline_keeps_both_events_that_contradict_each_other_however_little_room_it_has(failure):
+    found = failure("late-snapshot-goes-back")
+    timeline = short_report(found.report, place="", footer=["more"] * 40).partition("\ntimeline")[2]
+    earlier, later = (f"{found.events[number - 1].at / 1e9:.4f}" for number in found.report.verdict.events)
+    assert timeline.index(earlier) < timeline.index(later)
+
+
+@pytest.mark.slow
 def test_an_exception_has_its_traceback_the_calls_before_it_and_the_pause(failure):
     report = failure("reports-counted").report
     text = short_report(report, place="")

@@ -27,7 +27,7 @@ def failing(tmp_path):
 
 @pytest.mark.slow
 def test_two_votes_make_two_leaders(failing):
-    assert later_symptoms(failing)[0].startswith("servers 1 and 6 both lead term 2 (§5.2")
+    assert later_symptoms(failing)[0].startswith("servers 1 and 6 both lead term 2 by their messages")
 
 
 @pytest.mark.slow
