@@ -18,7 +18,7 @@ from tester.judge.trace.journal_reader import read
 from tester.judge.up_to_date import OFFERS_ITS_LOG
 from tester.report.clues.clue import Clue
 from tester.report.clues.find_clues import find_clues
-from tests.harness.audit import clue_checks, sentences
+from tests.harness.audit import clue_checks, sentences  # noqa: F401 (importing it registers the checks)
 from tests.harness.journals import sent
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, Story, append, vote
 from tests.harness.tester.report.clues.test_relevance import INSTALL, apply, snapshot, wait
