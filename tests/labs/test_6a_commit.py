@@ -122,7 +122,7 @@ def test_contention_ends(txn_cluster):
 
     tasks = [cluster.spawn(increment, cluster.clerk(), cluster.random.sample(keys, 3)) for _ in range(CONTENDERS)]
     if not cluster.wait_until(lambda: all(task.done for task in tasks), within=CONTENTION_TIME):
-        left = [task for task in tasks if not task.done]
+        left = [contender for contender in tasks if not contender.done]
         with cluster.examining(*left):
             raise COMMITS_IN_TIME.failed(
                 f"{len(left)} clerks have not made {INCREMENTS} increments in {CONTENTION_TIME} s"
