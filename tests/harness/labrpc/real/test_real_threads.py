@@ -101,7 +101,9 @@ def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_p
     )
     text = result.stdout.str()
     # The machine decides whether a server leads term 1 by the time that the first impostor is asked.
-    assert re.search(r"server \d says that it leads term 1, (which server \d leads|with \d of 3 votes) \(", text)
+    assert re.search(
+        r"server \d says that it leads term 1, (which server \d leads|with at most \d of 3 votes) \(", text
+    )
     assert "3 (a hint: on the real clock the machine decides the schedule)" in text
     assert re.findall(r"(?m)^ *((?:virtual )?time)  [\d.]+ s$", text) == ["time"]
     assert "--seed 3 --clock real" in text
