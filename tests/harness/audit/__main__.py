@@ -24,6 +24,8 @@ def main() -> int:
     with ProcessPoolExecutor(options.workers) as pool:
         for name, found in zip(names, pool.map(audit_mutant, names), strict=True):
             looks.update(found.looks)
+            if not found.looks["failures"]:
+                print(f"{name}: not examined, since it passes under its listed seed; run `make mutants`", flush=True)
             problems += len(found.problems)
             for problem in found.problems[:_MOST_SHOWN]:
                 print(f"{name}: {problem}", flush=True)
