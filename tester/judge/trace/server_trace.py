@@ -40,6 +40,8 @@ class ServerTrace:
     is_up: bool = False
     sent_term: int = -1
     received_term: int = 0
+    told_term: int = 0
+    """The highest term that this incarnation has received. Unlike `received_term`, no reply lowers it."""
     commit_index: int = 0
     """The highest index that it has applied, has announced as committed, or was told to be committed."""
     applied_index: int = 0
@@ -77,7 +79,7 @@ class ServerTrace:
         """Begins an incarnation, with or without Raft state on its disk."""
         self._before_crash = (self.term or self._before_crash) + self.has_saved_since
         self.booted_at, self.is_up, self.sent_term, self._roles, self._unread = at, True, -1, "", None
-        self.received_term = self.commit_index = self.applied_index = 0
+        self.received_term = self.told_term = self.commit_index = self.applied_index = 0
         if not has_state:
             self._saved = 0
 
@@ -94,6 +96,7 @@ class ServerTrace:
             self._unread = max(term, self._unread)
         elif term > self.received_term:
             self.received_term, self._received_at = term, at
+            self.told_term = max(term, self.told_term)
 
     def record_term(self, term: int, role: str = "", *, asked_at: int = -1, is_saved: bool = False) -> None:
         """Records that the server was in `term` at some time since `asked_at`. `role` is "" if it is unknown."""

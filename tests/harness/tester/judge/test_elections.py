@@ -131,6 +131,16 @@ def test_a_late_threads_vote_request_is_a_vote_only_if_its_server_leads_by_it(or
         wire.heartbeat(1, 2, 7)
 
 
+def test_a_request_is_no_vote_though_the_granted_vote_carried_an_earlier_term():
+    wire = Wire(3)
+    wire.answer_vote(wire.deliver(wire.ask_vote(0, 1, 7)), 1, 0, 6)
+    request = wire.ask_vote(1, 2, 7)
+    assert "server 1 asks for votes in term 7, in which it has voted for 0" in wire.warnings[-1]
+    wire.answer_vote(request, 2, 1, 7)
+    with breaks(ONE_VOTE, 1, term=7):
+        wire.heartbeat(1, 2, 7)
+
+
 def test_a_vote_that_is_not_durable_when_answered_is_named():
     wire = Wire(saved=False)
     request = wire.ask_vote(0, 2, 7)
