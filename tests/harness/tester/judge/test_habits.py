@@ -72,6 +72,12 @@ def test_what_a_handout_allows_passes(tmp_path, page, words, design, test, warni
     assert (error, warning in warnings) == (None, True), warnings
 
 
+@pytest.mark.parametrize("test", ["test_alone", "test_persist_alone"])
+def test_electing_itself_costs_a_raft_nothing(tmp_path, test):
+    error, warnings = outcome(plant_mutant("single-server-never-commits", tmp_path), test)
+    assert (error, "leads alone has applied nothing" in warnings) == (None, True), warnings
+
+
 def with_mistake(folder, design, before, after):
     changes = (*DESIGNS[design].changes, Replacement("raft/raft.py", before, after))
     return ChangedSolution(design, ROOT, DESIGNS[design].of, changes).write(folder, without=NOT_OF_THE_LAB)
