@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import groupby, pairwise
+from itertools import groupby
 
 from labrpc.wire.journal import Applied, Booted, Faulted, Saved, Saving, Sent, Stopped
 from tests.harness.audit.raw_journal import (
@@ -187,16 +187,14 @@ def _(sentence, shown):
 
 
 @check(
-    "tests/labs/test_2a_election.py:demand_random_timeouts",
-    r"server (\d+) stood (\d+) times for election, each time ([\d.]+) to ([\d.]+) s after the last",
+    "tests/labs/test_2a_election.py:demand_timeouts_apart",
+    r"servers (\d+) and (\d+) stand for election every ([\d.]+) s and every ([\d.]+) s",
 )
-def _(sentence, server, times, shortest, longest):
-    states = calls(sentence, "get_state", host=server)
-    rises = [next(same).end for _, same in groupby(states, key=lambda call: call.result[0])]
-    waits = [seconds(sentence, earlier, later) for earlier, later in pairwise(rises)][-int(times) :]
-    assert len(waits) == int(times)
-    assert is_rounded(min(waits), shortest)
-    assert is_rounded(max(waits), longest)
+def _(sentence, one, other, *timeouts):
+    for server, timeout in zip((one, other), timeouts, strict=True):
+        asked = [sent for sent in sentence.journal if type(sent) is Sent and sent.source == server]
+        first = [next(same).at for _, same in groupby(asked, key=lambda sent: sent.payload)]
+        assert abs((first[-1] - first[-2]) / 1e9 - float(timeout)) < 0.01
 
 
 @check("tests/labs/test_2b_log.py:test_fail_no_agree", r"after one doomed command the next got index (-?\d+)")

@@ -10,7 +10,7 @@ from tester.instructor import correct_designs
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.saved_first import ENTRIES_SAVED, VOTE_SAVED
 from tests.harness.conftest import ROOT
-from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
+from tests.harness.solutions import NOT_OF_THE_LAB, changed_reference, plant, plant_mutant
 from tests.harness.verdicts import golden
 
 pytestmark = pytest.mark.slow
@@ -76,6 +76,20 @@ def test_what_a_handout_allows_passes(tmp_path, page, words, design, test, warni
 def test_electing_itself_costs_a_raft_nothing(tmp_path, test):
     error, warnings = outcome(plant_mutant("single-server-never-commits", tmp_path), test)
     assert (error, "leads alone has applied nothing" in warnings) == (None, True), warnings
+
+
+@pytest.mark.parametrize("test", ["test_re_election", "test_long_outage"])
+@pytest.mark.parametrize(("apart", "passes"), [(0.07, True), (0.001, False)])
+def test_fixed_timeouts_cost_points_only_if_they_lie_close(tmp_path, test, apart, passes):
+    solution = changed_reference(tmp_path, "random.uniform(*ELECTION_TIMEOUT)", f"0.35 + {apart} * self.me")
+    error, warnings = outcome(solution, test)
+    assert (error is None, "waits equally long" in warnings) == (passes, passes), error
+
+
+@pytest.mark.parametrize("mutant", ["timeout-drawn-once", "election-timeout-drawn-at-boot"])
+def test_a_timeout_that_is_drawn_once_is_seen_to_collide(tmp_path, mutant):
+    error, _ = outcome(plant_mutant(mutant, tmp_path), "test_long_outage")
+    assert "timeouts that are not drawn anew" in str(error)
 
 
 def with_mistake(folder, design, before, after):
