@@ -1,0 +1,46 @@
+"""The time limit of a submit runs only while the test allows an answer."""
+
+import pytest
+
+from labrpc.errors import CodeFault
+from tester.clusters.run import Options, Run
+from tester.clusters.service_cluster import RSMCluster
+from tests.harness.solutions import changed_reference
+
+CUTS = {
+    "disconnected": lambda network, leader, others: network.disconnect(leader),
+    "partitioned": lambda network, leader, others: network.partition([leader], others),
+    "deaf": lambda network, leader, others: [network.cut(other, leader) for other in others],
+}
+
+
+def submit_while_cut_off(cluster, cut):
+    """Keeps a leader with a waiting submit cut off for 12 s, and heals the network. Returns the submit's task."""
+    leader, _ = cluster.submit("null")
+    CUTS[cut](cluster.network, leader, [server for server in range(3) if server != leader])
+    waiting = cluster.spawn(cluster.server(leader).submit, "dec")
+    cluster.sleep(12)
+    assert not waiting.done
+    cluster.network.heal()
+    cluster.connect(leader)
+    return waiting
+
+
+@pytest.mark.parametrize("cut", CUTS)
+def test_a_leader_without_a_majority_need_not_answer(cut):
+    with RSMCluster(Run(1), 3) as cluster:
+        assert submit_while_cut_off(cluster, cut).join()[0] in ("OK", "WRONG_LEADER")
+
+
+def test_the_limit_runs_from_the_moment_when_it_has_one_again(tmp_path):
+    start = "    def submit(self"
+    hangs = "    def submit(self, req):\n        return hang() if 'Dec' in repr(req) else self.real(req)\n\n"
+    changed_reference(tmp_path, start, f"{hangs}    def real(self", file="kvraft/rsm.py")
+    with (tmp_path / "kvraft/rsm.py").open("a") as file:
+        file.write("\n\ndef hang():\n    threading.Event().wait()\n")
+    with RSMCluster(Run(1, Options(solution=tmp_path)), 3) as cluster:
+        waiting = submit_while_cut_off(cluster, "disconnected")
+        healed = cluster.now
+        with pytest.raises(CodeFault, match=r"did not answer submit\(\) within 10 s"):
+            waiting.join()
+        assert cluster.now == pytest.approx(healed + 10, abs=0.01)
