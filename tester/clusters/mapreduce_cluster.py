@@ -16,6 +16,7 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation
 from labrpc.wire.journal import Annotated, Controlled, Faulted, Journal, Returned, Sent
 from labrpc.wire.journal_search import Search, first, latest, naming
+from tester.base.text import counted
 from tester.clusters.cluster import Task
 from tester.clusters.examining import latest_request, latest_result
 from tester.clusters.own_cluster import ClassCluster
@@ -61,6 +62,9 @@ class MapReduceCluster(ClassCluster):
         arguments = {"files": list(inputs), "reduces": reduces, "inputs": dict(inputs)}
         super().__init__(run, _SERVERS, arguments=arguments, patience=_TIME_LIMIT, time_limit=_TIME_LIMIT, **options)
         self._job = job
+        files = counted(len(inputs), "input file") if inputs else "no input files"
+        self.description = f"job {len(run.clusters)} of the test, with {files} and {counted(reduces, 'reduce task')}"
+        """Tells this job from the test's other jobs, for a report."""
         self._expected = ExpectedOutput(job, inputs, reduces)
         self._runs: dict[str, Task] = {}
         self.began: dict[str, dict[str, float]] = {"map": {}, "reduce": {}}

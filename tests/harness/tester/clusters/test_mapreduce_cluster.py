@@ -80,6 +80,13 @@ def test_the_conventions_of_other_projects_do_not_apply(tmp_path, file, before, 
         assert verdict in str(made.error)
 
 
+def test_a_report_says_which_job_has_failed(tmp_path):
+    solution = plant_mutant("no-inputs-no-reduce-phase", tmp_path)
+    with attempt(graded_test("test_word_count"), Run(1, Options(solution=solution))) as made:
+        report = Report.of(Evidence(made.run, made.error, "test_word_count"))
+    assert report.more == ["in job 2 of the test, with no input files and 3 reduce tasks"]
+
+
 def test_each_task_is_a_bar_on_its_workers_lane():
     with MapReduceCluster(Run(1), {"in": "a b a"}, reduces=1) as cluster:
         cluster.worker(map_takes=2, reduce_takes=1)
