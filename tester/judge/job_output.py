@@ -25,7 +25,10 @@ ALL_KEYS = Rule("all-keys", "A job's output has a line for every key.", "handout
 
 
 class ExpectedOutput:
-    """The correct output of `job` for `inputs`. Any key may be in any of the `reduces` files, in any order."""
+    """The correct output of `job` for `inputs`. Any key may be in any of the `reduces` files, in any order.
+
+    Other files are no output, even with a name such as out-17 or out-01. They only help to explain a missing file.
+    """
 
     def __init__(self, job: str, inputs: Mapping[str, str], reduces: int) -> None:
         map_file, reduce_key = JOBS[job]
@@ -37,15 +40,17 @@ class ExpectedOutput:
 
     def fault_in(self, outputs: Mapping[str, tuple[str, str]]) -> Verdict | None:
         """Returns a verdict on the first mistake in `outputs`, or None. `outputs` is a result of `Storage.outputs`."""
+        others = sorted(outputs.keys() - self._files)
+        outputs = {name: file for name, file in outputs.items() if name in self._files}
         for name, (_, writer) in sorted(outputs.items()):
             if writer:
                 text = f"{name} is half a file: {host_title(str(writer))} has begun to write it, and has not finished"
                 return WHOLE_FILES.broken(text, str(writer))
-            if name not in self._files:
-                text = f"there is a file {name}, but the output of this job is {', '.join(self._files)}"
-                return OUTPUT_FILES.broken(text)
         lines = [(name, line) for name, (text, _) in sorted(outputs.items()) for line in str(text).split("\n") if line]
         absent = " and no ".join(name for name in self._files if name not in outputs)
+        if absent and others:
+            text = f"there is no {absent}; there is {others[0]}, but the output of this job is {', '.join(self._files)}"
+            return OUTPUT_FILES.broken(text)
         if sorted(line for _, line in lines) == sorted(self._lines.values()):
             text = f"there is no {absent} (a reduce task without keys writes an empty file)"
             return OUTPUT_FILES.broken(text) if absent else None

@@ -54,6 +54,7 @@ def test_a_clue_names_the_other_worker(tmp_path, name, clue):
         ({"out-0": "a 1\nb 1\n"}, RIGHT_LINES),
         ({"out-0": "a 1\n", "out-1": "a 1\nb 1\n"}, KEY_ONCE),
         ({"out-0": "a\t2\n"}, RIGHT_LINES),
+        ({"out-0": "", "out-1": "b 1\na 2", "out-4711": "a 2", "out-01": "b"}, None),
         ({"out-2": "a 2\nb 1\n"}, OUTPUT_FILES),
     ],
 )
