@@ -6,6 +6,7 @@ worker by returning from `run()`.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
@@ -16,13 +17,12 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation
 from labrpc.wire.journal import Annotated, Controlled, Faulted, Journal, Returned, Sent
 from labrpc.wire.journal_search import Search, first, latest, naming
-from tester.base.text import counted
 from tester.clusters.cluster import Task
 from tester.clusters.examining import latest_request, latest_result
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Run
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON, WORKERS_LEAVE
+from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON, WORKERS_LEAVE, WORKERS_PAUSE
 from tester.judge.job_output import ExpectedOutput
 
 __all__ = ["TASK_TIMEOUT", "MapReduceCluster"]
@@ -34,6 +34,12 @@ TASK_TIMEOUT = 10.0
 
 PATIENCE = 30.0
 """A timeout in seconds. A job has this long to end after the last fault, and its workers then as long to exit."""
+
+_MANY_REQUESTS = 200
+"""A worker that sends the coordinator more requests than this in a second gets a warning."""
+
+_MOST_REQUESTS = 5000
+"""With more requests than this in a second, virtual time nearly stands still. A pause of 1 ms is far from that."""
 
 _TIME_LIMIT = 300.0
 _SERVERS = {
@@ -62,14 +68,19 @@ class MapReduceCluster(ClassCluster):
         arguments = {"files": list(inputs), "reduces": reduces, "inputs": dict(inputs)}
         super().__init__(run, _SERVERS, arguments=arguments, patience=_TIME_LIMIT, time_limit=_TIME_LIMIT, **options)
         self._job = job
-        files = counted(len(inputs), "input file") if inputs else "no input files"
-        self.description = f"job {len(run.clusters)} of the test, with {files} and {counted(reduces, 'reduce task')}"
+        files = f"{len(inputs) or 'no'} input file{'s' * (len(inputs) != 1)}"
+        tasks = f"{reduces} reduce task{'s' * (reduces != 1)}"
+        self.description = f"job {len(run.clusters)} of the test, with {files} and {tasks}"
         """Tells this job from the test's other jobs, for a report."""
         self._expected = ExpectedOutput(job, inputs, reduces)
         self._runs: dict[str, Task] = {}
         self.began: dict[str, dict[str, float]] = {"map": {}, "reduce": {}}
         """When each worker first called "map" and "reduce", in seconds, as `began[function][worker]`."""
+        self._requests = Counter[tuple[str, int]]()
+        """(worker, second of the run) -> the number of its requests to the coordinator."""
+        self._has_warned = False
         self.journal.subscribe(self._annotated, [Annotated])
+        self.journal.subscribe(self._count_request, [Sent])
 
     def worker(self, *, map_takes: float = 0.0, reduce_takes: float = 0.0) -> str:
         """Starts a new worker and returns its name.
@@ -201,6 +212,24 @@ class MapReduceCluster(ClassCluster):
     def _annotated(self, event: Annotated) -> None:
         if event.tag in ("map()", "reduce()"):
             self.began[event.tag.removesuffix("()")].setdefault(event.host, event.at / 1e9)
+
+    def _count_request(self, sent: Sent) -> None:
+        if sent.target != "coordinator" or sent.reply_to:
+            return
+        key = sent.source, sent.at // 1_000_000_000
+        self._requests[key] += 1
+        limit = self._requests[key] - 1
+        if limit not in (_MANY_REQUESTS, _MOST_REQUESTS):
+            return
+        text = (
+            f"{host_title(sent.source)} has sent the coordinator more than {limit} requests in a second; "
+            "a worker without a task sleeps before it asks again"
+        )
+        if limit == _MOST_REQUESTS:
+            self.coordinator.rule_broken(WORKERS_PAUSE.broken(text, sent.source, events=[len(self.journal)]))
+        elif not self._has_warned:
+            self._has_warned = True
+            self.coordinator.warnings.append(text)
 
     def _output_error(self) -> Verdict | None:
         return self._expected.fault_in(self.control("storage", "outputs"))

@@ -7,6 +7,7 @@ from collections import Counter
 from tester.clusters.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
 from tester.clusters.storm.lab_storms import job_storm
 from tester.clusters.subjects import WORKER_CRASH, about
+from tester.judge.graded_rules import WORKERS_PAUSE
 from tester.parts import part
 
 TEXTS = {
@@ -69,6 +70,7 @@ def test_reduces_in_parallel(mapreduce_cluster):
 
 
 @part("1A", points=5)
+@about(WORKERS_PAUSE)
 def test_no_task_twice(mapreduce_cluster):
     """Nothing fails, so each file is mapped once and each key is reduced once, though the job takes long."""
     cluster = mapreduce_cluster(TEXTS, reduces=2, stalls="steps", latency=0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from labrpc.base.verdict import Verdict
 from tester.clusters.mapreduce_cluster import MapReduceCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
@@ -86,6 +87,18 @@ def test_a_report_says_which_job_has_failed(tmp_path):
     with attempt(graded_test("test_word_count"), Run(1, Options(solution=solution))) as made:
         report = Report.of(Evidence(made.run, made.error, "test_word_count"))
     assert report.more == ["in job 2 of the test, with no input files and 3 reduce tasks"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("test", "rule"), [("test_no_task_twice", "workers-pause"), ("test_nobody_leaves_early", None)]
+)
+def test_a_worker_without_a_pause_fails_one_test_and_is_warned_in_others(tmp_path, test, rule):
+    change = Replacement("mapreduce/worker.py", "time.sleep(", "(")
+    ChangedSolution("changed", ROOT, "", [change]).write(tmp_path)
+    with attempt(graded_test(test), Run(1, Options(solution=tmp_path))) as made:
+        assert (made.error and Verdict.of(made.error).rule) == rule
+        assert "more than 200 requests in a second" in made.run.warnings[0]
 
 
 def test_each_task_is_a_bar_on_its_workers_lane():
