@@ -198,7 +198,7 @@ def test_a_client_that_gets_no_answer_is_named(run):
         ("empty-values-not-in-snapshot", "test_snapshot_rpc", RIGHT_RESULT),
         ("wrong-leader-taken-as-not-done", "test_old_leader", RIGHT_RESULT),
         ("snapshot-keeps-requests-under-way", "test_snapshot_recover", CALLS_RETURN),
-        ("lock-without-pause", "test_lock_many_clients", ASSERTION),
+        ("lock-without-pause", "test_lock_one_client", ASSERTION),
         ("clerk-without-pause", "test_no_majority", ASSERTION),
     ],
     ids=lambda value: getattr(value, "name", value),

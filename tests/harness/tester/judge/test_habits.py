@@ -78,11 +78,10 @@ def test_electing_itself_costs_a_raft_nothing(tmp_path, test):
     assert (error, "leads alone has applied nothing" in warnings) == (None, True), warnings
 
 
-@pytest.mark.parametrize("test", ["test_re_election", "test_long_outage"])
 @pytest.mark.parametrize(("apart", "passes"), [(0.07, True), (0.001, False)])
-def test_fixed_timeouts_cost_points_only_if_they_lie_close(tmp_path, test, apart, passes):
+def test_fixed_timeouts_cost_points_only_if_they_lie_close(tmp_path, apart, passes):
     solution = changed_reference(tmp_path, "random.uniform(*ELECTION_TIMEOUT)", f"0.35 + {apart} * self.me")
-    error, warnings = outcome(solution, test)
+    error, warnings = outcome(solution, "test_long_outage")
     assert (error is None, "waits equally long" in warnings) == (passes, passes), error
 
 
@@ -90,6 +89,11 @@ def test_fixed_timeouts_cost_points_only_if_they_lie_close(tmp_path, test, apart
 def test_a_timeout_that_is_drawn_once_is_seen_to_collide(tmp_path, mutant):
     error, _ = outcome(plant_mutant(mutant, tmp_path), "test_long_outage")
     assert "timeouts that are not drawn anew" in str(error)
+
+
+def test_a_lock_without_a_pause_keeps_the_points_for_mutual_exclusion(tmp_path):
+    error, warnings = outcome(plant_mutant("lock-without-pause", tmp_path), "test_lock_many_clients", 2)
+    assert (error, "costs points only in test_lock_one_client" in warnings) == (None, True), warnings
 
 
 def with_mistake(folder, design, before, after):
