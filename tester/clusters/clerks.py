@@ -13,6 +13,7 @@ from labrpc import shard_of
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict, callers_place
 from labrpc.errors import CodeFault, UsageError
+from labrpc.wire.journal import Booted
 from labrpc.wire.journal_search import call_events
 from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
@@ -41,6 +42,7 @@ RIGHT_RESULT = Rule(
     "A get or put ends as the operations before it require, and only when it can.",
     kind="safety",
     part="3A",
+    observes="A clerk's results.",
 )
 """The verdict's hosts are the clerk and the servers that answered it. Its events are the call and the return,
 and the reply that gave the result. For a put that ended in MAYBE they have the retry instead of that reply.
@@ -55,7 +57,9 @@ Its facts are:
 """
 
 PATIENCE = 30.0
-"""Seconds of the run's clock that an operation may take: longer than any fault in the graded tests lasts."""
+"""Seconds of the run's clock that an operation may take after the test has last removed an obstacle."""
+
+_REPAIRS = "connect", "heal", "mend", "partition", "resume"
 
 _MOST_LATE_PUTS = 3
 
@@ -149,7 +153,7 @@ class Clerk:
             raise UsageError(f"clerk {self.name} is in an operation: one client does one thing at a time")
         self._busy = True
         try:
-            value = self._clerks.coordinator.control(self.name, control, *args, limit_ns=self._clerks.patience_ns)
+            value = self._clerks.call(self.name, control, *args)
             return checked(self.name, control, value, self._clerks.coordinator)
         finally:
             self._busy = False
@@ -197,6 +201,7 @@ class Lock:
         releasing[self._clerk.name] = self._name
         self._clerk.call("release", self._name)
         del releasing[self._clerk.name]
+        self._clerk._clerks.obstacle_ends()
 
 
 class Clerks:
@@ -233,7 +238,28 @@ class Clerks:
         self._applied: AppliedLogs | None = getattr(cluster, "applied", None)
         self._servers = cluster.names
         self._count = 0
+        self._possible_since = 0
         cluster.journal.listeners.append(self.rules.observe)
+        cluster.network.listeners.append(self._network_changed)
+        cluster.journal.subscribe(self._booted, [Booted])
+
+    def call(self, host: str, control: str, *args: Any) -> Any:
+        """Calls a method of a client's program. Its time limit starts anew at each `obstacle_ends`."""
+        return self.coordinator.control(
+            host, control, *args, limit_ns=self.patience_ns, possible_since=lambda: self._possible_since
+        )
+
+    def obstacle_ends(self) -> None:
+        """Records that the test has ended a fault, restarted a server or released a lock. A client may have waited."""
+        self._possible_since = self.coordinator.now
+
+    def _booted(self, event: Booted) -> None:
+        if event.host in self._servers:
+            self.obstacle_ends()
+
+    def _network_changed(self, kind: str, detail: str) -> None:
+        if kind in _REPAIRS:
+            self.obstacle_ends()
 
     def boot(self, servers: list[str] | None = None) -> Clerk:
         """Starts a new client on its own host. The client can call `servers`, or by default all servers."""

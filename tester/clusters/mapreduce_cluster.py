@@ -70,8 +70,7 @@ class MapReduceCluster(ClassCluster):
         self._job = job
         files = f"{len(inputs) or 'no'} input file{'s' * (len(inputs) != 1)}"
         tasks = f"{reduces} reduce task{'s' * (reduces != 1)}"
-        self.description = f"job {len(run.clusters)} of the test, with {files} and {tasks}"
-        """Tells this job from the test's other jobs, for a report."""
+        self._stage = f"in job {len(run.clusters)} of the test, with {files} and {tasks}"
         self._expected = ExpectedOutput(job, inputs, reduces)
         self._runs: dict[str, Task] = {}
         self.began: dict[str, dict[str, float]] = {"map": {}, "reduce": {}}

@@ -59,6 +59,7 @@ class Steps:
             answers: whether the store's answers to the host's puts count too. Losing one makes the put end in MAYBE.
         """
         self._steps_left, self._counts_answers = step, answers
+        self._cluster.begins_round(f"cuts off {host_title(self.name)} at its {'step' if answers else 'request'} {step}")
 
     @property
     def is_cut_off(self) -> bool:
@@ -127,7 +128,7 @@ class Controller(Steps):
 
     def call(self, control: str, *args: Any) -> Any:
         """Calls a method of the controller's program."""
-        return self._cluster.coordinator.control(self.name, control, *args, limit_ns=round(PATIENCE * 1e9))
+        return self._cluster.clerks.call(self.name, control, *args)
 
 
 class ShardCluster(WithClerks, Cluster):

@@ -1,10 +1,10 @@
-"""The time limit of a submit runs only while the test allows an answer."""
+"""The time limit of a submit or of a clerk's operation runs only while the test allows an answer."""
 
 import pytest
 
 from labrpc.errors import CodeFault
 from tester.clusters.run import Options, Run
-from tester.clusters.service_cluster import RSMCluster
+from tester.clusters.service_cluster import KVCluster, RSMCluster
 from tests.harness.solutions import changed_reference
 
 CUTS = {
@@ -44,3 +44,26 @@ def test_the_limit_runs_from_the_moment_when_it_has_one_again(tmp_path):
         with pytest.raises(CodeFault, match=r"did not answer submit\(\) within 10 s"):
             waiting.join()
         assert cluster.now == pytest.approx(healed + 10, abs=0.01)
+
+
+OBSTACLES = {
+    "disconnect": (lambda cluster, _: cluster.network.disconnect(0), lambda cluster, _: cluster.network.connect(0)),
+    "crash": (lambda cluster, _: cluster.crash(0), lambda cluster, _: cluster.start(0)),
+    "lock": (lambda _, lock: lock.acquire(), lambda _, lock: lock.release()),
+}
+
+
+@pytest.mark.parametrize("obstacle", OBSTACLES)
+def test_a_clerks_limit_starts_anew_when_the_test_removes_an_obstacle(obstacle):
+    begin, end = OBSTACLES[obstacle]
+    with KVCluster(Run(1)) as cluster:
+        lock, waiter = cluster.clerk().lock("lock"), cluster.clerk()
+        begin(cluster, lock)
+        waiting = cluster.spawn(waiter.lock("lock").acquire)
+        cluster.sleep(1)
+        cluster.network.cut(waiter.name, 0)  # so that it never gets an answer
+        end(cluster, lock)
+        ended = cluster.now
+        with pytest.raises(CodeFault, match=r"did not answer acquire\(\) within 30 s"):
+            waiting.join()
+        assert cluster.now == pytest.approx(ended + 30, abs=0.01)
