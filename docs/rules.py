@@ -54,20 +54,31 @@ takes further steps to bring it about.
 The mark `@about` above a test names its advice and its subjects.
 """
 
+_EVIDENCE = """## What the safety rules rest on
+
+The judge sees messages, saves, applied entries and the results of calls. It does not read a server's variables. What it
+infers convicts only when the server acts on it, or when a *probe* confirms it: the judge starts a copy of the server
+from its disk, and asks the copy. Otherwise the run gets a warning, which a [hunt](guides/hunting.md) names and aims at.
+
+| rule | what it observes | what it infers |
+|---|---|---|"""
+
 
 def page() -> str:
     """The page's Markdown."""
     lines = [_HEAD]
-    listed: set[Rule] = set()
+    listed: list[Rule] = []
     for title, modules in SECTIONS.items():
         lines += [f"## {title}", "", "| rule | what holds | kind | from | source |", "|---|---|---|---|---|"]
         for module in map(importlib.import_module, modules):
             for name, rule in vars(module).items():
                 if isinstance(rule, Rule) and name in module.__all__ and rule not in listed:
-                    listed.add(rule)
+                    listed.append(rule)
                     lines.append(f"| `{rule.name}` | {rule.claim} | {rule.kind} | {rule.part} | {rule.source} |")
         lines.append("")
-    return "\n".join(lines)
+    lines.append(_EVIDENCE)
+    lines += [f"| `{rule.name}` | {rule.observes} | {rule.infers} |" for rule in listed if rule.kind == "safety"]
+    return "\n".join(lines) + "\n"
 
 
 if __name__ == "__main__":

@@ -31,17 +31,24 @@ WARNINGS = frozenset(
 )
 """The kinds of host diagnosis that are only warnings and do not fail the run."""
 
-STARTS = Rule("starts", "A host's code can be imported, and its constructor raises no exception.", kind="safety")
+STARTS = Rule(
+    "starts",
+    "A host's code can be imported, and its constructor raises no exception.",
+    kind="safety",
+    observes="The exception.",
+)
 """Facts: `type` names the exception's class; `is_import_error` is true for a `SyntaxError` or an `ImportError`."""
 IS_IMPLEMENTED = Rule("is-implemented", "No function that a test needs raises `NotImplementedError`.", kind="progress")
-THREADS_SURVIVE = Rule("threads-survive", "No thread ends with an exception.", kind="safety")
+THREADS_SURVIVE = Rule("threads-survive", "No thread ends with an exception.", kind="safety", observes="The exception.")
 """Facts: `thread` is the thread's name; `type` names the exception's class."""
 NO_DEADLOCK = Rule(
     "no-deadlock", "No thread waits for a lock in a cycle, or for more than two seconds.", kind="progress"
 )
 NO_SPIN = Rule("no-spin", "No thread computes for long without waiting or sleeping.", kind="progress")
 """Facts: `thread` is the thread's name; `in_constructor` is true if the thread is constructing the server or clerk."""
-NO_MISUSE = Rule("no-misuse", "The code uses the lab's interfaces as they are documented.", kind="safety")
+NO_MISUSE = Rule(
+    "no-misuse", "The code uses the lab's interfaces as they are documented.", kind="safety", observes="The call."
+)
 CALLS_RETURN = Rule("calls-return", "A call from the test returns in time.", kind="progress")
 """Facts: `call` is the method's name; `in_constructor` is true if the call waits for a constructor to return."""
 HANDLERS_RETURN = Rule("handlers-return", "Once nothing fails any more, every handler returns.", kind="progress")
@@ -50,7 +57,10 @@ NOT_PAUSED = Rule("not-paused", "A test waits for no host that it has paused.", 
 """Facts: `call` is the method's name."""
 ENDS_AFTER_KILL = Rule("ends-after-kill", "All threads of a server return after `kill()`.", kind="advice")
 PROCESS_WORKS = Rule(
-    "process-works", "A host's process stays alive, answers, and keeps the limits of its sandbox.", kind="safety"
+    "process-works",
+    "A host's process stays alive, answers, and keeps the limits of its sandbox.",
+    kind="safety",
+    observes="The process's exit, silence or use of resources.",
 )
 RUN_BUDGET = Rule(
     "run-budget", "All hosts together send no more bytes, and take no more wall time, than a run may.", kind="progress"

@@ -110,6 +110,8 @@ class Rule:
         part: the first part in which breaking it costs points, or "" for all parts. See `tester.judge.scope`.
         is_local: whether a correct server keeps the rule no matter what other servers send. If so, a report shows only
             the code of the server at fault.
+        observes: the events that a verdict rests on. Each safety rule of the lab names them.
+        infers: what the check concludes beyond those events, and when that may convict. "" if it concludes nothing.
     """
 
     name: str
@@ -119,6 +121,8 @@ class Rule:
     kind: RuleKind = "safety"
     part: str = ""
     is_local: bool = False
+    observes: str = ""
+    infers: str = ""
 
     def __post_init__(self) -> None:
         if self.kind not in get_args(RuleKind):

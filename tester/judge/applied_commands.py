@@ -24,20 +24,42 @@ APPLY_MSG = Rule(
     "A server puts only an `ApplyMsg` into `apply_ch`, with a command that can be encoded.",
     kind="safety",
     part="2B",
+    observes="What is put into `apply_ch`.",
 )
 IN_ORDER = Rule(
-    "in-order", "Entries are applied in log order, each once.", "Fig. 2, All Servers", kind="safety", part="2B"
+    "in-order",
+    "Entries are applied in log order, each once.",
+    "Fig. 2, All Servers",
+    kind="safety",
+    part="2B",
+    observes="What is put into `apply_ch`.",
 )
 """Facts: `expected` is the index that should have been applied next."""
 SAME_COMMAND = Rule(
-    "same-command", "All servers apply the same command at an index.", "§5.4.3", kind="safety", part="2B"
+    "same-command",
+    "All servers apply the same command at an index.",
+    "§5.4.3",
+    kind="safety",
+    part="2B",
+    observes="What is put into `apply_ch`.",
 )
 """Facts: `command` is the applied command, formatted by `short_repr`."""
 SNAPSHOT_AHEAD = Rule(
-    "snapshot-ahead", "A snapshot does not take the state back.", "§7", kind="safety", part="2B", is_local=True
+    "snapshot-ahead",
+    "A snapshot does not take the state back.",
+    "§7",
+    kind="safety",
+    part="2B",
+    is_local=True,
+    observes="What is put into `apply_ch`.",
 )
 SNAPSHOT_STATE = Rule(
-    "snapshot-state", "A snapshot is the state at its last included index.", "§7", kind="safety", part="2B"
+    "snapshot-state",
+    "A snapshot is the state at its last included index.",
+    "§7",
+    kind="safety",
+    part="2B",
+    observes="What is put into `apply_ch`.",
 )
 
 _SMALL = 256

@@ -48,6 +48,7 @@ KNOWN_RESULT = Rule(
     "handout 3A",
     kind="safety",
     part="3A",
+    observes="A clerk's result.",
 )
 TOLD_RESULT = Rule(
     "told-result",
@@ -55,6 +56,7 @@ TOLD_RESULT = Rule(
     "handout 3A",
     kind="safety",
     part="3A",
+    observes="A clerk's result, and the replies that have reached it.",
 )
 JUSTIFIED_MAYBE = Rule(
     "justified-maybe", "A put ends in MAYBE only after more than one attempt.", "handout 3A", kind="advice", part="3A"
@@ -65,6 +67,9 @@ CERTAIN_VERSION = Rule(
     "handout 3A",
     kind="safety",
     part="3A",
+    observes="A put returns VERSION, though an attempt has no answer.",
+    infers="That the attempt may have taken effect. Not checked if the request has a field by which a server can "
+    "recognize it.",
 )
 CERTAIN_NO_KEY = Rule(
     "certain-no-key",
@@ -80,6 +85,7 @@ ONE_HOLDER = Rule(
     "handout 3A",
     kind="safety",
     part="3A",
+    observes="The returns of `acquire`, and the answers to puts.",
 )
 """A verdict's hosts are the clerk that `lock_story` blames, the clerk that took the lock, and the lock's holder.
 

@@ -17,7 +17,10 @@ from tester.base.text import short_repr
 __all__ = ["RESULT_TYPES", "checked"]
 
 RESULT_TYPES = Rule(
-    "result-types", "A method that the test calls returns a value of the documented type.", kind="safety"
+    "result-types",
+    "A method that the test calls returns a value of the documented type.",
+    kind="safety",
+    observes="The returned value.",
 )
 """Facts: `call`, the method's name."""
 

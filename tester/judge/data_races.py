@@ -14,6 +14,8 @@ NO_RACE = Rule(
     "If two threads use a variable and one of them changes it, a lock or another synchronization orders them. "
     "It is checked with `--race`.",
     kind="safety",
+    observes="Accesses and synchronizations of threads.",
+    infers="That another schedule could overlap the accesses. It fails a test only with `--race`.",
 )
 """Facts: the `variable`, the `function` that lacks the lock, the lock (`guard`), and the `count` of reported races."""
 

@@ -12,16 +12,45 @@ from tester.programs.mapreduce_jobs import JOBS
 __all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES", "ExpectedOutput"]
 
 WHOLE_FILES = Rule(
-    "whole-files", "No output file of a job that is done is half written.", "handout 1A", kind="safety", part="1A"
+    "whole-files",
+    "No output file of a job that is done is half written.",
+    "handout 1A",
+    kind="safety",
+    part="1A",
+    observes="The storage after `done()` was true.",
 )
 OUTPUT_FILES = Rule(
-    "output-files", "A job's output is one file for each reduce task.", "handout 1A", kind="safety", part="1A"
+    "output-files",
+    "A job's output is one file for each reduce task.",
+    "handout 1A",
+    kind="safety",
+    part="1A",
+    observes="The storage after `done()` was true.",
 )
-KEY_ONCE = Rule("key-once", "A key has one line in a job's output.", "handout 1A", kind="safety", part="1A")
+KEY_ONCE = Rule(
+    "key-once",
+    "A key has one line in a job's output.",
+    "handout 1A",
+    kind="safety",
+    part="1A",
+    observes="The output files.",
+)
 RIGHT_LINES = Rule(
-    "right-lines", "Each line of the output is one that a sequential run gives.", "handout 1A", kind="safety", part="1A"
+    "right-lines",
+    "Each line of the output is one that a sequential run gives.",
+    "handout 1A",
+    kind="safety",
+    part="1A",
+    observes="The output files.",
 )
-ALL_KEYS = Rule("all-keys", "A job's output has a line for every key.", "handout 1A", kind="safety", part="1A")
+ALL_KEYS = Rule(
+    "all-keys",
+    "A job's output has a line for every key.",
+    "handout 1A",
+    kind="safety",
+    part="1A",
+    observes="The output files.",
+)
 
 
 class ExpectedOutput:

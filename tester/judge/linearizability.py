@@ -27,7 +27,13 @@ __all__ = [
     "time_of_failure",
 ]
 
-LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8", kind="safety")
+LINEARIZABLE = Rule(
+    "linearizable",
+    "The history of the clients' operations is linearizable.",
+    "§8",
+    kind="safety",
+    observes="The calls and results of all operations.",
+)
 """A verdict's hosts and events are those of the operations that the checker names.
 
 The first of these operations is the culprit, which fits into no sequential order. The facts `called_ns` and
@@ -36,7 +42,12 @@ The first of these operations is the culprit, which fits into no sequential orde
 """
 
 SERIALIZABLE = Rule(
-    "serializable", "The history of transactions is strictly serializable.", "handout 6A", kind="safety", part="6A"
+    "serializable",
+    "The history of transactions is strictly serializable.",
+    "handout 6A",
+    kind="safety",
+    part="6A",
+    observes="The calls and results of all operations.",
 )
 """Verdicts are built as for `LINEARIZABLE`, from the operations that make up the anomaly."""
 

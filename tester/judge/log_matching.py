@@ -9,13 +9,29 @@ from tester.judge.trace.raft_exchanges import Append
 __all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "LogMatching"]
 
 TERMS_RISE = Rule(
-    "terms-rise", "Terms never fall along a log.", "Fig. 2, AppendEntries receiver 3", kind="safety", part="2B"
+    "terms-rise",
+    "Terms never fall along a log.",
+    "Fig. 2, AppendEntries receiver 3",
+    kind="safety",
+    part="2B",
+    observes="The entries that a leader sends; a candidate's last entry.",
+    infers="That a candidate has the entry that it offers. A probe of its disk must confirm that.",
 )
 ONE_ENTRY = Rule(
-    "one-entry", "A leader makes at most one entry at an index in its term.", "§5.3", kind="safety", part="2B"
+    "one-entry",
+    "A leader makes at most one entry at an index in its term.",
+    "§5.3",
+    kind="safety",
+    part="2B",
+    observes="The entries that leaders send.",
 )
 SAME_PREFIX = Rule(
-    "same-prefix", "Logs that agree at an entry agree on all entries before it.", "§5.3", kind="safety", part="2B"
+    "same-prefix",
+    "Logs that agree at an entry agree on all entries before it.",
+    "§5.3",
+    kind="safety",
+    part="2B",
+    observes="The entries that leaders send.",
 )
 
 

@@ -43,6 +43,7 @@ ONE_OWNER = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    observes="The controllers' requests.",
 )
 INSTALLS_WHAT_FROZE = Rule(
     "installs-what-froze",
@@ -50,9 +51,15 @@ INSTALLS_WHAT_FROZE = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    observes="An install, and the answers to freezes.",
 )
 DELETE_AFTER_INSTALL = Rule(
-    "delete-after-install", "A shard is deleted only after it is installed.", "handout 5A", kind="safety", part="5A"
+    "delete-after-install",
+    "A shard is deleted only after it is installed.",
+    "handout 5A",
+    kind="safety",
+    part="5A",
+    observes="A delete, and the answers to installs.",
 )
 ONLY_OLD_IS_OLD = Rule(
     "only-old-is-old",
@@ -67,6 +74,7 @@ OLD_IS_REFUSED = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    observes="A group's answers.",
 )
 FROZEN_REFUSES = Rule(
     "frozen-refuses",
@@ -74,6 +82,8 @@ FROZEN_REFUSES = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    observes="A group answers a get or put that was first sent after it had answered a freeze.",
+    infers="That the shard is still frozen, since no later install was sent to the group.",
 )
 NO_LOST_PUT = Rule(
     "no-lost-put",
@@ -81,6 +91,7 @@ NO_LOST_PUT = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    observes="A group's answers to gets and puts.",
 )
 
 _GIVEN_FIELDS = {"key", "value", "version"}

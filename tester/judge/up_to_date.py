@@ -18,6 +18,9 @@ UP_TO_DATE = Rule(
     kind="safety",
     part="2B",
     is_local=True,
+    observes="A granted vote.",
+    infers="The voter's log, from what it has sent or acknowledged since it started, unless a newer leader has "
+    "reached it.",
 )
 OFFERS_ITS_LOG = Rule(
     "offers-its-log", "A candidate offers the last entry of its log.", "§5.4.1", kind="advice", part="2B", is_local=True

@@ -41,7 +41,10 @@ class ServerTrace:
     sent_term: int = -1
     received_term: int = 0
     told_term: int = 0
-    """The highest term that this incarnation has received. Unlike `received_term`, no reply lowers it."""
+    """The highest term that any incarnation has received. Unlike `received_term`, nothing lowers it.
+
+    A second copy of a message may tell a later incarnation the term again.
+    """
     commit_index: int = 0
     """The highest index that it has applied, has announced as committed, or was told to be committed."""
     applied_index: int = 0
@@ -79,7 +82,7 @@ class ServerTrace:
         """Begins an incarnation, with or without Raft state on its disk."""
         self._before_crash = (self.term or self._before_crash) + self.has_saved_since
         self.booted_at, self.is_up, self.sent_term, self._roles, self._unread = at, True, -1, "", None
-        self.received_term = self.told_term = self.commit_index = self.applied_index = 0
+        self.received_term = self.commit_index = self.applied_index = 0
         if not has_state:
             self._saved = 0
 

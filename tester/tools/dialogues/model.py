@@ -28,7 +28,13 @@ from tester.tools.dialogues.messages import AGREES, Entry, Log, Request, last_of
 
 __all__ = ["GRANTS_VOTE", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"]
 
-TERM_STAYS = Rule("term-stays", "A server never acts in a term that it has left.", "Fig. 2, receivers 1", kind="safety")
+TERM_STAYS = Rule(
+    "term-stays",
+    "A server never acts in a term that it has left.",
+    "Fig. 2, receivers 1",
+    kind="safety",
+    observes="The messages of a lone server.",
+)
 GRANTS_VOTE = Rule(
     "grants-vote",
     "A server whose vote is free grants it to a candidate whose log is up to date.",
@@ -36,10 +42,19 @@ GRANTS_VOTE = Rule(
     kind="progress",
 )
 SENDS_ITS_LOG = Rule(
-    "sends-its-log", "A leader's requests agree with its log, which only grows.", "§5.3, Fig. 13", kind="safety"
+    "sends-its-log",
+    "A leader's requests agree with its log, which only grows.",
+    "§5.3, Fig. 13",
+    kind="safety",
+    observes="The requests of a lone server.",
+    infers="Its log, from the appends and commands that it has accepted.",
 )
 REPLY_FIELDS = Rule(
-    "reply-fields", "A handler returns a reply with the paper's fields.", "Fig. 2, Fig. 13", kind="safety"
+    "reply-fields",
+    "A handler returns a reply with the paper's fields.",
+    "Fig. 2, Fig. 13",
+    kind="safety",
+    observes="The reply.",
 )
 
 _TOO_SOON = 0.1

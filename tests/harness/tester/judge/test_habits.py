@@ -25,7 +25,7 @@ HABITS = [
     ("term-saved-late", "test_persist_storm", 11, "its loss did no harm"),
     ("vote-for-the-leader", "test_busy_servers", 10, "the second vote did no harm"),
     ("refuses-outdated", "test_unreliable_agree", 1, ""),
-    ("late-vote-requests", "test_election_storm", 10, ""),
+    ("late-vote-requests", "test_election_storm", 10, "no-late-request"),
     ("habits-from-go", "test_snapshot_storm", 1, ""),
     ("saves-its-commit-index", "test_snapshot_storm", 1, ""),
     ("store-with-a-patient-release", "test_lock_held_long", 1, ""),
@@ -48,6 +48,7 @@ PROMISES = [
     ("2c", "Otherwise you get a warning", "term-saved-late", "test_figure8", ""),
     ("3a", "you get a warning (`certain-no-key`)", "store-sure-of-no-key", "test_put_answers", "certain-no-key"),
     ("4a", "so that leases can pass", "lease", "test_service_storm", ""),
+    ("6a", 'server is named `"0"`', "textbook-commit", "test_commit_across_groups", ""),
     ("threads", "Several locks work too", "many-locks", "test_busy_servers", ""),
     ("asyncio", "without `await` | a warning", "async-that-blocks", "test_initial_election", "blocks the event loop"),
 ]

@@ -7,7 +7,9 @@ from typing import Any
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Delivered, Journal, Sent
+from tester.judge.elections import NO_LATE_REQUEST, NO_LATE_VOTE
 from tester.judge.raft_check import RaftGroup
+from tester.judge.saved_first import EVERY_TERM_SAVED
 from tests.harness.conftest import FixedDisturbance
 
 __all__ = ["MS", "OTHER_FIELDS", "RaftWire"]
@@ -17,6 +19,8 @@ MS = 1_000_000
 
 OTHER_FIELDS = "Raft.append_entries lacks the handout's fields, so the rules of logs and commitment were not checked"
 """The warning that `RaftWire.heartbeat` causes."""
+
+_NEVER_GRADED = EVERY_TERM_SAVED, NO_LATE_REQUEST, NO_LATE_VOTE
 
 
 class RaftWire:
@@ -29,7 +33,8 @@ class RaftWire:
         self.now = 3_214_000_000
         self.count = 0
         self.warnings: list[str] = []
-        self.waiver, self.waived = lambda _: "", {}
+        self.waiver = lambda rule: "is advice" if rule in _NEVER_GRADED else ""
+        self.waived, self.warning_listeners = {}, []
         self.journal, self.disturbance = Journal(), FixedDisturbance()
         self.group = RaftGroup(self, self, servers, group)  # type: ignore[arg-type]
 

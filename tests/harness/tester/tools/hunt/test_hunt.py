@@ -16,6 +16,8 @@ from labrpc.base.child_processes import start_python
 from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.clusters.run import Options
 from tester.engine.interrupts import TIME_LIMIT
+from tester.instructor import correct_designs
+from tester.judge.elections import NO_LATE_REQUEST
 from tester.tools.hunt.never_ran import never_ran
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
@@ -24,7 +26,7 @@ from tester.tools.hunt.trials import Target, Trial, TrialResult
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
-from tests.harness.solutions import changed_reference, plant_mutant
+from tests.harness.solutions import changed_reference, plant, plant_mutant
 
 # ------------------------------------------------------------------ which runs are made
 
@@ -307,6 +309,16 @@ def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytes
     assert code == 0, printed
     [(text, command)] = listed_warnings(printed)
     assert text in run_in_process(pytester, *command).stdout.str()
+
+
+@pytest.mark.slow
+def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pytester):
+    [design] = [design for design in correct_designs.load_all(ROOT) if design.name == "late-vote-requests"]
+    arguments = "--solution", str(plant(design, pytester.path / "solution")), "--seed", "10", "--seconds", "2"
+    code, printed = run_tester("hunt", "test_election_storm", *arguments)
+    assert code == 0, printed
+    assert any(f"rule {NO_LATE_REQUEST.name}" in text for text, _ in listed_warnings(printed))
+    assert "aimed at it" in printed
 
 
 @pytest.mark.slow
