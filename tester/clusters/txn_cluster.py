@@ -5,12 +5,14 @@ Students design the messages of a transaction themselves, so clerks are judged b
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import contextlib
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from labrpc.base.host_names import host_title, is_clerk
 from labrpc.wire.journal import Delivered, Sent
 from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
+from tester.clusters.commit_cuts import MessageCut
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
 from tester.judge.linearizability import SERIALIZABLE, returned_at
@@ -95,6 +97,10 @@ class TxnCluster(ShardCluster):
     server_program = "tester.programs.txn_server"
     client_program = "tester.programs.txn_client"
     clerks: _TxnClerks
+    message_cut: MessageCut | None = None
+    """The fault that waits for a message of the current commit."""
+    has_interrupted_a_commit = False
+    """Whether a fault has struck a commit that had already reached a server."""
 
     def clerk(self) -> TxnClerk:
         """Starts one more client."""
@@ -104,6 +110,25 @@ class TxnCluster(ShardCluster):
 
     def operations(self) -> tuple[Model, Sequence[Operation]] | None:
         return (self.clerks.model(), self.clerks.checked_history) if self.clerks.history else None
+
+    def happens_as_a_round(self, kind: str, sentence: str) -> bool:
+        """Whether the test's next round of `kind` takes place. `sentence` describes it in the story of a shrunk run."""
+        return self.events.happens(f"round/{kind}", sentence)
+
+    @contextlib.contextmanager
+    def whole_round(self) -> Iterator[None]:
+        """Within the block, a shrunk run omits no fault. So omitting one round does not renumber another's faults."""
+        before = self.events.are_certain, self.network.events.are_certain
+        self.events.are_certain = self.network.events.are_certain = True
+        try:
+            yield
+        finally:
+            self.events.are_certain, self.network.events.are_certain = before
+
+    def _count_steps(self, event: Sent) -> None:
+        super()._count_steps(event)
+        if self.message_cut is not None:
+            self.message_cut.observe(event)
 
     def _new_rules(self) -> ShardRules:
         return ShardRules(self.coordinator, judges_answers=False)

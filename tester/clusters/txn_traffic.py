@@ -7,21 +7,28 @@ import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
+from labrpc import shard_of
 from labrpc.base.host_names import host_title
+from tester.clusters.commit_cuts import Cut, MessageCut
 from tester.clusters.shard_cluster import PATIENCE, Steps
-from tester.clusters.shard_traffic import key_in
+from tester.clusters.shard_traffic import force_snapshots, key_in
 from tester.clusters.txn_cluster import ClerkDied, TxnClerk, TxnCluster
 from tester.judge.graded_rules import COMMITS_IN_TIME
 
-__all__ = ["GOES_ON_WITHIN", "Bank", "CutOffCommit"]
+__all__ = ["APART_FOR", "GOES_ON_WITHIN", "Bank", "CutOffCommit"]
 
 __tracebackhide__ = True
 
 GOES_ON_WITHIN = 10.0
 """How many seconds a dead or paused clerk may block other clerks, on a reliable network."""
 
+APART_FOR = 3.0
+"""The most seconds for which the groups stay parted. Until they meet again, a correct commit may keep its locks."""
+
 _BALANCE = 100
 _MOST_STEPS = 40
+_AFTERMATH = 0.3
+"""Seconds to wait for messages between the groups after a commit has returned. Its second phase may still be going."""
 
 
 class _Random(Protocol):
@@ -35,6 +42,8 @@ class Bank:
         self.cluster, self.clerk = cluster, cluster.clerk()
         self.accounts = [key_in(shard, f"{name}{place}-") for place, shard in enumerate(shards)]
         self._marks = itertools.count(1)
+        self.apart_until = 0.0
+        """When the groups can reach each other again, at the latest."""
         opened = {key: self.value(_BALANCE) for key in self.accounts}
         self.demand(self.clerk, dict.fromkeys(self.accounts, 0), opened, "COMMITTED")
 
@@ -119,10 +128,10 @@ class Bank:
         Retries a "get", "put" or "commit" (`kind`) on random accounts until it succeeds.
 
         Raises:
-            AssertionError: it does not succeed within `GOES_ON_WITHIN` seconds.
+            AssertionError: it does not succeed within `GOES_ON_WITHIN` seconds, in which the groups were not parted.
         """
         cluster, clerk = self.cluster, self.clerk
-        deadline = cluster.now + GOES_ON_WITHIN
+        deadline = max(cluster.now, self.apart_until) + GOES_ON_WITHIN
         job = {"get": lambda random, _: clerk.get(self.accounts[random.below(len(self.accounts))])[2],
                "put": self.rewrite, "commit": self.transfer}[kind]  # fmt: skip
         while (ending := job(cluster.random, clerk)) not in ("OK", "MAYBE", "COMMITTED") and cluster.now < deadline:
@@ -137,12 +146,18 @@ class Bank:
                     clerk.name,
                 )
 
-    def cut_off_commits(self, only: str = "") -> Iterator[CutOffCommit]:
+    def cut_off_commits(self, only: str = "", *, cut: Cut = Cut.REQUEST) -> Iterator[CutOffCommit]:
         """Yields a series of commits. The first is cut off at its first request, the next at its second, and so on.
 
         The series ends when a commit gets through. Before each commit, all accounts are read and the history is
         checked. That reveals any damage from the previous commit.
+
+        Args:
+            cut: the kind of message that is counted and lost, if not the clerk's requests.
         """
+        if cut is not Cut.REQUEST:
+            yield from self._rounds(only, cut)
+            return
         clerk = self.cluster.clerk()
         for step in range(1, _MOST_STEPS):
             clerk = clerk if self.cluster.coordinator.is_up(clerk.name) else self.cluster.clerk()
@@ -152,38 +167,105 @@ class Bank:
                 break
         self.check()
 
+    def _rounds(self, only: str, cut: Cut) -> Iterator[CutOffCommit]:
+        """Like `cut_off_commits`, but yields only commits that were interrupted. Shrinking omits whole rounds."""
+        cluster, clerk = self.cluster, None
+        for step in range(1, _MOST_STEPS):
+            if not cluster.happens_as_a_round("commit", f"the test interrupts a commit at {cut.value} {step}"):
+                continue
+            with cluster.whole_round():
+                clerk = clerk if clerk and cluster.coordinator.is_up(clerk.name) else cluster.clerk()
+                commit = CutOffCommit(self, clerk, step, only, cut=cut)
+                if not commit.steps.has_reached_step:
+                    commit.returns()
+                    break
+                yield commit
+        if clerk is not None:
+            self.check()
+
+    def restart_from_snapshots(self) -> None:
+        """Makes each group that has an account take snapshots, and then restarts these groups."""
+        cluster = self.cluster
+        shards = {cluster.configuration.shards[shard_of(key)]: shard_of(key) for key in reversed(self.accounts)}
+        for shard in shards.values():
+            force_snapshots(cluster, self.clerk, shard)
+        cluster.restart_group(*sorted(shards))
+
+    def spread(self) -> None:
+        """Starts group 2, and moves the shard of the last account there. Shrinking may omit that."""
+        cluster = self.cluster
+        if cluster.happens_as_a_round("move", "the test moves an account to group 2"):
+            cluster.start_group(2)
+            cluster.change_to(cluster.moved([shard_of(self.accounts[-1])], 2))
+
 
 class CutOffCommit:
     """Reads all accounts and starts a commit. The clerk is cut off when it sends the commit's `step`-th request.
 
     The commit is a transfer. If `only` names an account, the commit rewrites that account instead.
+
+    With another `cut`, the clerk is cut off when its `step`-th answer is sent, or the groups are parted at their
+    `step`-th message. They meet again at `returns` or `dies`, or after `APART_FOR` seconds.
     """
 
-    def __init__(self, bank: Bank, clerk: TxnClerk, step: int, only: str = "") -> None:
+    def __init__(self, bank: Bank, clerk: TxnClerk, step: int, only: str = "", *, cut: Cut = Cut.REQUEST) -> None:
         self._cluster = cluster = bank.cluster
-        self._clerk = clerk
+        self._bank, self._clerk = bank, clerk
+        self._coordinator = ""
+        """The server whose call to the other group was lost, as long as the groups are parted."""
         self.expected, balances = bank.read(clerk, cluster.random.sample(bank.accounts, len(bank.accounts)))
         cluster.assert_linearizable()
         self.writes = {only: bank.value(balances[only])} if only else bank.transferred(balances)
         self.rewritten = {key: bank.value(balance) for key, balance in balances.items()}
         """For each account, a new value with the balance that it had before the commit."""
-        self.steps = Steps(cluster, clerk.name)
-        self.steps.cut_off_at(step)
+        self.steps: Steps | MessageCut
+        if cut is Cut.REQUEST:
+            self.steps = Steps(cluster, clerk.name)
+            self.steps.cut_off_at(step)
+        else:
+            self.steps = cluster.message_cut = MessageCut(cluster, clerk.name, cut, step)
         self._task = cluster.spawn(self._commit)
         cluster.wait_until(lambda: self._task.done or self.steps.is_cut_off, within=PATIENCE, every=0.005)
-        del cluster.steps[clerk.name]
+        if isinstance(self.steps, MessageCut):
+            self._end_watch(self.steps, cut)
+        else:
+            del cluster.steps[clerk.name]
+
+    def _end_watch(self, watch: MessageCut, cut: Cut) -> None:
+        cluster = self._cluster
+        if cut is Cut.BETWEEN_GROUPS and cluster.wait_until(lambda: watch.is_cut_off, within=_AFTERMATH):
+            self._coordinator, self._bank.apart_until = watch.caller, cluster.now + APART_FOR
+            cluster.spawn(self._join_groups_later)
+        cluster.has_interrupted_a_commit |= watch.is_cut_off
+        cluster.message_cut = None
+
+    def _join_groups_later(self) -> None:
+        self._cluster.sleep(APART_FOR)
+        self._join_groups()
+
+    def _join_groups(self) -> None:
+        if self._coordinator:
+            self._coordinator, self._bank.apart_until = "", self._cluster.now
+            self._cluster.network.heal()
 
     def _commit(self) -> None:
         with contextlib.suppress(ClerkDied):
             self._clerk.commit(self.expected, self.writes)
 
     def dies(self) -> None:
-        """Crashes the clerk. If a shrunk run omits the crash, the clerk is reconnected instead."""
+        """Crashes the clerk. If a shrunk run omits the crash, the clerk is reconnected instead.
+
+        If the groups are parted, the server that was calling the other group crashes too, and restarts.
+        """
         self._cluster.crash(self._clerk.name)
+        if self._coordinator:
+            self._cluster.crash(self._coordinator)
+            self._cluster.start(self._coordinator)
         self.returns()
 
     def returns(self) -> None:
-        """Reconnects the clerk, and waits for the commit to end."""
+        """Reconnects the clerk or the groups, and waits for the commit to end."""
+        self._join_groups()
         if self._cluster.coordinator.is_up(self._clerk.name):
             self._cluster.network.connect(self._clerk.name)
         self._task.join()

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import itertools
+
+from tester.clusters.commit_cuts import Cut
 from tester.clusters.examining import latest_fault, latest_result
-from tester.clusters.shard_traffic import force_snapshots, key_in
+from tester.clusters.shard_traffic import key_in
 from tester.clusters.storm.txn_storm import txn_storm
+from tester.clusters.subjects import INTERRUPTED_COMMIT, about
 from tester.clusters.txn_traffic import Bank
 from tester.judge.graded_rules import COMMITS_IN_TIME
 from tester.parts import part
 
 SHARDS = (0, 7, 11)
 """Those of the accounts. Group 2 has the last two."""
+OTHERS_WITHIN = 2
 CONTENDERS, INCREMENTS, CONTENTION_TIME = 4, 2, 60
 
 
@@ -36,6 +41,26 @@ def commit_alone(bank) -> None:
     for key in (empty, absent, put):
         bank.clerk.get(key)
     bank.check()
+
+
+def time_a_transfer(bank) -> float:
+    began = bank.cluster.now
+    bank.demand(bank.clerk, *bank.plan(bank.clerk, bank.accounts), "COMMITTED")
+    return bank.cluster.now - began
+
+
+def needs_no_other_group(bank) -> bool:
+    """Whether transfers within one shard are quick while the groups are parted, and no commit is cut off."""
+    cluster = bank.cluster
+    cluster.network.partition(cluster.group(1), cluster.group(2))
+    for _ in range(8):  # a design may draw the group that coordinates
+        transfer = cluster.spawn(time_a_transfer, bank)
+        if not cluster.wait_until(lambda: transfer.done, within=OTHERS_WITHIN):  # noqa: B023  # called within this round
+            break
+    is_quick = transfer.done
+    cluster.network.heal()
+    transfer.join()
+    return is_quick
 
 
 @part("6A", points=4)
@@ -75,11 +100,12 @@ def test_transfers(txn_cluster):
 
 
 @part("6A", points=5)
+@about(INTERRUPTED_COMMIT)
 def test_write_skew(txn_cluster):
-    """Two commits read two keys, and each writes another one. One is cut off briefly at each request in turn."""
+    """Two commits read two keys, and each writes another one. One is cut off briefly at each step in turn."""
     bank = Bank(two_groups(txn_cluster), SHARDS[:2])
-    for its, other in (bank.accounts, bank.accounts[::-1]):
-        for commit in bank.cut_off_commits(only=its):
+    for cut, (its, other) in itertools.product(Cut, (bank.accounts, bank.accounts[::-1])):
+        for commit in bank.cut_off_commits(only=its, cut=cut):
             rival = bank.cluster.spawn(bank.clerk.commit, commit.expected, {other: commit.rewritten[other]})
             bank.cluster.wait_until(lambda: rival.done, within=0.1)  # noqa: B023  # called within this round
             commit.returns()
@@ -95,18 +121,34 @@ def test_gets_and_puts_beside_transactions(txn_cluster):
 
 
 @part("6A", points=4)
+@about(INTERRUPTED_COMMIT)
 def test_other_keys_do_not_wait(txn_cluster):
-    """A commit is cut off at each of its requests in turn. One on other keys of its shards takes under 2 s."""
+    """A commit is cut off at each of its steps in turn. One on other keys of its shards takes under 2 s."""
     cluster = two_groups(txn_cluster)
     bank, other = Bank(cluster, SHARDS[:2]), Bank(cluster, SHARDS[:2], "b")
-    for commit in bank.cut_off_commits():
-        began = cluster.now
-        other.demand(other.clerk, *other.plan(other.clerk, other.accounts), "COMMITTED")
-        if cluster.now - began > 2:
-            when = " while a commit on other keys was cut off" * commit.steps.is_cut_off
-            text = f"a transfer took {cluster.now - began:.1f} s{when}; 2 s are allowed"
-            with cluster.examining(cluster.latest_call(), latest_fault()):
-                raise COMMITS_IN_TIME.failed(text, other.clerk.name)
+    for cut in (Cut.REQUEST, Cut.ANSWER):
+        for commit in bank.cut_off_commits(cut=cut):
+            if (took := time_a_transfer(other)) > OTHERS_WITHIN:
+                when = " while a commit on other keys was cut off" * commit.steps.is_cut_off
+                text = f"a transfer took {took:.1f} s{when}; {OTHERS_WITHIN} s are allowed"
+                with cluster.examining(cluster.latest_call(), latest_fault()):
+                    raise COMMITS_IN_TIME.failed(text, other.clerk.name)
+            commit.returns()
+    local = [Bank(cluster, (shard, shard), "c") for shard in SHARDS[:2]]
+    for commit in bank.cut_off_commits(cut=Cut.BETWEEN_GROUPS):
+        for other in local:  # no transfer across the groups can end now
+            if (took := time_a_transfer(other)) > OTHERS_WITHIN:
+                transfer = cluster.latest_call()
+                commit.returns()
+                if needs_no_other_group(other):
+                    text = (
+                        f"a transfer within one shard took {took:.1f} s beside a commit on other keys that waited for "
+                        f"the other group; {OTHERS_WITHIN} s are allowed"
+                    )
+                    with cluster.examining(transfer):
+                        raise COMMITS_IN_TIME.failed(text, other.clerk.name)
+                break
+        cluster.sleep(max(0, bank.apart_until - cluster.now))  # the commit has no rival, so it may not give way
         commit.returns()
 
 
@@ -164,14 +206,16 @@ def test_leaders_fail_in_transfers(txn_cluster):
 
 
 @part("6A", points=5)
+@about(INTERRUPTED_COMMIT)
 def test_groups_restart_in_a_commit(txn_cluster):
-    """A commit is cut off at each of its requests in turn. The group takes snapshots and restarts. Then it goes on."""
-    cluster = txn_cluster(groups=1, max_raft_state=1000)
-    bank = Bank(cluster, SHARDS[:2])
-    for commit in bank.cut_off_commits():
-        force_snapshots(cluster, bank.clerk, 0)
-        cluster.restart_group(1)
-        commit.returns()
+    """A commit is cut off at each of its steps in turn. The groups take snapshots and restart. Then it goes on."""
+    bank = Bank(txn_cluster(max_raft_state=1000), SHARDS[:2])
+    for cut in Cut:
+        if cut is Cut.BETWEEN_GROUPS:
+            bank.spread()
+        for commit in bank.cut_off_commits(cut=cut):
+            bank.restart_from_snapshots()
+            commit.returns()
 
 
 @part("6A", points=5)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from tester.clusters.shard_traffic import force_snapshots
+import itertools
+
+from tester.clusters.commit_cuts import Cut
 from tester.clusters.storm.txn_storm import txn_storm
-from tester.clusters.subjects import ABANDONED_COMMIT, GET_IN_A_COMMIT, SHARD_MOVED, about
+from tester.clusters.subjects import ABANDONED_COMMIT, GET_IN_A_COMMIT, INTERRUPTED_COMMIT, SHARD_MOVED, about
 from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.parts import part
 
@@ -25,59 +27,64 @@ def swap(cluster, shard: int) -> None:
 
 
 @part("6B", points=12)
+@about(INTERRUPTED_COMMIT)
 def test_clerk_dies_at_each_request(txn_cluster):
-    """A clerk dies before the first request of a commit, the next one before the second, and so on. Others go on."""
+    """A clerk dies at the first step of a commit, the next one at the second, and so on. Others go on."""
     bank = bank_in_two_groups(txn_cluster)
-    for kind in ("get", "commit"):
-        for commit in bank.cut_off_commits():
+    for cut, kind in itertools.product(Cut, ("get", "commit")):
+        for commit in bank.cut_off_commits(cut=cut):
             commit.dies()
             bank.goes_on(kind)
 
 
 @part("6B", points=12)
+@about(INTERRUPTED_COMMIT)
 def test_clerk_pauses_at_each_request(txn_cluster):
     """The same with a clerk that is only cut off. It comes back after another one has got past its locks."""
     bank = bank_in_two_groups(txn_cluster)
-    for kind in ("get", "put"):
-        for commit in bank.cut_off_commits():
+    for cut, kind in itertools.product(Cut, ("get", "put")):
+        for commit in bank.cut_off_commits(cut=cut):
             bank.goes_on(kind)
             commit.returns()
 
 
 @part("6B", points=6)
+@about(INTERRUPTED_COMMIT)
 def test_blind_writes_meet_a_paused_commit(txn_cluster):
     """Without a get, another clerk puts or commits at the version that a paused commit expects, or at the next one."""
     bank = bank_in_two_groups(txn_cluster)
     first, last = bank.accounts
-    for commit in bank.cut_off_commits(only=last):
-        bank.clerk.put(first, commit.rewritten[first], commit.expected[first])
-        bank.clerk.commit({last: commit.expected[last]}, {})
-        commit.returns()
-    for commit in bank.cut_off_commits():
-        bank.clerk.get(first)
-        bank.clerk.commit({last: commit.expected[last] + 1}, {})
-        commit.returns()
+    for cut in Cut:
+        for commit in bank.cut_off_commits(only=last, cut=cut):
+            bank.clerk.put(first, commit.rewritten[first], commit.expected[first])
+            bank.clerk.commit({last: commit.expected[last]}, {})
+            commit.returns()
+        for commit in bank.cut_off_commits(cut=cut):
+            bank.clerk.get(first)
+            bank.clerk.commit({last: commit.expected[last] + 1}, {})
+            commit.returns()
 
 
 @part("6B", points=6)
+@about(INTERRUPTED_COMMIT)
 def test_two_clerks_pause(txn_cluster):
     """A second commit gets past the locks of a paused one, and pauses too. The first comes back, then the second."""
     bank = bank_in_two_groups(txn_cluster)
     rival = bank.cluster.clerk()
-    for step in (3, 5):
-        for commit in bank.cut_off_commits():
-            second = CutOffCommit(bank, rival, step)
+    for cut, step in ((Cut.REQUEST, 3), (Cut.REQUEST, 5), (Cut.ANSWER, 2), (Cut.BETWEEN_GROUPS, 2)):
+        for commit in bank.cut_off_commits(cut=cut):
+            second = CutOffCommit(bank, rival, step, cut=cut)
             commit.returns()
             second.returns()
 
 
 @part("6B", points=8)
-@about(SHARD_MOVED)
+@about(SHARD_MOVED, INTERRUPTED_COMMIT)
 def test_shards_move_while_locked(txn_cluster):
-    """A commit is cut off at each request in turn, and may be aborted. Its shards move. Then it comes back, or dies."""
+    """A commit is cut off at each step in turn, and may be aborted. Its shards move. Then it comes back, or dies."""
     bank = bank_in_two_groups(txn_cluster)
-    for is_met in (False, True):
-        for commit in bank.cut_off_commits():
+    for cut, is_met in itertools.product(Cut, (False, True)):
+        for commit in bank.cut_off_commits(cut=cut):
             if is_met:
                 bank.read(bank.clerk)
             for shard in SHARDS[:2]:
@@ -89,16 +96,17 @@ def test_shards_move_while_locked(txn_cluster):
 
 
 @part("6B", points=6)
-@about(GET_IN_A_COMMIT)
+@about(GET_IN_A_COMMIT, INTERRUPTED_COMMIT)
 def test_decisions_survive_restarts(txn_cluster):
-    """A paused commit is met by a get. The group takes snapshots and restarts. Then the commit goes on."""
-    cluster = txn_cluster(groups=1, max_raft_state=1000)
-    bank = Bank(cluster, SHARDS[:2])
-    for commit in bank.cut_off_commits():
-        bank.goes_on("get")
-        force_snapshots(cluster, bank.clerk, 0)
-        cluster.restart_group(1)
-        commit.returns()
+    """A paused commit is met by a get. The groups take snapshots and restart. Then the commit goes on."""
+    bank = Bank(txn_cluster(max_raft_state=1000), SHARDS[:2])
+    for cut in Cut:
+        if cut is Cut.BETWEEN_GROUPS:
+            bank.spread()
+        for commit in bank.cut_off_commits(cut=cut):
+            bank.goes_on("get")
+            bank.restart_from_snapshots()
+            commit.returns()
 
 
 @part("6B", points=5)

@@ -8,6 +8,7 @@ from typing import Any
 from labrpc.base.host_names import group_of
 from labrpc.wire.journal import Controlled, Returned, Sent, Stopped
 from tester.clusters.cluster import Cluster
+from tester.clusters.commit_cuts import Cut
 from tester.clusters.examining import latest_answer, latest_result
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.mapreduce_cluster import MapReduceCluster
@@ -25,6 +26,7 @@ __all__ = [
     "ABANDONED_COMMIT",
     "DEPOSED_WITH_PUTS",
     "GET_IN_A_COMMIT",
+    "INTERRUPTED_COMMIT",
     "LOCK_IN_THE_STORE",
     "RECOVERY",
     "SHARD_DELETED",
@@ -145,15 +147,29 @@ def _delete_a_shard(cluster: ShardCluster) -> None:
 
 def _read_in_commits(cluster: TxnCluster) -> None:
     bank = Bank(cluster, (0, _SHARD), "read")
-    for commit in bank.cut_off_commits():
-        for _ in range(2):  # so that each account is read after each other one
-            bank.read(bank.clerk)
-        commit.returns()
+    for cut in Cut:
+        for commit in bank.cut_off_commits(cut=cut):
+            for _ in range(2):  # so that each account is read after each other one
+                bank.read(bank.clerk)
+            commit.returns()
+
+
+def _interrupt_a_commit(cluster: TxnCluster) -> None:
+    bank, clerk = Bank(cluster, (0, _SHARD), "interrupted"), cluster.clerk()
+    CutOffCommit(bank, clerk, 1, cut=Cut.ANSWER).returns()
+    if not cluster.has_interrupted_a_commit:
+        text = "commit has returned before any group answered it, so the test could not interrupt it"
+        with cluster.examining(latest_result("commit", host=clerk.name)):
+            raise SUBJECT_OCCURS.failed(text, clerk.name)
+    bank.check()
 
 
 def _abandon_a_commit(cluster: TxnCluster) -> None:
     bank = Bank(cluster, (0, _SHARD), "abandoned")
-    CutOffCommit(bank, cluster.clerk(), 2).dies()
+    commit = CutOffCommit(bank, cluster.clerk(), 2)
+    commit.dies()
+    if not commit.steps.has_reached_step:  # the clerk sends only one request
+        CutOffCommit(bank, cluster.clerk(), 1, cut=Cut.ANSWER).dies()
     bank.goes_on("commit")
     bank.check()
 
@@ -172,6 +188,8 @@ RECOVERY = Subject(
 """A controller finishes a move that another has begun."""
 GET_IN_A_COMMIT = Subject(lambda _: False, _read_in_commits)
 """A clerk gets all keys of a commit while only some of them are written."""
+INTERRUPTED_COMMIT = Subject(lambda cluster: cluster.has_interrupted_a_commit, _interrupt_a_commit)
+"""A fault strikes a commit that has already reached a server."""
 ABANDONED_COMMIT = Subject(
     lambda cluster: any(type(event) is Stopped for event in _during(cluster, "commit")), _abandon_a_commit
 )

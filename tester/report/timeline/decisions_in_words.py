@@ -96,7 +96,7 @@ def _about_message(kind: str, value: int, name: str, message: Sent) -> str:
 
 
 def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
-    if (origin.family, origin.place) == ("event", "storm"):
+    if origin.family == "event" and origin.place in ("storm", "round"):
         return decision.detail
     host, detail, value = host_title(origin.place), decision.detail, decision.value
     match origin.kind:

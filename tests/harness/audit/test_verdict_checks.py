@@ -231,7 +231,7 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
         ("test_put_concurrent", "puts that ended in OK", "version == puts", "False"),
         ("test_lock_many_clients", "after it was free", "waited <= 2", "False"),
         ("test_rsm_leader_partition", "after a message", "cluster.now <= heard + 1", "False"),
-        ("test_other_keys_do_not_wait", "was cut off", "cluster.now - began > 2", "True"),
+        ("test_other_keys_do_not_wait", "was cut off", "> OTHERS_WITHIN", "> 0"),
     ],
 )
 def test_the_verdict_of_a_test_that_is_made_to_fail_is_true(test, phrase, before, after):
