@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -152,3 +153,67 @@ def test_a_question_that_kept_modules_leave_unanswered_goes_to_a_new_host(tmp_pa
     server.close()
     run.close()
     assert [reply and reply.term for reply in replies] == list(range(6))
+
+
+ANSWERS_WITH_ITS_STATE = """
+import time
+from dataclasses import dataclass
+from labrpc import message, rpc
+
+@message
+@dataclass
+class Args:
+    seconds: float
+    state: bytes = b""
+
+ApplyMsg = None
+
+class Raft:
+    service_name = "Raft"
+
+    def __init__(self, peers, me, persister, apply_ch):
+        self.state = persister.read_raft_state()
+
+    @rpc
+    def request_vote(self, args: Args) -> Args:
+        time.sleep(args.seconds)
+        return Args(0.0, self.state)
+
+    def kill(self):
+        pass
+"""
+
+
+@pytest.fixture
+def ask_a_copy(tmp_path) -> Iterator[Any]:
+    """`ask_a_copy(*seconds)` sends a copy of a server one request for each number. The answer takes that long."""
+    (tmp_path / "raft").mkdir()
+    (tmp_path / "raft" / "__init__.py").write_text(ANSWERS_WITH_ITS_STATE)
+    run = Run(1, Options(solution=tmp_path, disturbance=FixedDisturbance()))
+    cluster = RaftCluster(run, 1)
+    server = ThrowawayServer(cluster.machines, cluster.coordinator, 1, "")
+
+    def ask(*delays: float, **options: Any) -> list[Any]:
+        requests = [Record("Args", {"seconds": seconds, "state": b""}) for seconds in delays]
+        return server.send(0, "Raft.request_vote", requests, **options)
+
+    yield ask
+    server.close()
+    run.close()
+
+
+@pytest.mark.parametrize("anew", [True, False])
+def test_a_copy_gets_a_fresh_host_only_on_demand(ask_a_copy, anew):
+    ask_a_copy(0.0)
+    new_machine = ThrowawayServer._new_machine
+    with patch.object(ThrowawayServer, "_new_machine", autospec=True, side_effect=new_machine) as creates:
+        ask_a_copy(0.0, anew=anew)
+    assert creates.called == anew
+
+
+def test_a_copy_starts_from_the_given_disk(ask_a_copy):
+    assert [ask_a_copy(0.0, disk=disk)[0].state for disk in (Contents(b"given", b""), None)] == [b"given", b""]
+
+
+def test_no_reply_counts_if_one_is_too_late(ask_a_copy):
+    assert ask_a_copy(0.0, 1.0) == [None]
