@@ -9,7 +9,15 @@ from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import InvariantViolation
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Controlled, Delivered, Dropped, Journal, Reported, Returned, Sent
-from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, KNOWN_RESULT, ONE_HOLDER, TOLD_RESULT, ClerkRules
+from tester.judge.clerk_rules import (
+    CERTAIN_NO_KEY,
+    CERTAIN_VERSION,
+    JUSTIFIED_MAYBE,
+    KNOWN_RESULT,
+    ONE_HOLDER,
+    TOLD_RESULT,
+    ClerkRules,
+)
 from tester.porcupine import KvInput, KvOutput
 from tests.harness.verdicts import breaks
 
@@ -270,3 +278,111 @@ def test_only_a_death_ends_the_run():
     wire.rules.releasing["c0"] = "l"
     dies(wire, "c0", kind="spins")
     assert wire.rules.lock_taken("taken", "c0", "l").hosts == ("c1", "c0")
+
+
+# ------------------------------------------------------------------ what is no attempt, and what needs no MAYBE
+
+
+@pytest.mark.parametrize(
+    ("asked", "args", "reply", "result"),
+    [
+        (GET, GetArgs("k"), GetReply("v", 2, Err.OK), KvOutput("OK", "v", 2)),
+        (PUT, PUT_ARGS, PutReply(Err.OK), KvOutput("OK")),
+    ],
+    ids=["get", "put"],
+)
+def test_a_reply_to_another_method_backs_nothing(asked, args, reply, result):
+    wire = Wire()
+    wire.attempt(args, reply, method="KV.prepare")
+    wire.refuses(asked, result, TOLD_RESULT)
+
+
+@pytest.mark.parametrize(
+    ("args", "method"), [(PUT_ARGS, "KV.prepare"), (("k", "v", 1), "KV.put")], ids=["method", "no message"]
+)
+def test_an_unanswered_request_of_another_kind_is_no_attempt(args, method):
+    wire = Wire()
+    wire.attempt(args, method=method)
+    wire.attempt(PUT_ARGS, PutReply(Err.VERSION))
+    wire.accepts(PUT, KvOutput("VERSION"))
+
+
+def test_an_unanswered_put_to_the_unjudged_server_is_no_attempt():
+    wire = Wire()
+    wire.journal.listeners.remove(wire.rules.observe)
+    wire.rules = ClerkRules(wire, unjudged="9")
+    wire.journal.listeners.append(wire.rules.observe)
+    wire.rules.begin("c0")
+    wire.journal.append(Sent(0, 99, 0, "c0", 1, "9", "KV.put", encode(PUT_ARGS)))
+    wire.attempt(PUT_ARGS, PutReply(Err.VERSION))
+    wire.accepts(PUT, KvOutput("VERSION"))
+
+
+def test_a_put_that_ends_in_ok_may_have_an_unanswered_attempt():
+    wire = Wire()
+    wire.attempt(PUT_ARGS)
+    wire.attempt(PUT_ARGS, PutReply(Err.OK))
+    wire.accepts(PUT, KvOutput("OK"))
+
+
+@pytest.mark.parametrize("request_id", [0, 7])
+def test_no_key_is_certain_after_an_unanswered_attempt_only_if_servers_can_recognize_it(request_id):
+    wire, args = Wire(), Record("PutArgs", {"key": "k", "value": "v", "version": 1, "id": request_id})
+    wire.attempt(args)
+    wire.attempt(args, PutReply(Err.NO_KEY))
+    if request_id:
+        wire.accepts(PUT, KvOutput("NO_KEY"))
+    else:
+        wire.refuses(PUT, KvOutput("NO_KEY"), CERTAIN_NO_KEY)
+
+
+@pytest.mark.parametrize(
+    ("errors", "is_found"),
+    [([None, Err.NO_KEY], True), ([Err.NO_KEY], False), ([Err.NO_KEY, Err.VERSION], False)],
+    ids=["a repeated put", "one attempt", "the key exists by now"],
+)
+def test_a_put_has_found_no_key_if_it_was_repeated_and_got_no_other_result(errors, is_found):
+    wire = Wire()
+    for err in errors:
+        wire.attempt(PUT_ARGS, None if err is None else PutReply(err))
+    assert wire.rules.found_no_key("c0", PUT) == is_found
+
+
+def test_a_check_of_one_rule_lets_the_others_pass():
+    wire = Wire()
+    wire.rules.judge("c0", PUT, KvOutput("OK"), only=KNOWN_RESULT)
+    wire.refuses(PUT, KvOutput("OK"), TOLD_RESULT)
+
+
+@pytest.mark.parametrize(
+    ("source", "method", "args", "is_taken"),
+    [
+        pytest.param("c1", "KV.put", PutArgs("l", "c1", 1), True, id="another clerk's put"),
+        pytest.param("c1", "KV.get", GetArgs("l"), False, id="another clerk's get"),
+        pytest.param("1", "KV.put", PutArgs("l", "c0", 1), False, id="a put that a server forwards"),
+        pytest.param("c1", "KV.put", ("l", "c1", 1), False, id="no message"),
+    ],
+)
+def test_only_the_put_of_another_clerk_takes_a_lock(source, method, args, is_taken):
+    wire, _ = play("acquire c0 returns")
+    verdicts = []
+    wire.rule_broken = verdicts.append
+    wire.attempt(args, PutReply(Err.OK), method=method, clerk=source)
+    wire.rules.releasing["c0"] = "l"
+    dies(wire, "c0")
+    assert [verdict.rule for verdict in verdicts] == [ONE_HOLDER.name] * is_taken
+
+
+def test_a_clerk_that_releases_no_lock_is_not_blamed_for_a_put_without_a_key():
+    wire, verdicts = Wire(), []
+    wire.rule_broken = verdicts.append
+    wire.attempt(Record("PutArgs", {"name": "l"}), PutReply(Err.OK), clerk="c1")
+    dies(wire, "c0")
+    assert verdicts == []
+
+
+def test_what_a_clerk_answers_is_none_of_its_requests():
+    wire = Wire()
+    wire.attempt(PUT_ARGS)
+    wire.journal.append(Sent(0, 9, 8, "c0", 1, "2", "Clerk.status", encode(None)))
+    assert wire.rules.requests == {"c0": 1}

@@ -13,6 +13,9 @@ from tester.clusters.subjects import Subject
 from tester.engine.attempt import execute
 from tester.engine.graded import graded_tests
 from tester.engine.run_spec import RunSpec
+from tester.judge.election_timers import TIMER_RESET
+from tester.judge.saved_first import VOTE_SAVED
+from tester.judge.scope import Scope
 from tester.parts import PARTS
 from tests.fairness import comparison
 from tests.fairness.comparison import submission, unfair_gains
@@ -34,6 +37,20 @@ def test_every_rule_of_the_lab_declares_its_kind_and_a_part_that_exists():
 def test_an_unknown_kind_is_refused():
     with pytest.raises(ValueError, match="liveness"):
         Rule("misspelt", "It holds.", kind="liveness")
+
+
+@pytest.mark.parametrize(
+    ("scope", "rule", "is_waived", "is_required"),
+    [
+        pytest.param(Scope("2B"), VOTE_SAVED, True, False, id="before its part"),
+        pytest.param(Scope("2C"), VOTE_SAVED, False, True, id="in its part"),
+        pytest.param(Scope(), VOTE_SAVED, False, False, id="without a part"),
+        pytest.param(Scope("2C"), TIMER_RESET, True, False, id="advice"),
+        pytest.param(Scope("2C", frozenset({TIMER_RESET})), TIMER_RESET, False, True, id="the test's own advice"),
+    ],
+)
+def test_advice_and_the_rules_of_later_parts_are_waived(scope, rule, is_waived, is_required):
+    assert (bool(scope.waiver(rule)), scope.requires(rule)) == (is_waived, is_required)
 
 
 @pytest.mark.slow
