@@ -53,14 +53,11 @@ def needs_no_other_group(bank) -> bool:
     """Whether transfers within one shard are quick while the groups are parted, and no commit is cut off."""
     cluster = bank.cluster
     cluster.network.partition(cluster.group(1), cluster.group(2))
-    for _ in range(8):  # a design may draw the group that coordinates
-        transfer = cluster.spawn(time_a_transfer, bank)
-        if not cluster.wait_until(lambda: transfer.done, within=OTHERS_WITHIN):  # noqa: B023  # called within this round
-            break
-    is_quick = transfer.done
+    # Eight transfers, since a design may draw the group that coordinates.
+    transfers = cluster.spawn(lambda: max(time_a_transfer(bank) for _ in range(8)))
+    is_done = cluster.wait_until(lambda: transfers.done, within=8 * OTHERS_WITHIN)
     cluster.network.heal()
-    transfer.join()
-    return is_quick
+    return transfers.join() <= OTHERS_WITHIN and is_done
 
 
 @part("6A", points=4)
