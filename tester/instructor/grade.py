@@ -46,6 +46,7 @@ from tester.instructor.term.changes import changes, days_that_stay, recall_shown
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.points import Points, derive, without_work
 from tester.instructor.term.read_class import ClassInput, read_class
+from tester.instructor.term.slip_days import overspent
 from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
 
 __all__ = ["GradeRequest", "grade", "register"]
@@ -245,7 +246,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             say(err, "stopped; the results are kept, and the same command continues from there")
             return STOPPED
         points = _show(out, err, store, whole, request)
-        warn(err, *changes(facts, points, course.parts), *_missing(facts, course))
+        warn(err, *changes(facts, points, course.parts), *_missing(facts, course), *_overspent(facts, whole, points))
         warn(err, *["the students' lab differs from what was graded, as listed above"] * bool(differences))
         for line in unrun_lines((score, unrun_causes(score, course.parts)) for score in points.scores.values()):
             say(err, line, "red")
@@ -314,6 +315,11 @@ def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Cour
 def _drift(request: GradeRequest, course: Course) -> list[str]:
     lab = request.course and has_table(request.course) and InstructorTable(request.course).value("lab", (), "")
     return drift(lab, request.course, course.parts) if lab and request.course else []
+
+
+def _overspent(facts: Facts, term: Course, points: Points) -> list[str]:
+    titles, found = facts.roster.titles(), overspent(facts, term, points)
+    return [f"{plain(titles[key])}, {part}: {why}" for (key, part), why in found.items()]
 
 
 def _missing(facts: Facts, course: Course) -> list[str]:

@@ -26,7 +26,7 @@ _PATHS = (
     "lab", "wheel", "results", "hidden_seed_file", "seeds", "class_list", "names", "submissions", "submitted", "teams",
     "gradebook", "upload", "feedback",
 )  # fmt: skip
-_FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero")
+_FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero", "comments")
 _TEXTS = ("column", "scheduler")
 _MOST = 1_000_000
 KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least")

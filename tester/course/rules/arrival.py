@@ -23,6 +23,7 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
         own_due: the student's deadline in the course system, including extensions that were granted there.
         due_then: the part's due date when this record was stored.
         extension, until: an extension from the list of late students, in days or as a new deadline.
+        is_draft: whether the student had only saved the work in the course system, and had not handed it in.
     """
 
     at: float | None = None
@@ -30,6 +31,7 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
     due_then: float | None = None
     extension: float = 0.0
     until: float | None = None
+    is_draft: bool = False
 
     def stored_under(self, due: float | None, former: Iterable[float]) -> Arrival:
         """Returns a copy with `due_then` set to `due`.

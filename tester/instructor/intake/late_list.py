@@ -100,9 +100,8 @@ def extension_in(
 
 
 def has_no_submission(row: SheetRow) -> bool:
-    return (
-        moodle.has_no_submission(row) or gradescope.has_no_submission(row) or row.cells.get(canvas.SECONDS_LATE) == ""
-    )
+    is_empty = moodle.state_of(row) is moodle.State.NONE or gradescope.has_no_submission(row)
+    return is_empty or row.cells.get(canvas.SECONDS_LATE) == ""
 
 
 def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
@@ -116,7 +115,7 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
 
     warnings = []
     if drafts := names(moodle.is_draft):
-        warnings.append(f"Moodle has the work of {drafts} as a draft or reopened; it is graded like any other")
+        warnings.append(f"Moodle has the work of {drafts} as a draft; it counts unless other work was handed in before")
     if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(canvas.DEDUCTED))):
         text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
         warnings.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
@@ -134,13 +133,10 @@ def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
     Raises:
         UsageError: the file cannot be read, a line is invalid, or the list has times but the course has no due date.
     """
-    for table in canvas.read_submissions(path) or read_tables(
-        path,
-        "--submitted",
-        _header_in(path),
-        "name,days_late or name,timestamp, or those of a course system's export in English",
-    ):
-        yield _late_list(path, table, course)
+    expected = "name,days_late or name,timestamp, or those of a course system's export in English"
+    with moodle.english_only(path):
+        for table in canvas.read_submissions(path) or read_tables(path, "--submitted", _header_in(path), expected):
+            yield _late_list(path, moodle.with_true_groups(table), course)
 
 
 def _late_list(path: Path, table: Table, course: Course) -> LateList:
@@ -161,7 +157,7 @@ def _late_list(path: Path, table: Table, course: Course) -> LateList:
         else:
             days = 0.0 if due else days_in(_seconds_late(row, source))
         if name_in(row):
-            arrival = Arrival(at, own_due, None, *extension_in(row, course.parts, course))
+            arrival = Arrival(at, own_due, None, *extension_in(row, course.parts, course), moodle.is_draft(row))
             lines.append((row, arrival, days if at is None else 0.0))
         elif days:
             raise UsageError(f"{row.where}: somebody is late, but the line has no name")

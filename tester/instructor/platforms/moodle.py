@@ -4,25 +4,30 @@
 
 Moodle numbers teams and participants separately, so a team and a student can have the same number. When it imports a
 worksheet, Moodle skips any grade above the maximum.
-Source: `process_import_grades` in Moodle's mod/assign/feedback/offline/locallib.php, and `get_user_grade` and
-`update_grade` in mod/assign/locallib.php.
+Source: `process_import_grades` in Moodle's mod/assign/feedback/offline/locallib.php, `get_user_grade` and
+`update_grade` in mod/assign/locallib.php, and `col_status` and `col_team` in mod/assign/gradingtable.php.
 """
 
 from __future__ import annotations
 
 import contextlib
 import datetime
+import enum
 import re
-from collections.abc import Collection, Iterable
+from collections import ChainMap
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
+from pathlib import Path
 
+from labrpc.errors import UsageError
 from tester.course.rules.days_late import DAY_S
 from tester.course.submission.submission_names import alike, readable
-from tester.instructor.lists.spreadsheet import SheetRow, Table
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.platforms.owner import Owner
 
 __all__ = [
     "COMMENT",
+    "DEFAULT_GROUP",
     "GRADE",
     "MAXIMUM",
     "MODIFIED",
@@ -30,18 +35,24 @@ __all__ = [
     "NUMBER_COLUMNS",
     "OTHER_COLUMNS",
     "STATUS",
-    "has_no_submission",
+    "State",
+    "columns_to_upload",
+    "english_only",
     "has_scale",
+    "is_default_group",
     "is_draft",
     "is_for_teams",
+    "is_in_default_group",
     "is_locked",
     "is_worksheet",
     "modified_at",
     "owners_in",
     "report_name",
     "seconds_late",
+    "state_of",
     "steps",
     "team_spelling",
+    "with_true_groups",
 ]
 
 NAME = "Moodle"
@@ -58,12 +69,27 @@ STATUS, MODIFIED = "status", "last modified submission"
 `STATUS` says how late the work is, with any extension already subtracted. `MODIFIED` is the hand-in time, without a
 time zone.
 """
+DEFAULT_GROUP = "Default group"
+"""In a group assignment, all who are in no group or in several share one submission under this name."""
 
+_GROUP, _FALSE_GROUP = "group", "false group"
+_UNABLE = "so unable to make submissions."
+"""With *Require group to make submission*, the group of such a student is a sentence that ends in these words."""
 _FOLDER = re.compile(r"(?P<student>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+(?:_.*)?", re.DOTALL)
 _ANONYMOUS = "Participant"
 _TIME_FORMATS = ("%A, %d %B %Y, %I:%M %p", "%A, %B %d, %Y, %I:%M %p", "%A, %d %B %Y, %H:%M")
 _LATE = re.compile(r"((?:\d+ (?:years?|weeks?|days?|hours?|mins?|secs?) ?)+)late")
 _UNITS_S = {"year": 365 * DAY_S, "week": 7 * DAY_S, "day": DAY_S, "hour": 3600.0, "min": 60.0, "sec": 1.0}
+
+
+class State(enum.Enum):
+    """The state of a student's latest attempt. The value is how the worksheet's status begins."""
+
+    NONE = "No submission"
+    DRAFT = "Draft"
+    SUBMITTED = "Submitted"
+    REOPENED = "Reopened"
+    """A new attempt is open, and empty. The row's time and lateness are those of the reopening, not of any work."""
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
@@ -94,20 +120,86 @@ def has_scale(worksheet: Table) -> bool:
     return "scale" in worksheet.columns
 
 
+@contextlib.contextmanager
+def english_only(path: Path) -> Iterator[None]:
+    """If the block refuses the list at `path`, and that is a worksheet in another language, the error says so.
+
+    Such a worksheet cannot be read without guessing: its statuses, dates and delays are translated sentences.
+    """
+    try:
+        yield
+    except UsageError:
+        if not _is_translated(path):
+            raise
+        raise UsageError(
+            f"switch Moodle to English, for the download and for the upload: {path} is a grading worksheet in another "
+            "language. Choose English in Moodle's user menu, download the worksheet again, and keep that language "
+            "until you have uploaded the grades"
+        ) from None
+
+
+def _is_translated(path: Path) -> bool:
+    """Whether each row begins with the same word and a number, and has a status of several terms, as in a worksheet."""
+    try:
+        table = next(read_tables(path, "", lambda columns: len(columns) > 5, ""))
+    except UsageError:
+        return False
+    words = {found and found[1] for found in (re.fullmatch(r"(\D+)\d+", row.written[0]) for row in table.rows)}
+    has_status = any(" - " in cell for row in table.rows for cell in row.written)
+    has_maximum = all(any(re.fullmatch(r"\d+[.,]\d+", cell) for cell in row.written) for row in table.rows)
+    return len(words) == 1 and None not in words and (has_status or has_maximum) and not is_worksheet(table.columns)
+
+
+def columns_to_upload(worksheet: Table, who: Collection[str], *, with_comments: bool) -> list[int]:
+    """Returns the indexes of the columns to upload: those that Moodle's import needs, and those in `who`.
+
+    The columns in `who` name the student for a human reader. Moodle ignores all of them but the identifier.
+    """
+    wanted = {"identifier", GRADE, "last modified grade", *who, *[COMMENT] * with_comments}
+    return [at for at, column in enumerate(worksheet.columns) if column in wanted]
+
+
+def with_true_groups(table: Table) -> Table:
+    """Returns `table`, with an empty group for each student of a worksheet whom Moodle only files under a group.
+
+    The default group is no team, and the worksheet does not say which of its students has handed in its work. It stays
+    if it has only one student.
+    """
+    if "identifier" not in table.columns or _GROUP not in table.columns:
+        return table
+    is_shared = sum(is_default_group(row.cells.get(_GROUP, "")) for row in table.rows) > 1
+
+    def corrected(row: SheetRow) -> SheetRow:
+        group = row.cells.get(_GROUP, "")
+        is_false = group.endswith(_UNABLE) or (is_shared and is_default_group(group))
+        return replace(row, cells=ChainMap({_GROUP: "", _FALSE_GROUP: group}, row.cells)) if is_false else row  # type: ignore[arg-type]
+
+    return replace(table, rows=tuple(map(corrected, table.rows)))
+
+
+def is_default_group(name: str) -> bool:
+    return alike(name) == alike(DEFAULT_GROUP)
+
+
+def is_in_default_group(row: SheetRow) -> bool:
+    return is_default_group(row.first((_FALSE_GROUP, _GROUP)))
+
+
 def is_for_teams(row: SheetRow) -> bool:
-    return bool(row.cells.get("group"))
+    return bool(row.first((_GROUP, _FALSE_GROUP)))
 
 
 def is_locked(row: SheetRow) -> bool:
     return row.cells.get("grade can be changed", "").lower() == "no"
 
 
+def state_of(row: SheetRow) -> State | None:
+    """Returns the state of the row's submission, or None if the row has no status of Moodle's."""
+    return next((state for state in State if row.cells.get(STATUS, "").startswith(state.value)), None)
+
+
 def is_draft(row: SheetRow) -> bool:
-    return row.cells.get(STATUS, "").startswith(("Draft", "Reopened"))
-
-
-def has_no_submission(row: SheetRow) -> bool:
-    return row.cells.get(STATUS, "").startswith("No submission")
+    return state_of(row) is State.DRAFT
 
 
 def modified_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
@@ -137,7 +229,7 @@ def report_name(student: str, number: str) -> str:
     return f"{name}_{number}_assignsubmission_file_report.zip"
 
 
-def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool) -> list[str]:
+def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool, has_comments: bool) -> list[str]:
     """Returns instructions, in order, that tell the instructor how to upload the grades to Moodle.
 
     The worksheet must be uploaded before the reports. Moodle skips a row if its grade was saved after the worksheet was
@@ -145,6 +237,10 @@ def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool) -> list[
     """
     found = [
         has_deductions and "if the assignment has 'Grade penalties', set them to No, or late work is charged twice",
+        has_comments
+        and "the upload replaces each comment by plain text, without its links and lists. If attempts are granted "
+        "automatically, it also empties the grade of each student whom it reopens. If either matters, leave out "
+        "--comments",
         "choose 'Upload grading worksheet'. Moodle skips each grade that was saved after you downloaded the worksheet. "
         "So for a second upload, download the worksheet again and repeat this command, or tick 'Allow updating records "
         "that have been modified more recently in Moodle than in the spreadsheet'",

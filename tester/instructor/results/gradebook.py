@@ -108,10 +108,9 @@ def fill(
     course: Path | None = None,
     names: Path | None = None,
     missing_as_zero: bool = False,
+    with_comments: bool = False,
 ) -> Filled:
     """Reads a course system's list of students, and returns it with the points of `parts` filled in.
-
-    In a Moodle worksheet, each student's feedback comment also gets a summary of the points.
 
     Args:
         gradebook: the path of the list that the course system exported.
@@ -124,6 +123,7 @@ def fill(
         course: the path of the course file, or None for the file that the grading used.
         names: the path of the `--names` file, which says which student a row or a submission belongs to.
         missing_as_zero: whether to write 0 into the empty cells of students without a submission.
+        with_comments: whether to upload Moodle's feedback comments too, each with a summary of the points.
 
     Raises:
         UsageError: the results, a part or the column does not exist; the column's maximum differs from that of the
@@ -138,10 +138,11 @@ def fill(
                 f"of = false under [instructor.{parts[0]}] in course.toml"
             )
         tables = read_tables(gradebook, "", lambda columns: not WHO.isdisjoint(columns), "name, and one for the points")
-        table = best_reading(tables, upload.matcher)
-        rows = students_of(table.rows)
-        keys_of_rows = upload.match(rows, teams)
-        at = _column(table, column, parts, gradebook)
+        with moodle.english_only(gradebook):
+            table = moodle.with_true_groups(best_reading(tables, upload.matcher))
+            rows = students_of(table.rows)
+            keys_of_rows = upload.match(rows, teams)
+            at = _column(table, column, parts, gradebook)
         heads = [row for row in table.rows if row.written[0].strip().lower() == canvas.POINTS_POSSIBLE]
         is_moodle = moodle.is_worksheet(table.columns)
         scale = Scale(tuple(sorted(parts)), None if most is None else Decimal(str(most)), is_capped=is_moodle)
@@ -151,6 +152,11 @@ def fill(
             raise UsageError(
                 f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
                 f"hand out the reports in {grades / 'submissions'} yourself"
+            )
+        if with_comments and not (is_moodle and moodle.COMMENT in table.columns):
+            raise UsageError(
+                f"--comments needs Moodle's grading worksheet with the column Feedback comments, and {gradebook} is "
+                "not that; leave out the option, or give the assignment that type of feedback"
             )
         upload.store()
     listed = {(key, part) for keys in keys_of_rows for part, key in keys.items()}
@@ -166,7 +172,9 @@ def fill(
     titles = upload.matcher.facts.roster.titles()
     for row, keys, student in zip(rows, keys_of_rows, upload.students, strict=True):
         name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
-        if not keys and not (student and student.is_trial):
+        if not keys and is_moodle and (why := _why_not_missing(row)):
+            left_out.append(f"{name}: {why}")
+        elif not keys and not (student and student.is_trial):
             missing.append(name)
             if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):
                 filled[row.where] = _with_cell(row.written, at, "0")
@@ -179,10 +187,10 @@ def fill(
             text = f"{why}, so {shown(new)} points are not written; enter them yourself if they count"
             left_out.append(f"{name}: {text}")
             continue
-        if why := reports.add(row, score) if with_reports else "":
+        if why := _add_report(reports, row, score, grades) if with_reports else "":
             left_out.append(f"{name}: no report, since {why}")
         line = row.written
-        if is_moodle and moodle.COMMENT in table.columns:
+        if with_comments:
             comment = table.columns.index(moodle.COMMENT)
             summary = with_summary(line[comment], score, grade, has_report=with_reports and not why)
             line = _with_cell(line, comment, summary)
@@ -203,7 +211,7 @@ def fill(
     ]
     lines = [table.written, *(row.written for row in heads)]
     lines += [filled[row.where] for row in table.rows if row.where in filled]
-    kept = canvas.columns_to_upload(table, at) if canvas.is_gradebook(table.columns) else range(len(table.columns))
+    kept = _columns_to_upload(table, at, with_comments=with_comments)
     return Filled(
         lines=tuple(tuple(line[index] for index in kept) for line in lines),
         column=table.written[at],
@@ -213,14 +221,40 @@ def fill(
         reports=reports.files,
         missing=tuple(missing),
         unrun=tuple(unrun_lines((score, unrun_causes(score)) for score in written.values())),
-        steps=tuple(_steps(table, at, written.values(), has_reports=with_reports)),
+        steps=tuple(_steps(table, at, written.values(), has_reports=with_reports, has_comments=with_comments)),
     )
 
 
-def _steps(table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool) -> list[str]:
+def _columns_to_upload(table: Table, at: int, *, with_comments: bool) -> Sequence[int]:
+    if moodle.is_worksheet(table.columns):
+        return sorted({at, *moodle.columns_to_upload(table, WHO, with_comments=with_comments)})
+    return canvas.columns_to_upload(table, at) if canvas.is_gradebook(table.columns) else range(len(table.columns))
+
+
+def _why_not_missing(row: SheetRow) -> str:
+    """Returns why a row of Moodle's worksheet that has no graded work must not get 0, or "" if it may."""
+    state = moodle.state_of(row)
+    if state in (None, moodle.State.NONE):
+        return ""
+    if moodle.is_in_default_group(row):
+        return f"no points, since no work of {moodle.DEFAULT_GROUP} counts for this student"
+    if state is moodle.State.REOPENED:
+        return "an earlier attempt was not graded; get its files from the student's page in Moodle, and grade them"
+    return "Moodle has work that was not graded; grade a new download, or give points in exceptions.csv"
+
+
+def _add_report(reports: Reports, row: SheetRow, score: SubmissionScore, grades: Path) -> str:
+    if moodle.is_in_default_group(row):
+        return f"Moodle takes none for {moodle.DEFAULT_GROUP}; hand out {grades / 'submissions' / score.name} yourself"
+    return reports.add(row, score)
+
+
+def _steps(
+    table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool, has_comments: bool
+) -> list[str]:
     is_late = any(score.deduction for score in scores)
     if moodle.is_worksheet(table.columns):
-        return moodle.steps(table, has_reports=has_reports, has_deductions=is_late)
+        return moodle.steps(table, has_reports=has_reports, has_deductions=is_late, has_comments=has_comments)
     if canvas.is_gradebook(table.columns):
         return canvas.steps(table, at, has_reports=has_reports, has_deductions=is_late)
     return []
@@ -298,7 +332,7 @@ def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal
             )
 
 
-_FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_zero")
+_FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_zero", "comments")
 """The options that course.toml can supply. `teams` is left out, since `tester grade` has already stored the teams."""
 
 
@@ -349,13 +383,20 @@ def gradebook_command(
     missing_as_zero: Annotated[
         bool, typer.Option("--missing-as-zero", help="Write 0 into the empty cells of students without a submission.")
     ] = False,
+    comments: Annotated[
+        bool,
+        typer.Option(
+            "--comments",
+            help="Add a summary of the points to Moodle's feedback comments. Your own comments lose their links and "
+            "lists, and a student whom the upload reopens loses the grade.",
+        ),
+    ] = False,
 ) -> None:
     """Fill in the points in a course system's exported list.
 
     Points follow today's course.toml and exceptions.csv. The new file has only
     students with points, so that uploading it changes nobody else's grade. Each
     member of a team gets its points. A cell with text, such as EX, is left alone.
-    Moodle's feedback comments get a summary of the points, after your own text.
 
     For example, after tester grade … --parts 2A --out grades:
 
@@ -379,6 +420,7 @@ def gradebook_command(
         course=course,
         names=names,
         missing_as_zero=missing_as_zero,
+        with_comments=comments,
     )
     err = Console(stderr=True, highlight=False)
     if copy := found.write(out):

@@ -25,7 +25,8 @@ from tester.instructor.term.matching import Matcher
 from tester.instructor.term.points import Points, derive, missing_students
 from tester.instructor.term.renaming import apply_names
 from tester.instructor.term.roster import Student
-from tester.instructor.term.teams import claim_work, read_teams, set_teams
+from tester.instructor.term.slip_days import overspent
+from tester.instructor.term.teams import claim_work, default_group, read_teams, set_teams
 from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
 
 __all__ = ["Upload"]
@@ -63,6 +64,7 @@ class Upload:
         self.matcher.notes = self.notes
         apply_names(self.matcher)
         self.points = Points()
+        self._overspent: dict[tuple[str, str], str] = {}
         self.students: list[Student | None] = []
         """The roster entry for each row of the gradebook, or None for a row without one. Set by `match`."""
 
@@ -89,10 +91,12 @@ class Upload:
             ]
         else:
             self._set_teams(teams, of_teams)
+        self.notes += default_group(rows)
         facts.check_uncontested()
         if self._path is not None:
             self.notes += apply_exceptions(facts, self._path, self.course)
         self.points = derive(facts, self.course, self._store.outcomes)
+        self._overspent = overspent(facts, self.course, self.points)
         graded, in_teams = self.graded(), {part: facts.roster.teams_in(part) for part in self._parts}
         self.students = students
         found, first = [], dict[str, SheetRow]()
@@ -120,7 +124,7 @@ class Upload:
         if part in self.points.refused.get(key, {}):
             return "refused, so there are no points"
         is_pending = any(scored.unresolved for scored in self.points.scores[key].parts if scored.part == part)
-        return "some points are pending; repeat the grading" if is_pending else ""
+        return "some points are pending; repeat the grading" if is_pending else self._overspent.get((key, part), "")
 
     def score(self, keys: dict[str, str]) -> SubmissionScore:
         """Returns a row's score in the parts of this upload. `keys` is the dict that `match` returned for the row."""

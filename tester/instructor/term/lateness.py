@@ -17,7 +17,7 @@ from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Course
-from tester.course.rules.days_late import depends_on_zone
+from tester.course.rules.days_late import depends_on_zone, shown_days
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.intake.identity import owner_of, team_spelling
 from tester.instructor.intake.late_list import LateList, due_of, has_no_submission, remarks
@@ -25,6 +25,7 @@ from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.intake.students_in_list import TEAM, identity_in, name_in, numbers_in
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow
+from tester.instructor.platforms import moodle
 from tester.instructor.term.facts import Work
 from tester.instructor.term.matching import Matcher, near
 
@@ -33,8 +34,12 @@ __all__ = ["Times", "by_commit", "by_file", "by_system", "counted_from_earlier"]
 _MOST_HINTS = 10
 """At most this many unknown names get a "did you mean" hint, since each hint searches the whole class."""
 
-Times = dict[str, tuple[Arrival, float]]
-"""Maps an author's roster key to (arrival, days late). The days are used only if the arrival has no hand-in time."""
+Times = dict[str, tuple[Arrival, float] | None]
+"""Maps an author's roster key to (arrival, days late). The days are used only if the arrival has no hand-in time.
+
+None means that Moodle has reopened the author's attempt. The stored time then stays, and so does the stored work if the
+download has none.
+"""
 
 
 def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, download: Mapping[str, Taken]) -> Times:
@@ -61,8 +66,12 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         days, own = arrival.days_late(listed, *when), student.key if student else ""
         of_team = teams[own].author if own in teams else ""
         team = row.first(TEAM) or ("" if own else name_in(row))  # an unknown name may be that of a team or its file
+        team = moodle.DEFAULT_GROUP if moodle.is_in_default_group(row) else team
         sent = senders.get(numbers_in(row).get("Canvas", "-"))  # a team's file has the ID of one member
         key = own if own in download else of_team or (team and author_of(team)) or sent or own
+        if moodle.state_of(row) is moodle.State.REOPENED:
+            times[key] = None
+            continue
         if key not in download:
             before = facts.work.get(key, {}).get(part)
             if isinstance(before, Submission) and before.arrival.days_late(before.days_late, *when) != days:
@@ -77,7 +86,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             download[key], row, arrival, facts.work.get(key, {}).get(part)
         )
         if late.setdefault(key, days) != days:
-            both = f"{late[key]:g} and {days:g} days late"
+            both = f"{shown_days(late[key])} and {shown_days(days)} late"
             if key == own:
                 raise UsageError(f"{row.where}: {name_in(row)} occurs twice, and is {both}")
             differ = f"{row.where}: members of {plain(titles[key])} are {both}"
@@ -100,6 +109,13 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         )
     warnings += late_list.ignored
     warnings += remarks([(plain(titles[key]), row) for key, row in graded], course)
+    if untimed := [
+        plain(titles[key]) for key in download if times.get(key, ()) is None and part not in facts.work.get(key, {})
+    ]:
+        text = f"Moodle has reopened the attempt of {some(untimed)}, and no longer shows when that work was handed in"
+        warnings.append(
+            f"{text}; it counts as on time, unless you grade it with an earlier worksheet or a list of your own"
+        )
     warnings += _future_due_date(course, is_anybody_late=any(late.values())) if late_list.has_times else []
     warnings += _without_zone(course, late_list.near_a_change)
     if late_list.empty:
@@ -201,12 +217,12 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
     timed = (entry for entry in work if isinstance(entry, Submission) and entry.arrival.at is not None)
     # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
     names = [plain(entry.original) for entry in timed if due and (entry.arrival.deadline(due) or due) < due - 3660]
-    text = f"the course system counts the lateness of {some(names)} from an earlier date than due in course.toml"
-    return (
-        [f"{text}; if the later date is right, set it in the course system too, and export the list again"]
-        if names
-        else []
+    text = (
+        f"by the course system's times, the lateness of {some(names)} counts from an earlier date than due in "
+        "course.toml. If it only shows them in another time zone than course.toml's, the points are right. If its due "
+        "date is earlier, correct that, and export the list again"
     )
+    return [text] if names else []
 
 
 def _without_zone(course: Course, names: Sequence[str]) -> list[str]:

@@ -155,6 +155,12 @@ class Matcher:
             named := self._by_names_list(identity, map(alike, identity.names))
         ):
             return named
+        if len(holders) == 2 and holders[0].is_anonymous != holders[1].is_anonymous:  # Moodle has revealed the name
+            known, hidden = sorted(holders, key=lambda holder: holder.is_anonymous)
+            own, hidden_parts = (self.facts.work.get(holder.key, {}).keys() for holder in (known, hidden))
+            if own and own.isdisjoint(hidden_parts):
+                self.facts.merge(hidden, known)
+                holders = [known]
         if len(holders) > 1 and sum(holder.key in self.facts.work for holder in holders) <= 1:
             first, *others = sorted(holders, key=lambda holder: holder.key not in self.facts.work)
             if not any(_conflict(self._marks_of(first), self._marks_of(other)) for other in others):
@@ -188,7 +194,8 @@ class Matcher:
         files, names = (identity.files, student.names) if identity.is_file else (student.files, identity.names)
         in_files = [owner.student for owner in map(owner_of, files) if owner.number == identity.participant]
         words = _words(" ".join(in_files or student.names))
-        if not names or not words or identity.participant in words:  # Moodle may hide the names
+        is_hidden = identity.participant in words or (student.is_anonymous and not identity.is_file)
+        if not names or not words or is_hidden:  # Moodle may hide the names
             return True
         if identity.is_in_a_team or student.key in self._members:  # older Moodles have `Team Blue-Cid Cole_12`
             return any(_words(name) <= words for name in names)

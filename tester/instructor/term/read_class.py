@@ -27,6 +27,7 @@ from tester.instructor.intake.read_download import doubtful, passed_over, take_a
 from tester.instructor.intake.students_in_list import WHO, identity_in, read_names, students_of
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, read_tables
+from tester.instructor.platforms import moodle
 from tester.instructor.platforms.classroom50 import all_new
 from tester.instructor.term import lateness
 from tester.instructor.term.authors import by_author
@@ -36,7 +37,7 @@ from tester.instructor.term.matching import Matcher
 from tester.instructor.term.points import Outcomes
 from tester.instructor.term.renaming import apply_names
 from tester.instructor.term.repairs import Repairs
-from tester.instructor.term.teams import best_reading, claim_work, read_teams, set_teams
+from tester.instructor.term.teams import best_reading, claim_work, default_group, read_teams, set_teams
 
 __all__ = ["ClassInput", "read_class", "record_download"]
 
@@ -119,8 +120,10 @@ def record_download(
 
     repairs = Repairs(facts, course.parts, earns_nothing, is_single=len(request.submissions) == 1)
     warnings += repairs.keep(download)
+    times: lateness.Times
     if request.submitted is not None and late_list is not None:
         times = lateness.by_file(request.submitted, late_list, course, matcher, download)
+        warnings += _keep_over_drafts(facts, course.parts, download, times)
     elif request.late_by_commit or request.at_deadline:
         times = lateness.by_commit(course, download, warnings)
     else:
@@ -144,7 +147,8 @@ def record_download(
         text = f"names {some(unmet, _MOST_NAMES)}, but their lines match no submission"
         warnings.append(f"{request.names_file} {text}")
     if not any(team.author in download for team in teams):
-        warnings += all_new(download.keys(), earlier)
+        hidden = {key for key, student in students.items() if student.is_anonymous}
+        warnings += all_new(download.keys() - hidden, earlier - hidden)
     return download, warnings
 
 
@@ -176,9 +180,12 @@ def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[She
     if not of_teams:
         kept = set_teams(matcher, of_system, students, replaces="unshared")
         matcher.notes += [f"{message}; to change that, use --teams" for message in kept]
+    matcher.notes += default_group(of_system or of_teams)
     if request.class_list is not None:
         tables = read_tables(request.class_list, "--class-list", lambda row: not WHO.isdisjoint(row), "name,email")
-        matcher.record([*map(identity_in, students_of(best_reading(tables, matcher).rows))], enrols=True)
+        with moodle.english_only(request.class_list):
+            table = best_reading(tables, matcher)
+        matcher.record([*map(identity_in, students_of(table.rows))], enrols=True)
     if of_teams:
         members = [identity_in(row) for row in of_teams]
         if request.teams != request.submitted:  # it may be the worksheet of another assignment
@@ -208,7 +215,7 @@ def _record_work(
     needed = {key for key, student in facts.roster.students.items() if student.is_listed or student.is_team}
     needed |= {key for part in facts.roster.teams for key in facts.roster.teams_in(part)}
     for key in [key for key in facts.work if key not in download]:
-        if request.only or key.partition(SECOND)[0] in download:
+        if (request.only and times.get(key, ()) is not None) or key.partition(SECOND)[0] in download:
             facts.drop(key, course.parts)
             if key in titles and key not in facts.work and key not in needed:
                 facts.roster.remove(facts.roster.students[key])
@@ -222,7 +229,11 @@ def _record_work(
         if due is not None and due not in dates:
             dates.append(due)
         for key, taken in download.items():
-            work = _timed(taken.result, times[key], _same_stored(facts, key, part, taken), due, dates)
+            time, stored = times[key], facts.work.get(key, {}).get(part)
+            if time is None and stored is not None:
+                work = replace(taken.result, arrival=stored.arrival, days_late=stored.days_late)
+            else:
+                work = _timed(taken.result, time or (Arrival(), 0.0), _same_stored(facts, key, part, taken), due, dates)
             facts.put(key, repairs.record(key, part, taken, work, is_timed=is_timed), [part])
             facts.contested.pop((key, part), None)
     facts.check_uncontested()
@@ -234,6 +245,28 @@ def _record_work(
                 replaced.setdefault((plain(titles[key]), new, old), []).append(part)
     verb = "would replace" if request.dry_run else "replaces"
     return [f"{name}, {', '.join(sorted(parts))}: {new} {verb} {old}" for (name, new, old), parts in replaced.items()]
+
+
+def _keep_over_drafts(
+    facts: Facts, parts: Sequence[str], download: dict[str, Taken], times: lateness.Times
+) -> list[str]:
+    """Changes `download` and `times` in place: a draft does not displace work that its student has handed in.
+
+    Returns a warning that names the students whose drafts have other files than that work.
+    """
+    names = []
+    for key, taken in download.items():
+        time, stored = times[key], facts.work.get(key, {}).get(parts[0])
+        if time is None or not time[0].is_draft or not isinstance(stored, Submission) or stored.arrival.is_draft:
+            continue
+        is_same = _same_stored(facts, key, parts[0], taken) is not None
+        if is_same and stored.arrival.at == time[0].at:
+            continue  # it is this draft, which an earlier release has stored without the mark
+        if all(_same_stored(facts, key, part, replace(taken, result=stored)) for part in parts):
+            download[key], times[key] = replace(taken, result=stored), None
+            names += [plain(facts.roster.titles()[key])] * (not is_same)
+    text = f"the earlier work of {some(names)} stays, since the new work is only a draft"
+    return [f"{text}; if it is to count, choose 'Submit for grading' in Moodle, and download again"] if names else []
 
 
 def _timed(

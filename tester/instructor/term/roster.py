@@ -44,6 +44,12 @@ class Student(Struct, omit_defaults=True, eq=False):
     listed_name: str = ""
     is_trial: bool = False
 
+    @property
+    def is_anonymous(self) -> bool:
+        """Whether the entry is known only by a number that Moodle's anonymous marking has given it in one part."""
+        numbers = {number for given in self.participants.values() for number in given}
+        return not self.ids and not self.is_named and self.name.rpartition(" ")[2] in numbers
+
     def folder(self, handle: str) -> str:
         return self.key if handle == self.old_title else safe_name(handle)
 
@@ -106,7 +112,18 @@ class Roster(Struct):
 
         A name from a list of the class is preferred to a name from a file, such as `amesann`.
         """
-        return self._unique(lambda who: who.name if who.is_named or who.is_team else who.listed_name or who.name)
+
+        def title(who: Student) -> str:
+            if (
+                who.is_team
+                and not who.is_named
+                and who.names
+                and team_spelling(who.names[0]) == team_spelling(who.name)
+            ):
+                return readable(who.names[0])  # Moodle's folder of `Red & Blue` is `Red amp; Blue`
+            return who.name if who.is_named or who.is_team else who.listed_name or who.name
+
+        return self._unique(title)
 
     def handles(self) -> dict[str, str]:
         """Maps each roster key to the unique name from which the student's results folder and seeds are derived.

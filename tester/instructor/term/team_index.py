@@ -9,6 +9,7 @@ from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike
 from tester.instructor.intake.identity import owner_of, team_spelling
 from tester.instructor.lists.safe_text import plain
+from tester.instructor.platforms import moodle
 from tester.instructor.term.roster import Roster, Student, Team
 
 __all__ = ["TeamIndex", "TeamNames"]
@@ -75,6 +76,8 @@ class TeamIndex:
         for other in sorted(self._roster.teams, key=lambda p: (p < part, p), reverse=True):
             earlier = self._names[other].of_file(names, file)
             members = [] if earlier is None else [self._roster.students[key] for key in earlier.members]
+            if earlier is not None and moodle.is_default_group(earlier.name):
+                continue  # other students may be without a group now
             if earlier is None or any(earlier.is_called(name, file) for member in members for name in member.names):
                 continue
             team = self.named(part, earlier.name)

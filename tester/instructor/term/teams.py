@@ -11,18 +11,20 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.base.text import some
 from tester.course.submission.submission_names import alike
 from tester.instructor.intake.identity import owner_of
 from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.platforms import moodle
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.matching import Matcher
 from tester.instructor.term.old_teams import name_old_teams
 from tester.instructor.term.roster import Student, Team
 from tester.instructor.term.team_index import TeamIndex, TeamNames
 
-__all__ = ["best_reading", "claim_work", "read_teams", "set_teams"]
+__all__ = ["best_reading", "claim_work", "default_group", "read_teams", "set_teams"]
 
 
 def best_reading(tables: Iterable[Table], matcher: Matcher) -> Table:
@@ -39,10 +41,27 @@ def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
     def is_header(columns: Sequence[str]) -> bool:
         return not {*columns}.isdisjoint(TEAM) and not {*columns}.isdisjoint(WHO - {*TEAM})
 
-    table = best_reading(read_tables(path, "--teams", is_header, "name,team"), matcher)
+    with moodle.english_only(path):
+        table = best_reading(read_tables(path, "--teams", is_header, "name,team"), matcher)
     table.check_once(path, {*WHO, *TEAM})
     matcher.notes += table.ignored(path, lambda name: name in (*WHO, *TEAM) or EXPORTED.fullmatch(name) is not None)
-    return table.rows
+    return moodle.with_true_groups(table).rows
+
+
+def default_group(rows: Sequence[SheetRow]) -> list[str]:
+    """Returns a warning if the `rows` of Moodle's worksheet show work in the default group, which is no team."""
+    names = [
+        name_in(row)
+        for row in rows
+        if moodle.is_in_default_group(row) and moodle.state_of(row) not in (None, moodle.State.NONE)
+    ]
+    prevent = "To prevent that, set 'Require group to make submission' in Moodle"
+    if len(names) < 2:
+        return [f"{name} is in no group, and gets the points of {moodle.DEFAULT_GROUP}. {prevent}" for name in names]
+    return [
+        f"{some(names, len(names))} are in no group, and share the submission of {moodle.DEFAULT_GROUP}. To say whose "
+        f"work it is, give tester grade --teams a list with the columns name,team and that team. {prevent}"
+    ]
 
 
 def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
@@ -106,6 +125,9 @@ def set_teams(
         UsageError: the list puts a student in two teams.
     """
     listed: dict[str, str] = {}
+    without_group = {
+        student.key for row, student in zip(rows, students, strict=True) if student and moodle.is_in_default_group(row)
+    }
     for row, student in zip(rows, students, strict=True):
         if student is not None and not row.cells.keys().isdisjoint(TEAM):
             name = row.first(TEAM)
@@ -121,7 +143,7 @@ def set_teams(
         named = {team.name for team in teams.values()} - fixed
         for key in dict.fromkeys((*listed, *(key for key, team in before.items() if team.name in named))):
             old, new = before.get(key), teams.get(listed.get(key, ""))
-            if old is new:
+            if old is new or (key in without_group and old and old.is_shared and moodle.is_default_group(old.name)):
                 continue
             who, was, now = facts.roster.students[key].name, *(team.name if team else "no team" for team in (old, new))
             if any(team and team.name in fixed for team in (old, new)):
@@ -133,5 +155,5 @@ def set_teams(
             if new is not None:
                 new.members.append(key)
         for team in teams.values():
-            team.is_shared |= replaces == "all"
+            team.is_shared |= replaces == "all" or moodle.is_default_group(team.name)
     return kept
