@@ -62,7 +62,10 @@ nitpick_ignore_regex = [
     (r"py:.*", r"(collections\.abc|contextlib|os|pathlib|queue|types|typing)\..*"),
     (r"py:.*", r"collections\.abc\.Callable\[\["),
     (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|Recorder|StepMachines|True|False"),
-    (r"py:class", r"tester\.(clusters\.(clerks|examining|own)|report)\..*|Clue|MessageCut|Printed|RunTrace|Model|Operation"),
+    (
+        r"py:class",
+        r"tester\.(clusters\.(clerks|examining|own)|report)\..*|Clue|MessageCut|Printed|RunTrace|Model|Operation",
+    ),
     (r"py:class", r"txnkv\.(rpc\..*|clerk\.Result)"),
 ]
 

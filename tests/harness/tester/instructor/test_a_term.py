@@ -66,7 +66,7 @@ def grade(part: str, *more: str) -> str:
 def uploaded(part: str) -> list[str]:
     """The six grades in the worksheet that goes back."""
     files = "--out", f"{part}-upload.csv", "--feedback", f"{part}-feedback.zip"
-    succeeds("gradebook", f"{part}.csv", "--grades", "grades", "--parts", part, *files)
+    succeeds("gradebook", f"{part}.csv", "--grades", "grades", "--parts", part, *files, "--comments")
     with open(f"{part}-upload.csv", encoding="utf-8") as file:
         rows = list(csv.DictReader(file))
     assert [row["Full name"] for row in rows] == list(GROUPS)

@@ -128,7 +128,7 @@ def test_a_time_with_an_offset_is_read(tmp_path, time):
         ("name,timestamp,days_late\n", "has both days_late and timestamp, which may differ: remove one"),
         ("name,days_late,Days late\njdoe,1,\n", "has several columns called 'days_late'"),
         ("name,days_late\n,1\n", "line 2: somebody is late, but the line has no name"),
-        ("name,days_late\njdoe,1\njdoe,2\n", "line 3: jdoe occurs twice, and is 1 and 2 days late"),
+        ("name,days_late\njdoe,1\njdoe,2\n", "line 3: jdoe occurs twice, and is 1 day and 2 days late"),
         ("name,days_late\njdoe,1,5\n", "there are 3 cells, but 2 columns; put quotes around any number or name"),
         ("name;days_late\njdoe;01. Mai\n", "line 2: '01. Mai' is not a number of days"),
         (
@@ -249,9 +249,9 @@ def test_a_team_is_as_late_as_its_members_and_an_extension_counts_for_all(tmp_pa
     lines += ["Participant 11,Ann,3 days late,Red,", "Participant 13,Bob,2 days late,Red,", "Participant 12,Cid,,Blue,"]
     assert late(tmp_path / "list.csv", "\n".join(lines), teams) == {"Red": pytest.approx(2, abs=1e-4)}
     [said] = warnings_of(tmp_path / "list.csv", "\n".join(lines), teams)
-    assert "members of Red are 3.00001 and 2.00001 days late" in said
+    assert "members of Red are 3 days 1 minute and 2 days 1 minute late" in said
     assert late(tmp_path / "list.csv", "team,days_late\nBlue,1\n", teams) == {"Blue": 1}
-    with pytest.raises(UsageError, match="members of Red are 1 and 0 days late"):
+    with pytest.raises(UsageError, match="members of Red are 1 day and 0 days late"):
         late(tmp_path / "list.csv", "name,team,days_late\nAnn,Red,1\nBob,Red,\n", teams)
 
 

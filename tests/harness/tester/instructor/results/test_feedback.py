@@ -58,7 +58,7 @@ def test_the_command_packs_the_report_and_its_failures_but_nothing_else(tmp_path
         (folder / name).write_text("text")
     command = ["gradebook", "book.csv", "--grades", "g", "--parts", "2A", "--out", "up.csv", "--feedback", "back.zip"]
     for _ in range(2):
-        assert CliRunner().invoke(app, command).exit_code == 0
+        assert CliRunner().invoke(app, [*command, "--comments"]).exit_code == 0
     [(name, content)] = unzipped((tmp_path / "back.zip").read_bytes()).items()
     assert name == "Ann_7_assignsubmission_file_report.zip"
     assert list(unzipped(content)) == ["failures/run/timeline.html", "report.html"]
@@ -132,7 +132,7 @@ def test_the_summary_adds_up_to_the_grade_and_replaces_only_an_earlier_summary(t
         facts = Facts.load(store)
         facts.exceptions = {"s1": {"2A": Allowance(adjustment=Decimal(2), reasons=("<b>",))}}
         facts.save(store)
-    found = fill(tmp_path / "book.csv", grades=grades, parts=["2A"], most=60)
+    found = fill(tmp_path / "book.csv", grades=grades, parts=["2A"], most=60, with_comments=True)
     assert [(line[2], line[-1]) for line in found.lines[1:]] == [
         ("40", "<p>Good &amp; clear</p> [Points: 2A 20 of 30, scaled to 40 of 60.]"),
         ("58", "Hi [Points: 2A 30 of 30, late -3, by the instructor +2, total 29 of 30, scaled to 58 of 60.] Bye"),

@@ -59,15 +59,15 @@ def read(path: Path) -> list[list[str]]:
         return list(csv.reader(file))
 
 
-def test_moodles_worksheet_gets_the_points_and_stays_as_it_was(tmp_path):
+def test_moodles_worksheet_gets_the_points_and_only_the_columns_that_it_needs(tmp_path):
     (tmp_path / "sheet.csv").write_bytes(MOODLE)
     files = {"Zoë Müller": "Zoë Müller_7_assignsubmission_file", "Jane Doe": "Jane Doe_8_assignsubmission_file"}
     fill(tmp_path / "sheet.csv", grades=graded(tmp_path / "g", files), parts=["2A"]).write(tmp_path / "up.csv")
     before, after = list(csv.reader(MOODLE.decode("utf-8-sig").splitlines())), read(tmp_path / "up.csv")
-    grade = before[0].index("Grade")
-    assert [line[grade] for line in after] == ["Grade", "20", "27"]
-    for old, new in zip(before[:3], after, strict=True):
-        assert old[:grade] + old[grade + 1 : -1] == new[:grade] + new[grade + 1 : -1], "the last is the comment"
+    assert after[0] == ["Identifier", "Full name", "Email address", "Grade", "Last modified (grade)"]
+    kept = [before[0].index(column) for column in after[0]]
+    for old, new, grade in zip(before[1:3], after[1:], ["20", "27"], strict=True):
+        assert new == [grade if before[0][at] == "Grade" else old[at] for at in kept]
 
 
 @pytest.mark.smoke("tester gradebook")
@@ -95,7 +95,7 @@ def test_a_namesake_who_handed_in_nothing_gets_no_points(tmp_path):
     (tmp_path / "sheet.csv").write_text("\n".join(lines))
     grades = graded(tmp_path / "g", {"Bo Li": "Bo Li_8_assignsubmission_file"})
     found = fill(tmp_path / "sheet.csv", grades=grades, parts=["2A"])
-    assert found.lines[1:] == (("Participant 8", "Bo Li", "20", "30", "-"),)
+    assert found.lines[1:] == (("Participant 8", "Bo Li", "20", "-"),)
     (tmp_path / "list.csv").write_text("Name,2A\nBo Li,\nBo Li,\n")
     with pytest.raises(UsageError, match=r"line 2: Bo Li may be Bo Li \(2\) or Bo Li"):
         fill(tmp_path / "list.csv", grades=grades, parts=["2A"])

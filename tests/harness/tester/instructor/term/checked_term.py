@@ -102,13 +102,17 @@ class CheckedTerm:
         if teams:
             self._set_teams(of)
         points, column = self.model.upload(of.part, of.people), filled.lines[0].index(system.id_column)
+        ungraded = {it.number for it in people if self.kind == "Moodle" and of.work_of(it)} - points.keys()
+        people = [it for it in people if it.number not in ungraded]  # Moodle shows their work, so they get no 0
         cells = {system.id_of(it): points.get(it.number, 0) for it in people if zero or it.number in points}
         cells = {who: grade for who, grade in cells.items() if grade is not None}
         if self.kind == "Moodle":
             cells = {who: min(grade, FULL) for who, grade in cells.items()}
         compare("upload", {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column]}, cells)
         self._compare_tables()
-        compare("missing", [*map(self._titles.get, filled.missing)], [it for it in of.people if it not in points])
+        compare(
+            "missing", [*map(self._titles.get, filled.missing)], [it.number for it in people if it.number not in points]
+        )
         if has_reports:
             reached = {int(name.split("_")[1]) % 10_000 for name in filled.reports}
             compare("reports", reached, {number for number, grade in points.items() if grade is not None})

@@ -83,8 +83,8 @@ def test_the_steps_in_moodle_have_the_worksheet_before_the_reports(course):
 def test_moodle_gets_at_most_its_maximum(course, most, grade):
     course.write("exceptions.csv", "name,part,adjustment,reason\nAnn Ames,2A,5,a talk")
     course.grade("2A", [MOODLES])
-    filled = course.upload("2A", WORKSHEET.format("", "Submitted for grading"), most=most)
-    assert filled.lines[1][3] == grade
+    filled = course.upload("2A", WORKSHEET.format("", "Submitted for grading"), most=most, with_comments=True)
+    assert filled.lines[1][2] == grade
     assert f"cut to {grade} of {grade}" in filled.lines[1][-1]
     assert any(note.startswith("Ann Ames: 105 of 100") for note in filled.notes)
     assert f"105 of 100 points are {grade} of {grade} in the gradebook, its maximum" in report_of(course)

@@ -13,18 +13,23 @@ from hypothesis import strategies as st
 
 from tester.course.rules.arrival import Arrival
 from tester.course.runs.scores import SubmissionScore
-from tester.instructor.term import exceptions_list
+from tester.instructor.platforms import moodle
+from tester.instructor.results import upload
+from tester.instructor.term import exceptions_list, read_class
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.matching import Matcher
 from tester.instructor.term.repairs import Repairs
 from tester.instructor.term.todays_rules import CourseFile
 from tests.harness.tester.instructor.term.checked_term import Mismatch
 from tests.harness.tester.instructor.term.course_systems import SYSTEMS
+from tests.harness.tester.instructor.term.moodle_term import run_moodle_term
 from tests.harness.tester.instructor.term.quick_commands import stand_ins
 from tests.harness.tester.instructor.term.random_term import run_term
 
 TERMS = int(os.environ.get("TERMS", "20"))
 STEPS = 24
+STATES = "Moodle's states"
+"""The model that has every state of a Moodle submission."""
 
 
 @pytest.fixture(autouse=True)
@@ -40,15 +45,15 @@ def check_terms(
     @settings(max_examples=count, phases=phases, report_multiple_bugs=False)
     @given(st.binary(min_size=STEPS + 1, max_size=STEPS + 1))
     def check(seeds: bytes) -> None:
-        run_term(system, seeds, note)
+        run_moodle_term(seeds, note) if system == STATES else run_term(system, seeds, note)
 
     check()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("system", SYSTEMS)
+@pytest.mark.parametrize("system", [*SYSTEMS, STATES])
 def test_all_outputs_equal_those_of_the_model(system: str) -> None:
-    check_terms(system, TERMS // len(SYSTEMS), int(os.environ.get("TERMS_SEED", "1")))
+    check_terms(system, TERMS // (len(SYSTEMS) + 1) or 1, int(os.environ.get("TERMS_SEED", "1")))
 
 
 # ------------------------------------------------------------------ faults that a release has had
@@ -91,6 +96,23 @@ def a_download_undoes_a_repair(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Repairs, "keep", lambda *_: [])
 
 
+def a_reopening_is_a_hand_in(patch: pytest.MonkeyPatch) -> None:
+    state_of, states = moodle.state_of, moodle.State
+    patch.setattr(moodle, "state_of", lambda row: {states.REOPENED: states.SUBMITTED}.get(state_of(row), state_of(row)))
+
+
+def a_draft_displaces_work(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(read_class, "_keep_over_drafts", lambda *_: [])
+
+
+def the_default_group_is_a_team(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(moodle, "with_true_groups", lambda table: table)
+
+
+def groups_and_numbers_renew_slip_days(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(upload, "overspent", lambda *_: {})
+
+
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
 @pytest.mark.parametrize(
@@ -102,6 +124,10 @@ def a_download_undoes_a_repair(patch: pytest.MonkeyPatch) -> None:
         (only_the_sum_is_at_least_zero, "Gradescope", 3),
         (the_course_has_an_absolute_path, "Moodle", 1),
         (a_download_undoes_a_repair, "Canvas", 1),
+        (a_reopening_is_a_hand_in, STATES, 1),
+        (a_draft_displaces_work, STATES, 1),
+        (the_default_group_is_a_team, STATES, 1),
+        (groups_and_numbers_renew_slip_days, STATES, 1),
     ],
 )
 def test_the_model_finds_an_old_fault(

@@ -1,0 +1,206 @@
+"""A random term on a small model of Moodle, which has every state of a submission, and the grades that it must give.
+
+    students save drafts and hand in; the teacher reopens, extends, overrides and reveals --> downloads --> uploads
+
+The model knows who is who. An upload must have each student's true points. It may leave a student out only for a reason
+that docs/course-systems.md gives.
+"""
+
+from __future__ import annotations
+
+import itertools
+import random
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from decimal import ROUND_HALF_UP, Decimal
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tests.harness.tester.instructor.term.checked_term import compare
+from tests.harness.tester.instructor.term.course_systems import table, time_of
+from tests.harness.tester.instructor.term.plain_term import DAY
+from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, File, QuickCourse
+
+DUE = {"2A": 10 * DAY, "2B": 20 * DAY}
+PEOPLE = ("Ann Ames", "Bo Li", "Cid Cole", "Dee Dunn")
+DEFAULT = "Default group"
+STEPS = {"hand_in": 5, "save_draft": 3, "reopen": 3, "extend": 1, "override": 1, "reveal": 1, "grade": 6, "upload": 5}
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """An author's latest attempt. A reopened one has no file."""
+
+    status: str
+    at: int
+    file: File | None = None
+
+
+@dataclass(frozen=True)
+class Graded:
+    points: Decimal
+    days: int
+    is_draft: bool
+
+
+@dataclass
+class Part:
+    """An assignment. `groups` maps each person to a group, or is empty."""
+
+    name: str
+    groups: dict[str, str]
+    is_anonymous: bool
+    attempts: dict[str, Attempt] = field(default_factory=dict)
+    extensions: dict[str, int] = field(default_factory=dict)
+    overrides: dict[str, int] = field(default_factory=dict)
+    download: dict[str, File] = field(default_factory=dict)
+    graded: dict[str, Graded] = field(default_factory=dict)
+    was_anonymous: bool = False
+    """Whether the tester has seen the part's students only as numbers."""
+
+    def author(self, person: str) -> str:
+        return self.groups.get(person, person)
+
+    def number(self, person: str) -> int:
+        return int(self.name, 16) * 100 + PEOPLE.index(person)
+
+    def folder(self, author: str) -> str:
+        if self.groups:
+            return f"{author}{'' if author == DEFAULT else f'_{len(author)}'}_assignsubmission_file"
+        return f"{'Participant' if self.is_anonymous else author}_{self.number(author)}_assignsubmission_file"
+
+    def delay(self, person: str) -> int:
+        due = self.extensions.get(person) or self.overrides.get(person) or DUE[self.name]
+        return max(0, self.attempts[self.author(person)].at - due)
+
+    def is_shared_by_strangers(self, person: str) -> bool:
+        return self.author(person) == DEFAULT and [*self.groups.values()].count(DEFAULT) > 1
+
+    def worksheet(self) -> str:
+        lines = []
+        for person in PEOPLE:
+            attempt, status, at = self.attempts.get(self.author(person)), "No submission - ", "-"
+            if attempt:
+                days, hours = divmod(self.delay(person) // 60, 24)
+                status = f"{attempt.status} - " + f"{days} days {hours} hours late - " * bool(self.delay(person))
+                at = shown(attempt.at)
+            if person in self.extensions:
+                status += f"Extension granted until: {shown(self.extensions[person])} - "
+            who = [] if self.is_anonymous else [person, f"{person.split()[0].lower()}@example.edu"]
+            group = [self.author(person)] * bool(self.groups)
+            due = shown(self.overrides.get(person, DUE[self.name]))
+            lines.append((f"Participant {self.number(person)}", *who, status, *group, due, "", at, "-"))
+        head = "Full name,Email address," * (not self.is_anonymous) + "Status," + "Group," * bool(self.groups)
+        return table(f"Identifier,{head}Due date,Grade,Last modified (submission),Last modified (grade)", lines)
+
+
+def shown(minutes: int) -> str:
+    return f"{time_of(minutes):%A, %d %B %Y, %I:%M %p}"
+
+
+def run_moodle_term(seeds: bytes, note: Callable[[str], None]) -> None:
+    """The first seed makes the course, and each other a step. Seed 0 makes none, so a failing term shrinks."""
+    with TemporaryDirectory() as folder:
+        term = MoodleTerm(Path(folder), random.Random(seeds[0]), note)
+        for number in (number for number in range(1, len(seeds)) if seeds[number]):
+            term.random.seed(f"{seeds[0]} {number} {seeds[number]}")
+            [step] = term.random.choices([*STEPS], [*STEPS.values()])
+            getattr(term, step)(term.random.choice(term.parts), term.random.choice(PEOPLE))
+
+
+class MoodleTerm:
+    """Each step takes a part and a person, whom some ignore."""
+
+    def __init__(self, folder: Path, source: random.Random, note: Callable[[str], None]) -> None:
+        self.random, self.note, self.course, self.versions = source, note, QuickCourse(folder), itertools.count()
+        self.slip_days = source.choice([0, 2, 3])
+        groups = {person: source.choice(["Red", "Blue", DEFAULT]) for person in PEOPLE}
+        kinds = [source.choice(["alone", "alone", "groups", "anonymous"]) for _ in DUE]
+        self.parts = [
+            Part(name, groups if kind == "groups" else {}, kind == "anonymous")
+            for name, kind in zip(DUE, kinds, strict=True)
+        ]
+        rules = ["runs = 1", 'timezone = "UTC"', f"[late]\npercent_per_day = 10\nslip_days = {self.slip_days}"]
+        rules += [f"[part.{part}]\ndue = {time_of(due).isoformat()}" for part, due in DUE.items()]
+        self.course.write("course.toml", "\n".join(rules))
+        note(f"{self.slip_days} slip days, {kinds}, {groups}")
+        for part, person in itertools.product(self.parts, PEOPLE[:3]):
+            self.hand_in(part, person)
+
+    # -------------------------------------------------------------- in Moodle
+
+    def hand_in(self, part: Part, person: str, status: str = "Submitted for grading") -> None:
+        at = DUE[part.name] + self.random.randint(-2, 3) * DAY + 750
+        file = File("", self.random.choice([FULL, PARTIAL]), next(self.versions))
+        part.attempts[part.author(person)] = Attempt(status, at, file)
+
+    def save_draft(self, part: Part, person: str) -> None:
+        self.hand_in(part, person, "Draft (not submitted)")
+
+    def reopen(self, part: Part, person: str) -> None:
+        if part.author(person) in part.attempts:
+            part.attempts[part.author(person)] = Attempt("Reopened", DUE[part.name] + 11 * DAY + 750)
+
+    def extend(self, part: Part, person: str) -> None:
+        part.extensions[person] = DUE[part.name] + self.random.randint(1, 3) * DAY
+
+    def override(self, part: Part, person: str) -> None:
+        part.overrides[person] = DUE[part.name] + self.random.randint(1, 3) * DAY
+
+    def reveal(self, part: Part, _: str) -> None:
+        part.is_anonymous = False
+
+    # -------------------------------------------------------------- the instructor's commands
+
+    def grade(self, part: Part, _: str) -> None:
+        """Grades a new download, or the previous one, with a new worksheet."""
+        is_new = not part.download or self.random.random() < 0.7
+        if is_new:
+            files = {author: attempt.file for author, attempt in part.attempts.items() if attempt.file}
+            part.download = {author: replace(file, name=part.folder(author)) for author, file in files.items()}
+        if not part.download:
+            return
+        only = is_new and self.random.random() < 0.2
+        self.note(f"grade {part.name}, {only=}: {[*part.download.values()]}\n{part.worksheet()}")
+        self.note(str(self.course.grade(part.name, [*part.download.values()], submitted=part.worksheet(), only=only)))
+        part.was_anonymous = part.is_anonymous
+        for author, file in part.download.items():
+            old, status = part.graded.get(author), part.attempts[author].status
+            days = min(-(-part.delay(person) // DAY) for person in PEOPLE if part.author(person) == author)
+            if status == "Reopened":
+                part.graded[author] = replace(old or Graded(FULL, 0, False), points=file.points)
+            elif status.startswith("Submitted") or old is None or old.is_draft:
+                part.graded[author] = Graded(file.points, days, status.startswith("Draft"))
+
+    def upload(self, part: Part, _: str) -> None:
+        if not part.graded:
+            return
+        filled = self.course.upload(part.name, part.worksheet(), missing_as_zero=True)
+        self.note(f"upload {part.name}: {filled.lines} {filled.left_out}")
+        part.was_anonymous = part.is_anonymous
+        column = filled.lines[0].index("Grade")
+        grades = {int(line[0].split()[1]): Decimal(line[column]) for line in filled.lines[1:]}
+        for person in PEOPLE:
+            real, plain = grades.get(part.number(person)), self.points(part, person)
+            if real is None and plain is not None and self.may_be_overspent(part, person):
+                compare("upload: a reason is given", any("slip days" in why for why in filled.left_out), True)
+            else:
+                compare(f"upload of {person}", real, plain)
+
+    def work(self, part: Part, person: str) -> Graded | None:
+        return None if part.is_shared_by_strangers(person) else part.graded.get(part.author(person))
+
+    def points(self, part: Part, person: str) -> Decimal | None:
+        """Returns the true points: 0 without a submission, and None if Moodle has work that does not count yet."""
+        if (work := self.work(part, person)) is None:
+            return None if part.author(person) in part.attempts else Decimal(0)
+        before = self.work(self.parts[0], person) if part is self.parts[1] else None
+        days = max(0, work.days - max(0, self.slip_days - (before.days if before else 0)))
+        return work.points - (work.points * days / 10).quantize(Decimal("0.01"), ROUND_HALF_UP)
+
+    def may_be_overspent(self, part: Part, person: str) -> bool:
+        """Whether late work in the second part needs slip days that a group or a number may have spent in the first."""
+        work, first = self.work(part, person), self.parts[0]
+        is_hidden = any(other.was_anonymous or other.groups for other in self.parts)
+        needs_them = part is not first and work is not None and work.days > 0
+        return bool(self.slip_days and is_hidden and needs_them and any(old.days for old in first.graded.values()))
