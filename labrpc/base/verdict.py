@@ -144,7 +144,14 @@ class Rule:
         return Verdict(self.name, text, tuple(map(str, hosts)), term, index, tuple(events), place, facts)
 
     def failed(self, text: str, *hosts: str | int, **fields: Any) -> AssertionError:
-        """Returns the error to raise when a test's check of this rule fails. Its place is the caller's line."""
+        """Returns the error to raise when a test's check of this rule fails. Its place is the caller's line.
+
+        Args:
+            text: what was seen, in one sentence.
+            hosts: the hosts involved, the one at fault first.
+            fields: `events` lists the journal's events that show the failure; the report explains the latest of them.
+                `term` and `index` are the Raft term and the log index involved.
+        """
         return self.broken(text, *hosts, place=callers_place(), **fields).error()
 
 
