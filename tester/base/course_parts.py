@@ -1,15 +1,17 @@
-"""Loads the parts that a course adds to the lab. Their files are beside course.toml, in the same layout as a lab:
+"""Loads the parts and tests that a course adds to the lab. They lie beside course.toml, in the same layout as a lab:
 
     course.toml                        [part.7A] with a title and packages
     twophase/                          a package: the reference solution
     tests/labs/test_7a_commit.py       the graded tests, with their points
     docs/handouts/7a.md                the handout
+    tests/labs/test_2b_ours.py         more tests of a part of the lab, which need no declaration
 
 A process uses one course at a time. A course's tests are trusted code, so a course is never loaded from a submission.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import sys
@@ -19,14 +21,14 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from raftlab.labs import is_lab
+from raftlab.labs import MARKER, is_lab
 from tester.base.material import LABS, material_root
 from tester.base.stored_files import decoded
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
 
 __all__ = [
-    "FILE", "KEYS", "VARIABLE", "course_files", "course_races", "files_of_tests", "read_course", "use_course",
-    "use_inherited_course", "use_nearest_course",
+    "FILE", "KEYS", "VARIABLE", "added_tests", "check_imports", "course_files", "course_races", "files_of_tests",
+    "read_course", "released_files", "use_course", "use_inherited_course", "use_nearest_course",
 ]  # fmt: skip
 
 FILE = "course.toml"
@@ -39,6 +41,7 @@ VARIABLE = "RAFTLAB_COURSE"
 """The environment variable that passes the path of course.toml to grading workers."""
 
 _races = "off"
+_added: dict[str, Path] = {}
 
 _PACKAGE = re.compile(r"[a-z][a-z0-9_]*")
 _TAKEN = ("build", "dist", "docs", "labrpc", "pytest", "raftlab", "setup", "tester", "tests")
@@ -61,11 +64,12 @@ def use_course(path: Path | None) -> dict[str, Any]:
         if path is not None and isinstance(table, dict) and table.keys() & KEYS
     ]
     set_course_parts(own)
-    global _races
+    global _races, _added
+    _added = {} if path is None else _added_in(path.parent.resolve())
     if data.get("races", "off") not in ("off", "fail"):
         raise UsageError(f'{path}: races is {data["races"]!r}; write "fail" if data races cost points, or else "off"')
     _races = data.get("races", "off")
-    if path is not None and (own or _races != "off"):
+    if path is not None and (own or _added or _races != "off"):
         os.environ[VARIABLE] = str(path.absolute())
     else:
         os.environ.pop(VARIABLE, None)
@@ -79,7 +83,7 @@ def course_races() -> str:
 
 def use_inherited_course() -> None:
     """Activates the course that the parent process has passed to this worker in `VARIABLE`, if it passed one."""
-    if os.environ.get(VARIABLE) and course_folder() is None:
+    if os.environ.get(VARIABLE) and course_folder() is None and not _added:
         use_course(Path(os.environ[VARIABLE]))
 
 
@@ -95,13 +99,39 @@ def use_nearest_course(places: Iterable[Path]) -> None:
 
 def course_files(below: str) -> dict[str, Path]:
     """Returns the course's own files in `below` (tests/labs or docs/handouts), keyed by their path in a lab."""
-    return {path: file for part in TABLE.values() for path, file in _files_of(part, below).items()}
+    of_own_parts = {path: file for part in TABLE.values() for path, file in _files_of(part, below).items()}
+    return (_added if below == LABS else {}) | of_own_parts
+
+
+def added_tests() -> dict[str, Path]:
+    """Returns the files of tests that the course adds to the lab's parts, keyed by their path in a lab."""
+    return dict(_added)
 
 
 def files_of_tests() -> list[Path]:
     """Returns the graded test files of the lab and the active course. Files of other courses are left out."""
     files = {f"{LABS}/{file.name}": file for file in (material_root() / LABS).glob("test_*.py")} | course_files(LABS)
     return [file for path, file in sorted(files.items()) if part_of(path) in ("", *TABLE)]
+
+
+def _added_in(folder: Path) -> dict[str, Path]:
+    """Finds the files in `folder` that add tests to the lab's parts. One with the name of a lab's file is a copy.
+
+    In a students' tree only released files count: any other is a student's own.
+    """
+    parts = {part.name for part in LAB_PARTS}
+    found = {f"{LABS}/{file.name}": file for file in sorted((folder / LABS).glob("test_*.py")) if file.is_file()}
+    added = [path for path in found if part_of(path) in parts and not (material_root() / path).exists()]
+    released = released_files(folder) if added else None
+    return {path: found[path] for path in added if released is None or path in released}
+
+
+def released_files(folder: Path) -> dict[str, str] | None:
+    """Returns the SHA-256 of each file that a release wrote into `folder`, or None if that is no students' tree."""
+    try:
+        return dict(json.loads((folder / MARKER).read_bytes())["files"]) if is_lab(folder) else None
+    except (OSError, ValueError, KeyError, TypeError):  # a checkout has no marker
+        return None
 
 
 def _files_of(part: Part, below: str) -> dict[str, Path]:
@@ -136,8 +166,13 @@ def _check_tests(part: Part, where: str) -> None:
     files = _files_of(part, LABS)
     if not files and not is_lab(part.folder):  # a student's tree may get the tests later
         raise UsageError(f"{where} has no tests; write them in {part.folder / LABS}/test_{part.name.lower()}_NAME.py")
-    names = "|".join((*LAB_PACKAGES, *part.packages))
-    for file in files.values():
+    check_imports(files.values(), (*LAB_PACKAGES, *part.packages))
+
+
+def check_imports(files: Iterable[Path], packages: Iterable[str]) -> None:
+    """Raises `UsageError` if one of these files of tests imports one of a solution's `packages`."""
+    names = "|".join(packages)
+    for file in files:
         text = file.read_text(encoding="utf-8", errors="replace")
         if found := re.search(rf"^\s*(?:import\s+({names})\b|from\s+({names})\b[\w.]*\s+import\b)", text, re.MULTILINE):
             package = found[1] or found[2]

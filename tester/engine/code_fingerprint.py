@@ -91,7 +91,7 @@ def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
 
 
 def _files_in_labs() -> tuple[Path, ...]:
-    """Returns the Python files in the lab's tests/labs, and the tests of the course's own parts."""
+    """Returns the Python files in the lab's tests/labs, and the course's own tests."""
     root = material_root()
     files = {path.relative_to(root).as_posix(): path for path in (root / LABS).rglob("*.py")} | course_files(LABS)
     return tuple(files[name] for name in sorted(files))

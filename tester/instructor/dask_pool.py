@@ -57,7 +57,7 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
     if grading_options.suite_digest() != suite:
         raise UsageError(
             f"{platform.node()} has another version of raftlab than the machine where the grading began; install the "
-            f"same version on both; if the course has parts of its own, set {VARIABLE} there to its course.toml"
+            f"same version on both; if the course has tests of its own, set {VARIABLE} there to its course.toml"
         )
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
     if why_not:

@@ -21,6 +21,7 @@ from tester.course import commands
 from tester.course.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
+from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.course.runs.grades_database import FILE as GRADES
 from tester.course.runs.grades_database import Store
@@ -200,6 +201,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     runs = request.runs
     if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
         runs = (seeds or read_seeds(request.seeds)).most
+    warn(err, *check_course_tests(request.course))
     course = load_course(request.course, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
     warn(err, *course.unused)

@@ -19,7 +19,7 @@ from hypothesis.internal.conjecture import providers
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.untrusted_child import Bounds
-from tester.base.course_parts import use_course
+from tester.base.course_parts import added_tests, use_course
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
 from tester.parts import course_folder
@@ -85,7 +85,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
 
 def pytest_runtest_teardown() -> None:
     """A command that ran in this process may have loaded a course, and with it the course's tests and solution."""
-    if course_folder() is not None:
+    if course_folder() is not None or added_tests():
         use_course(None)
 
 

@@ -20,6 +20,7 @@ from tester.course.check.github_report import GitHubReport
 from tester.course.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
+from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.seeds import PublicSeeds, read_seeds
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
@@ -107,6 +108,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     known = None if request.seeds is None else read_seeds(request.seeds)
     if runs is None and course_file is None and known is not None:
         runs = known.most
+    warn(err, *check_course_tests(course_file))
     course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
     zip_file = None if request.hand_in == STDOUT else request.hand_in

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import FILE, KEYS, course_files, use_course
+from tester.base.course_parts import FILE, KEYS, added_tests, course_files, use_course
 from tester.base.material import LABS
 from tester.course.rules.course_table import INSTRUCTOR, CourseTable, suggestion
 from tester.course.rules.grading_options import graded_here
@@ -335,6 +335,13 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
     unused += (
         f"{where}the secret {rule.test} is not graded, since a released tree lacks it; use your own lab and {FILE}"
         for rule in withheld
+    )
+    unused += (
+        f"{where}{test.name} in {test.file} is not graded, since the course leaves out part {part}; add {part} to parts"
+        for part in tests
+        if part not in (*named, *chosen)
+        for test in tests[part]
+        if test.file in added_tests()
     )
     course = Course(name, tuple(found), late, dates, timezone=zone, unused=tuple(unused), slip_days=slip_days)
     return replace(course, withheld=tuple(withheld), common_due=due)

@@ -14,7 +14,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import version_in
-from tester.base.material import SKELETON
+from tester.base.material import LABS, SKELETON
 from tester.course.commands import say, warn
 from tester.course.rules.course_rules import load_course
 from tester.course.update.apply import apply
@@ -37,7 +37,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     Args:
         dry_run: whether to only print the changes, and write nothing.
         restore: whether to add files that the course left out or that somebody deleted.
-        course: a course file, whose rules and own parts are updated too.
+        course: a course file, whose rules, own parts and own tests are updated too.
 
     Raises:
         UsageError: the tree cannot be updated.
@@ -76,7 +76,7 @@ def _behind_course(folder: Path) -> list[str]:
 
 
 def _with_own_parts(release: Release, tree: StudentTree) -> Release:
-    """Adjusts `release` so that an update keeps the parts that the student's course has added to the lab.
+    """Adjusts `release` so that an update keeps the parts and tests that the student's course has added to the lab.
 
     This matters if the tree has a course.toml and `release` has none.
     """
@@ -87,7 +87,8 @@ def _with_own_parts(release: Release, tree: StudentTree) -> Release:
     own = [file for file in tree.base if file.partition("/")[0] in packages or part_of(file) not in parts]
     listing = {"Makefile", "README.md", SKELETON} if own else set()  # they list the parts and packages
     files = {file: content for file, content in release.files.items() if file not in listing}
-    absent = {*release.absent, *own, *listing}
+    tests = [file for file in tree.base if file.startswith(f"{LABS}/") and part_of(file) and file not in files]
+    absent = {*release.absent, *own, *tests, *listing}
     return replace(release, student=(*release.student, *packages), files=files, absent=absent)
 
 
@@ -122,7 +123,7 @@ def update_command(
     ] = False,
     course: Annotated[
         Path | None,
-        typer.Option(help="For instructors: also renew the course's rules and its own parts.", show_default=False),
+        typer.Option(help="For instructors: also renew the course's rules, parts and tests.", show_default=False),
     ] = None,
 ) -> None:
     """Update the lab's tests and handouts, and keep your code.

@@ -13,6 +13,7 @@ from labrpc.errors import UsageError
 from tester.course.commands import WORKERS, on_os_error, say, warn
 from tester.course.commands import names as split
 from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_tests import check_course_tests
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.cost_of_runs import cpu_seconds
 from tester.instructor.course_defaults import with_course_defaults
@@ -65,7 +66,9 @@ def gradescope_command(
     console = Console(stderr=True, highlight=False)
     names = split(parts)
     settings = AutograderSettings(tuple(names), runs, minutes, workers, allow_unsandboxed)
+    warn(console, *check_course_tests(course))
     rules = load_course(course, parts=names, runs=runs)
+    warn(console, *rules.unused)
     if rules.slip_days:
         raise UsageError(
             f"{course} has slip_days, but Gradescope grades each submission alone and cannot count them: use a copy "

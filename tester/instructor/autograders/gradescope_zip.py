@@ -6,7 +6,7 @@
     fault.json          the result to show if the autograder is killed
     course.toml         the course's rules
     secret              the secret from which hidden seeds are made
-    tests/labs/         the tests of the parts that the course has added, if any
+    tests/labs/         the tests that the course has added, if any
     raftlab/            this program, with the graded tests and the skeleton
     requirements.txt    the dependencies of this program
 

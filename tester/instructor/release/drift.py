@@ -55,9 +55,10 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
     }
     differing |= dict.fromkeys(_differing_harness(given), "")
     edited = [path for path in differing if path in tree.files and digest_of(given[path]) != tree.base.get(path)]
+    own = {*course_files(LABS), *(path for path in edited if part_of(path) and path not in tests)}
     warnings = [
         f"{lab / path} was edited{differing.pop(path)}, but the grading does not use that file; make the change "
-        f"{'beside ' + str(course) if path in course_files(LABS) else 'in a clone of raftlab, and install that'}, or "
+        f"{'beside ' + str(course) if path in own else 'in a clone of raftlab, and install that'}, or "
         f"undo it: delete the file, and run tester update {quoted(lab)} --restore"
         for path in edited
     ]

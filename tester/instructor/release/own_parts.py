@@ -1,4 +1,4 @@
-"""Builds the students' files for the parts that a course adds to the lab: public tests, handouts and skeletons.
+"""Builds the students' files for what a course adds to the lab: public tests, handouts and skeletons.
 
 A skeleton is made by removing the code that the instructor has marked as the solution:
 
@@ -35,7 +35,7 @@ _LIKE_A_MARK = re.compile(r"#\W*(BEGIN|END)[\W_]*SOLUTION", re.IGNORECASE)
 
 
 def files_of_own_parts() -> dict[str, bytes]:
-    """Returns {path in the students' tree: content} for the parts that the current course adds.
+    """Returns {path in the students' tree: content} for the parts and tests that the current course adds.
 
     Raises:
         UsageError: a handout or a package is missing, a SOLUTION mark is wrong, or students would get some of the
@@ -76,9 +76,9 @@ def _modules_of(folder: Path, package: str) -> dict[str, tuple[str, list[str]]]:
 
 def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
     folder = course_folder()
-    if folder is None:
-        return {}, {}
     given = {path: without_secret_tests(file) for path, file in course_files(LABS).items()}
+    if folder is None:
+        return given, {}
     given |= {path: file.read_bytes() for path, file in course_files(_HANDOUTS).items()}
     for part in TABLE.values():
         if part.folder and (handout := f"{_HANDOUTS}/{part.name.lower()}.md") not in given:

@@ -13,11 +13,12 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
-from tester.base.course_parts import files_of_tests, use_course
+from tester.base.course_parts import added_tests, files_of_tests, use_course
 from tester.base.shell_words import quoted
 from tester.base.text import some
 from tester.clusters.run import reference_root
-from tester.course.commands import on_os_error, say
+from tester.course.commands import on_os_error, say, warn
+from tester.course.rules.course_tests import check_course_tests
 from tester.course.update.changes import WORKFLOWS
 from tester.course.update.marker import MARKER, digest_of, marker_in
 from tester.course.update.small_lab import whole_tree
@@ -28,7 +29,7 @@ from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import Tree, make_tree
-from tester.instructor.release.tree_checks import check_tree
+from tester.instructor.release.tree_checks import check_tree, leaks, secret_lines, stop_if_wrong
 from tester.instructor.release.wheel_checks import check_wheel
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
 
@@ -71,6 +72,7 @@ def write_release(
     if git and shutil.which("git") is None:
         raise UsageError("--git needs git, which is not installed")
     tree = checked_tree(root, course)
+    warn(console, *check_course_tests(course))
     packed = None if wheel is None else _checked_wheel(root, tree)
     write_tree(tree, out, earlier)
     commit = _commit(out, {*earlier, *tree}) if git else ""
@@ -122,13 +124,18 @@ def checked_tree(root: Path, course: Path | None = None) -> Tree:
         UsageError: a check fails, release.toml does not match the project's files, or the course's rules are invalid.
     """
     manifest = load_manifest(root)
+    check_course_tests(course)
     tree = make_tree(manifest, course)
     check_tree(manifest, {file: content for file, content in tree.items() if not _is_courses_own(file)})
+    if added := {file: tree[file] for file in added_tests()}:
+        stop_if_wrong(leaks(secret_lines(manifest), added), "nothing was released; reword these lines of your tests")
     return tree
 
 
 def _is_courses_own(file: str) -> bool:
-    """Whether `file` belongs to a part that the course has added. `own_parts.py` has already checked such files."""
+    """Whether `file` is one of the tests or belongs to one of the parts that the course has added."""
+    if file in added_tests():
+        return True
     part = TABLE.get(part_of(file))
     return file.partition("/")[0] in {*PACKAGES} - {*LAB_PACKAGES} or (part is not None and part.folder is not None)
 
@@ -251,8 +258,8 @@ def release_command(
     must not contain a line of the solution, nor name what students do not have.
 
     With --course, students get the course's rules as course.toml, and tester
-    check applies them. They also get the parts that it declares; see
-    docs/extending.md.
+    check applies them. They also get the parts that it declares, and the tests in
+    tests/labs beside it; see docs/extending.md.
 
     A test marked @pytest.mark.secret is graded but not released. Students learn
     only its name, its part and its points.

@@ -1,0 +1,22 @@
+"""Recognises the files of graded tests that earlier releases had, so that a course may keep copies of them."""
+
+__all__ = ["RELEASED_TESTS"]
+
+RELEASED_TESTS = frozenset({
+    # 0.1.0
+    "f538ffe12dd9", "bb3fcda55f05", "65c6693504b1", "35129050af92", "eb8b95b823af", "4535ff922c51", "b0a5157a9987",
+    "c9885fcdaae2",
+    # 0.1.0-5fdf2e1
+    "8e5e9b445d24", "794df86f7f27", "d2d270a62312", "a40bcd8143be", "d8e8c046a29e", "7f0e8729e057", "d8efd0d04374",
+    "4c4205c9ff34", "6804479b79f7", "53d33ae9f736", "3fc2bfc53bf0", "1af5f155194b",
+    # 0.2.0
+    "5297f4413a5b", "3725b082c962", "383508112ac8", "670095316249", "92901d02f593", "f30ef61c918b", "bac289afc479",
+    "3f5c080113ba", "81c08a4bd81c", "ce91395e4a6e", "85dc69afdb8e", "be2713c0b5a5", "1c215e9cfb1a", "86d28a84df2a",
+    # 0.3.0
+    "9862d4ee9a73", "082d2090fd3a", "a038065ab8fc", "938a1a302717", "1b19a0634ab7", "527784713235", "b3c7814a3c06",
+    "d60d793de91c", "a4536bd7d82a", "37a02703b9d4", "8800f7cffac2", "53194d1abb71", "ffbc7542215a", "613861319767",
+    # 0.4.0
+    "9dd10b941699", "28d0a45ad4d7", "c62df417e59e", "bab116cc22dd", "5a39e56f601a", "671037e75c49", "8cd85bab8e10",
+    "191daaeaf44d", "60149e94a2a5",
+})  # fmt: skip
+"""The `code_hash` of each file in tests/labs, under the release that first had it."""
