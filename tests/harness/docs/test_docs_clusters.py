@@ -215,8 +215,29 @@ def test_a_worked_example_does_what_its_page_says(block, tmp_path):
 
 
 @pytest.mark.exhaustive
+def test_a_courses_own_test_and_rule_are_followed_through_every_command(tmp_path):
+    [block] = (block for block in of_kind("console", "course") if block.said != "own_part")
+    course = Path(shutil.copytree(EXAMPLES / block.said, tmp_path / "course"))
+    check(ROOT, block, folder=course)
+    test = "tests/labs/test_2b_ours.py"
+    assert (course / "lab" / test).read_bytes() == (course / test).read_bytes()
+    assert "a second after all servers had applied it" in (course / "grades/submissions/bob/report.html").read_text()
+
+    root = tmp_path / "autograder"
+    shutil.unpack_archive(course / "autograder.zip", root / "source")
+    copy_bytecode(root / "source" / "raftlab")
+    shutil.copytree(ROOT / "raft", root / "submission" / "raft")
+    shutil.rmtree(course)
+    places = {"AUTOGRADER_ROOT": str(root), "AUTOGRADER_PYTHON": sys.executable}
+    printed, _ = run(root, "bash source/run_autograder", added=places)
+    tests = json.loads((root / "results" / "results.json").read_text())["tests"]
+    assert [test["score"] for test in tests if "test_no_old_entries" in test["name"]] == [10], printed
+    assert sum(test["score"] for test in tests) == 100
+
+
+@pytest.mark.exhaustive
 def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
-    blocks = of_kind("console", "course")
+    blocks = [block for block in of_kind("console", "course") if block.said == "own_part"]
     course = Path(shutil.copytree(EXAMPLES / blocks[0].said, tmp_path / "course"))
     for block in blocks:
         check(ROOT, block, folder=course)
