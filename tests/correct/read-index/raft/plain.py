@@ -1,0 +1,1 @@
+../../plain-repair/raft/raft.py

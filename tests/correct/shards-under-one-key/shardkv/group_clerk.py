@@ -1,0 +1,1 @@
+../../../../shardkv/group_clerk.py

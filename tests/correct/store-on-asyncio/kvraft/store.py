@@ -1,0 +1,1 @@
+../../../../kvraft/store.py
