@@ -165,6 +165,10 @@ class LeaderChanges:
         getter.get("lost")
         cluster.assert_linearizable()
 
+    def close(self) -> None:
+        """Ends the cluster, so that the test can build another one."""
+        self._cluster.close()
+
     # -------------------------------------------------------------- the end of a lease
 
     def _elect_before(self, lease: float, faults: _Faults) -> None:
