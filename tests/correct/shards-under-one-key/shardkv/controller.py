@@ -29,7 +29,7 @@ class Controller:
         self.directory.write(first, first, 0)
 
     def current(self) -> Configuration:
-        """Returns the published configuration."""
+        """Reads the key, and returns the configuration that clerks follow."""
         return self.directory.current().configuration
 
     def change_to(self, new: Configuration) -> bool:
