@@ -29,8 +29,8 @@ from tester.course.runs.progress import GradingProgress
 from tester.course.runs.scores import SubmissionScore, TestScore, score, shown
 from tester.course.runs.worker_pool import Limits, LocalPool
 from tester.course.submission.hand_in import write_hand_in
-from tester.course.submission.read_submission import take_folder, uncommitted
-from tester.course.submission.submission import Refusal
+from tester.course.submission.read_submission import take_file, take_folder, uncommitted
+from tester.course.submission.submission import Refusal, Submission
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.worker_count import worker_count
 from tester.parts import PARTS as TITLES
@@ -55,7 +55,9 @@ class CheckRequest:
     folder: Annotated[
         Path,
         typer.Argument(
-            metavar="DIR", help="The folder that holds your packages, such as raft/.", show_default="the current folder"
+            metavar="DIR",
+            help="The folder that holds your packages, such as raft/, or the file that you hand in.",
+            show_default="the current folder",
         ),
     ] = Path()
     parts: Annotated[str, PARTS] = ""
@@ -101,8 +103,8 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     check_no_terminal(request.hand_in, "a zip")
     out = err if request.hand_in == STDOUT else out
     report = GitHubReport() if request.github else None
-    if not folder.is_dir():
-        raise UsageError(f"there is no folder {folder}")
+    if not (folder.is_dir() or folder.is_file()):
+        raise UsageError(f"there is no folder or file {folder}")
     if course_file is None and (reference_root() / FILE).exists():
         course_file = reference_root() / FILE
     known = None if request.seeds is None else read_seeds(request.seeds)
@@ -112,9 +114,13 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
     zip_file = None if request.hand_in == STDOUT else request.hand_in
-    submission = take_folder(folder, parts=course.parts, without=zip_file or Path(folder, "hand-in.zip"))
+    if folder.is_file():
+        submission = take_file(folder, course.parts)
+    else:
+        submission = take_folder(folder, parts=course.parts, without=zip_file or Path(folder, "hand-in.zip"))
     if isinstance(submission, Refusal):
         raise UsageError(f"{folder} would be refused: {submission.reason}")
+    folder = _replayed_from(err, folder, submission)
     source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
     check_runs(course, source)
     packed = request.hand_in and write_hand_in(submission, request.hand_in)
@@ -148,7 +154,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
             say(out, f"      {command}", "bold")
     if request.hand_in and packed:
         say(out, f"{name_of(request.hand_in)} has the {packed} files that were graded; hand it in", "bold")
-    elif paths := uncommitted(folder, submission, course.parts):
+    elif paths := uncommitted(request.folder, submission, course.parts):
         warn(err, f"not committed: {some(paths)}; a course that collects repositories grades only what you push")
     if report is not None:
         report.write(found)
@@ -179,6 +185,19 @@ def _show_secret(out: Console, course: Course, part: str) -> None:
         tests = "1 secret test counts" if len(secret) == 1 else f"{len(secret)} secret tests count"
         points = shown(sum((rule.worth for rule in secret), Decimal(0)))
         say(out, f"  {tests} too, for {points} more points; only your instructor can run secret tests", "yellow")
+
+
+def _replayed_from(err: Console, folder: Path, submission: Submission) -> Path:
+    """Returns the folder for replay commands: the one with the graded packages, or else the lab's, with a warning."""
+    place = folder / submission.found_in
+    if place.is_dir():
+        for root in (place, *sorted(place.iterdir())):
+            if any((root / path).is_file() for path in submission.files):
+                return root
+    warn(
+        err, f"replay commands run the code in {reference_root()}, so put the files of {place} into its packages first"
+    )
+    return reference_root()
 
 
 def _solution(folder: Path) -> Path | None:

@@ -40,6 +40,7 @@ __all__ = [
     "TarSource",
     "ZipSource",
     "archive_source",
+    "inner_source",
     "is_archive",
     "plain_name",
 ]  # fmt: skip
@@ -110,8 +111,7 @@ class FolderSource:
     """A folder that contains a submission.
 
     `members` lists the top-level entries, and all files of the graded packages. These packages may be at the top or
-    one folder down. It also lists misplaced things, so that a refusal can name them: Python files and archives one
-    folder down, and packages two folders down.
+    one folder down. It also lists Python files and archives one folder down.
 
     Args:
         ignored: the name of a top-level entry that is not listed.
@@ -134,9 +134,7 @@ class FolderSource:
                         yield Member(path, kind)
                         if kind is FileType.FOLDER:
                             yield from self._below(path)
-                    elif kind is FileType.FOLDER:
-                        yield from self._too_far_down(path)
-                    elif inner.name.lower().endswith((".py", *ARCHIVES)):
+                    elif kind is not FileType.FOLDER and inner.name.lower().endswith((".py", *ARCHIVES)):
                         yield Member(path, kind)
 
     def helper_package(self, path: str) -> Iterator[Member]:
@@ -144,12 +142,19 @@ class FolderSource:
         if (self._folder / path).is_dir() and not (self._folder / path).is_symlink():
             yield from self._below(path)
 
-    def _too_far_down(self, path: str) -> Iterator[Member]:
-        """Yields the packages in `path`, which are too deep to be graded, so that a refusal can name them."""
-        with contextlib.suppress(Refused):
-            for entry in _entries(self._folder / path):
-                if _is_package(entry.name):
-                    yield Member(f"{path}/{entry.name}", _kind(entry))
+    def all_members(self, skipped: Collection[str]) -> Iterator[Member]:
+        """Yields the entries at any depth, except the contents of hidden folders and of those named in `skipped`."""
+        waiting, count = [""], 0
+        while waiting:
+            folder = waiting.pop()
+            for entry in _entries(self._folder / folder):
+                if (count := count + 1) > MOST_MEMBERS:
+                    raise Refused(f"{self._folder.name}/ has more than {MOST_MEMBERS} entries")
+                member = Member(folder + entry.name, _kind(entry))
+                if member.path != self._ignored:
+                    yield member
+                if member.kind is FileType.FOLDER and not (entry.name.startswith(".") or entry.name in skipped):
+                    waiting.append(f"{member.path}/")
 
     def _below(self, path: str) -> Iterator[Member]:
         for entry in _entries(self._folder / path):
@@ -222,10 +227,7 @@ def archive_source(archive: Path | bytes, *, is_class: bool = False) -> ZipSourc
     Raises:
         Refused: the format is not supported, or the archive is too large.
     """
-    try:
-        size = len(archive) if isinstance(archive, bytes) else archive.stat().st_size
-    except OSError as error:
-        raise Refused(f"it cannot be read: {error.strerror or error}") from None
+    size = _size(archive)
     times = CLASS_SIZE if is_class else 1
     if size > MOST_ARCHIVE * times:
         raise Refused(f"the archive has {size >> 20} MiB; at most {MOST_ARCHIVE * times >> 20} are allowed")
@@ -233,6 +235,29 @@ def archive_source(archive: Path | bytes, *, is_class: bool = False) -> ZipSourc
     if kind is None:
         raise Refused("it is not a zip, tar, tar.gz, tar.xz or tar.bz2, or it is damaged")
     return ZipSource(archive, times) if kind == "zip" else TarSource(archive, kind, times)
+
+
+def inner_source(outer: SubmissionSource, path: str, members: int) -> ZipSource | TarSource:
+    """Opens the archive `path` in `outer`, which has `members` members. Both count towards the limits of one archive.
+
+    Raises:
+        Refused: the format is not supported, or both together are too large.
+    """
+    room = MOST_ARCHIVE - (outer.size if isinstance(outer, ZipSource | TarSource) else 0)
+    content = outer.read([path], room)[path]
+    if len(content) > room:
+        raise Refused(f"it and the archive around it have more than {MOST_ARCHIVE >> 20} MiB")
+    inner = archive_source(content)
+    if members + sum(1 for _ in inner.members()) > MOST_MEMBERS:
+        raise Refused(f"it and the archive around it have more than {MOST_MEMBERS} members")
+    return inner
+
+
+def _size(archive: Path | bytes) -> int:
+    try:
+        return len(archive) if isinstance(archive, bytes) else archive.stat().st_size
+    except OSError as error:
+        raise Refused(f"it cannot be read: {error.strerror or error}") from None
 
 
 def _opened(archive: Path | bytes) -> BinaryIO:
@@ -263,6 +288,7 @@ class ZipSource:
     def __init__(self, archive: Path | bytes, times: int = 1) -> None:
         self._archive = archive
         self._times = times
+        self.size = _size(archive)
 
     def members(self) -> Iterator[Member]:
         with self._open() as archive:
@@ -335,6 +361,7 @@ class TarSource:
         self._archive = archive
         self._kind = kind
         self._times = times
+        self.size = _size(archive)
 
     def members(self) -> Iterator[Member]:
         for info, _ in self._infos():

@@ -87,13 +87,17 @@ class GitSource:
         """Returns the latest first-parent commit that meets the `git rev-list` conditions, or "" if there is none."""
         return self._run("rev-list", "-1", "--first-parent", self.commit, *conditions).decode("ascii").strip()
 
-    def changed_at(self, files: Collection[str]) -> float:
+    def changed_at(self, files: Collection[str] | None, root: str = "") -> float:
         """Returns when `files` were last changed in a commit, in seconds since 1970 by the student's clock.
 
         Args:
-            files: paths that have been read, relative to the submission's root.
+            files: paths that have been read, relative to the submission's root. None stands for all of them.
+            root: the folder in which the search for the submission's root began, with a trailing /.
         """
-        paths = [path for path in self._read if path in files or path.partition("/")[2] in files]
+        below = {path: path.removeprefix(root) for path in self._read if path.startswith(root)}
+        paths = [
+            path for path, rest in below.items() if files is None or rest in files or rest.partition("/")[2] in files
+        ]
         head = self._run("cat-file", "commit", self._last_commit("--", *paths) or self.commit).partition(b"\n\n")[0]
         for line in head.splitlines():
             if line.startswith(b"committer "):

@@ -204,7 +204,6 @@ def _root_of(members: Sequence[Member]) -> str:
         Refused: there is no such folder, or there are several.
     """
     found: dict[str, set[str]] = {}
-    deeper = loose = ""
     projects = _projects(members)
     for member in members:
         parts = member.path.split("/")
@@ -216,22 +215,12 @@ def _root_of(members: Sequence[Member]) -> str:
                 continue
             if _alike(part) in PACKAGES and part not in PACKAGES and place < 2 and is_code:
                 raise Refused(f"the folder {part!a} must be called {_alike(part)}")
-            if part in PACKAGES and (is_code or place > 1):
+            if part in PACKAGES and is_code:
                 if place < 2:
                     found.setdefault("".join(f"{folder}/" for folder in parts[:place]), set()).add(part)
-                else:
-                    deeper = f"{part}/ is in {'/'.join(parts[:place])}/: hand in that folder"
                 break
-        else:
-            loose = loose or (member.path if is_code and member.kind is FileType.FILE else "")
     if not found:
-        hint = f"; {deeper}" if deeper else f"; there is {loose}: put it into the folder of its part" if loose else ""
-        archives = [member.path for member in members if member.path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]
-        if archives:
-            hint += f"; archives inside it, such as {archives[0]!a}, are not opened"
-        raise NothingToGrade(
-            f"there are no Python files in {folder_list(PACKAGES)} at its top or one folder down{hint}"
-        )
+        raise NothingToGrade(f"there are no Python files in {folder_list(PACKAGES)} at its top or one folder down")
     if "" in found:
         elsewhere = [root for root in found if root and found[root] - found[""]]
         if elsewhere:

@@ -26,6 +26,8 @@ class Submission:
         original: the student's name, or the name under which the work was handed in; "" if that equals `name`.
         parts: the parts that it is graded for; set once it is in a grading.
         handed_in: the name of its file or folder in a course system's download; "" if it was not downloaded.
+        found_in: for untidy work, the deeper folder, loose file or inner archive that is graded; else "". Not stored.
+        content: for untidy work, as in `Refusal`. Not stored.
     """
 
     name: str
@@ -38,6 +40,8 @@ class Submission:
     parts: tuple[str, ...] = ()
     handed_in: str = ""
     arrival: Arrival = field(default_factory=Arrival)
+    found_in: str = field(default="", compare=False)
+    content: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True)
@@ -48,6 +52,7 @@ class Refusal:
         name, original, parts, handed_in, days_late, arrival: as in `Submission`. If the instructor repairs the work,
             the repaired submission inherits `handed_in`, `days_late` and `arrival`.
         content: a hash of the refused upload, by which it is recognised later; "" if it is unknown.
+        is_empty: whether nothing in it could be the work, as in a PDF. False for a damaged archive. Not stored.
     """
 
     name: str
@@ -58,3 +63,4 @@ class Refusal:
     content: str = field(default="", compare=False)
     days_late: float = 0.0
     arrival: Arrival = field(default_factory=Arrival)
+    is_empty: bool = field(default=False, compare=False)

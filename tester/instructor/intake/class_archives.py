@@ -15,6 +15,7 @@ from pathlib import Path
 from tester.course.submission.folders_and_archives import (
     ARCHIVES,
     MOST_ARCHIVE,
+    MOST_FILE,
     FileType,
     Member,
     SubmissionSource,
@@ -24,7 +25,7 @@ from tester.course.submission.graded_files import checked, is_passed_over, plain
 from tester.course.submission.submission_names import PACKAGES
 from tester.instructor.intake.download_names import is_download
 
-__all__ = ["ClassArchive", "archives_below"]
+__all__ = ["ClassArchive"]
 
 _MOST_WRAPPERS = 3
 _DEEPEST = 2
@@ -93,6 +94,10 @@ class ClassArchive:
             self._contents = self._source.read(code)
         return _StudentFiles(self._entries[name].inside, self._contents, self._source)
 
+    def uncached_source_of(self, name: str) -> SubmissionSource:
+        """Like `source_of`, but reads no other student's code. If the entry is a file, the source has only that."""
+        return _StudentFiles([(path or name, member) for path, member in self._entries[name].inside], {}, self._source)
+
     def contents_of(self, name: str) -> dict[str, bytes]:
         """Returns the content of each file in the entry `name`, by relative path.
 
@@ -138,17 +143,6 @@ def _is_archive(path: str) -> bool:
     return path.lower().endswith(ARCHIVES)
 
 
-def archives_below(source: SubmissionSource) -> list[str]:
-    """Returns the paths of the archives in a student's folder that may be the submission."""
-    return [
-        member.path
-        for member in source.members()
-        if member.kind is FileType.FILE
-        and _is_archive(member.path)
-        and not is_passed_over(plain_path(member.path).split("/"))
-    ]
-
-
 class _StudentFiles:
     """A `SubmissionSource` for one student's folder in a class's archive.
 
@@ -166,8 +160,8 @@ class _StudentFiles:
     def members(self) -> Iterator[Member]:
         return (Member(path, member.kind) for path, member in self._inside)
 
-    def read(self, paths: Collection[str], most: int = 0) -> dict[str, bytes]:
+    def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
         places = {path: member.path for path, member in self._inside if path in paths}
         helpers = {place for place in places.values() if place not in self._contents}
-        more = self._whole.read(helpers) if helpers else {}
+        more = self._whole.read(helpers, most) if helpers else {}
         return {path: more[place] if place in helpers else self._contents[place] for path, place in places.items()}

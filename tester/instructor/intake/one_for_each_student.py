@@ -6,11 +6,10 @@ the names in the download. A later step matches those names with the roster.
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from tester.course.submission.graded_files import one_line
+from tester.course.submission.one_of_several import choose
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable, safe_name
 from tester.instructor.platforms.owner import Owner
@@ -56,29 +55,6 @@ def one_for_each_student(read: Sequence[Taken]) -> list[Taken]:
 
 
 def one_of(files: Mapping[str, Taken]) -> Taken:
-    """Chooses a student's submission from `files`, which maps each file name to the result of reading that file.
-
-    Returns a refusal if no file can be graded, or if two files can be graded but contain different code.
-    """
-    if len(files) == 1:
-        return next(iter(files.values()))
-    valid = {file: taken for file, taken in files.items() if isinstance(taken.result, Submission)}
-    refused = {file: taken.result.reason for file, taken in files.items() if isinstance(taken.result, Refusal)}
-    chosen = next(iter((valid or files).values()))
-    if not valid:
-        reasons = "; ".join(reason if file in reason else f"{file}: {reason}" for file, reason in refused.items())
-        return _refused(chosen, reasons, files)
-    if len({taken.result.digest for taken in valid.values() if isinstance(taken.result, Submission)}) > 1:
-        reason = f"{' and '.join(sorted(valid))} differ, and each could be the submission: hand in only one"
-        return _refused(chosen, reason, files)
-    assert isinstance(chosen.result, Submission)
-    notes = [f"{file} was not graded: {reason.removeprefix(f'{file}: ')}" for file, reason in refused.items()]
-    return replace(chosen, result=replace(chosen.result, notes=(*chosen.result.notes, *map(one_line, notes))))
-
-
-def _refused(chosen: Taken, reason: str, files: Mapping[str, Taken]) -> Taken:
-    """Returns a single refusal that covers all of a student's `files`. The refusal takes its names from `chosen`."""
-    results = [taken.result for taken in files.values()]
-    hashes = sorted(work.content if isinstance(work, Refusal) else work.digest for work in results)
-    content, first = hashlib.sha256(" ".join(hashes).encode()).hexdigest(), chosen.result
-    return replace(chosen, result=Refusal(first.name, one_line(reason), first.original, (), first.handed_in, content))
+    """Chooses a student's submission from `files`, which maps each file name to the result of reading that file."""
+    file, result = choose({file: taken.result for file, taken in files.items()})
+    return replace(files[file], result=result)

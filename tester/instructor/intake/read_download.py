@@ -19,8 +19,6 @@ from labrpc.errors import UsageError
 from tester.course.commands import on_os_error
 from tester.course.runs.grades_database import FILE as GRADES
 from tester.course.submission.folders_and_archives import (
-    ARCHIVES,
-    MOST_ARCHIVE,
     FolderSource,
     Refused,
     SubmissionSource,
@@ -35,13 +33,24 @@ from tester.course.submission.graded_files import (
     one_line,
 )
 from tester.course.submission.limited_process import Overrun, apart
-from tester.course.submission.read_submission import differing_files, in_child, read_files, result_of, take_folder
+from tester.course.submission.read_submission import (
+    differing_files,
+    in_child,
+    read_files,
+    read_work,
+    result_of,
+    take_archives,
+    take_file,
+    take_folder,
+    take_loose,
+)
 from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import PACKAGES, folder_list, readable
-from tester.instructor.intake.class_archives import ClassArchive, archives_below
+from tester.course.submission.untidy_work import BUNDLE
+from tester.instructor.intake.class_archives import ClassArchive
 from tester.instructor.intake.download_names import is_download, owners_in
-from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student, one_of
+from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
 from tester.instructor.intake.upload_hash import upload_hash
 from tester.instructor.platforms.gradescope import METADATA, submitters_in
 from tester.instructor.platforms.owner import Owner
@@ -58,12 +67,9 @@ Deadlines = Callable[[str], float | None]
 _FEW = 5
 """A class's archive with fewer submissions than this gets a warning: it may hold versions of one student's work."""
 _MOST_METADATA = 64 << 20
-_MOST_ARCHIVES = 8
-"""At most this many archives of one student are opened to find the submission."""
 
-_BUNDLE = ".bundle"
-_LOOSE = (*OTHER_ARCHIVES, ".py", _BUNDLE)
-"""The extensions of files that were probably handed in as work, but in a form that cannot be graded."""
+_LOOSE = (*OTHER_ARCHIVES, ".py", BUNDLE)
+"""The extensions of files that were probably handed in as work, though they are no supported archives."""
 _DOCUMENTS = (".docx", ".xlsx", ".pptx", ".odt", ".ods", ".odp")
 """The extensions of office documents. Such a document is technically a zip file, but is never a submission."""
 
@@ -136,17 +142,17 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
     elif path.is_file():
         taken = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
     else:
-        taken = [_take_student(path, parts)]
+        taken = [Taken(take_folder(path, parts=parts))]
     for submission in taken:
         yield _with_upload_hash(_with_owners(submission, place.name, owners), path)
 
 
 def _with_upload_hash(taken: Taken, argument: Path) -> Taken:
-    """If `taken` is a refusal, returns it with a hash of the refused files. Otherwise returns it unchanged.
+    """If `taken` is refused or untidy, returns it with a hash of its files. Otherwise returns it unchanged.
 
     `argument` is the path from the command line: either the submission itself, or the class that contains it.
     """
-    if not isinstance(taken.result, Refusal):
+    if isinstance(taken.result, Submission) and not taken.result.found_in:
         return taken
     place, entry = (Path(taken.among), taken.handed_in) if taken.among else (argument, "")
     try:
@@ -191,7 +197,7 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
         elif rev:
             taken = [_refusal(entry.name, f"it is not a git repository, so it has no commit {rev}")]
         elif entry.is_dir():
-            taken = [_take_student(entry, parts)]
+            taken = [Taken(take_folder(entry, parts=parts))]
         else:
             taken = list(_take_file(entry, parts, is_one=entry.name in owners, is_alone=False))
         yield from (_with_owners(submission, entry.name, owners) for submission in taken)
@@ -273,22 +279,10 @@ def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bo
         is_alone: whether the user named the file on the command line. If not, the file counts as a class only if it is
             a course system's download.
     """
-    if not is_archive(path) and (is_one or _is_loose(path.name)):
-        yield _refusal(path.stem, _why_loose(path.name))
-    elif is_one:
-        yield _take(plain_name(path.name), lambda: archive_source(path), parts)
+    if is_one or (_is_loose(path.name) and not is_archive(path)):
+        yield Taken(take_file(path, parts))
     else:
         yield from _take_archive(path, parts, only_downloads=not is_alone)
-
-
-def _why_loose(name: str) -> str:
-    if name.lower().endswith(".py"):
-        return f"{name} is a single file; hand in an archive or a folder with the whole package, such as raft/"
-    if name.lower().endswith(_BUNDLE):
-        return f"{name} is a git bundle; clone it (git clone {name}), and hand in the clone"
-    if name.lower().endswith(OTHER_ARCHIVES):
-        return f"{name} is an archive that cannot be read; hand in one of {', '.join(ARCHIVES)}"
-    return f"{name} is not an archive; hand in one with the whole package, such as raft/"
 
 
 def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -> Iterator[Taken]:
@@ -298,7 +292,7 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
     def look() -> dict[str, Any]:
         archive = ClassArchive(path, only_downloads=only_downloads)
         if not archive.names:
-            return read_files(lambda: archive_source(path), parts)
+            return {"is_one": True}
         students = [
             (
                 readable(entry),
@@ -311,13 +305,13 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
 
     data = in_child(look)
     if "students" not in data:
-        yield _taken(name, data)
+        yield Taken(take_file(path, parts)) if "is_one" in data else _taken(name, data)
         return
     students = data["students"]
     owners = _owners([entry for entry, _, _ in students], data["folder"], lambda: archive_source(path, is_class=True))
     for entry, found, archives in students:
         if entry in owners or archives or "loose" not in found or _is_loose(entry):
-            taken = _take_from_archive(path, entry, found, archives, parts)
+            taken = _take_from_archive(path, entry, found, archives, parts, only_downloads=only_downloads)
             yield replace(_with_owners(taken, entry, owners), among=str(path))
 
 
@@ -341,23 +335,27 @@ def _passed_over_in(path: Path) -> list[str]:
 
 
 def _take_from_archive(
-    path: Path, name: str, data: dict[str, Any], archives: list[bytes], parts: Collection[str]
+    path: Path, name: str, data: dict[str, Any], archives: list[bytes], parts: Collection[str], *, only_downloads: bool
 ) -> Taken:
     """Returns the submission in the entry `name` of the class's archive at `path`.
 
-    If the entry has no code of its own, the submission is looked for in the entry's nested archives.
+    If the entry has no package at its top or one folder down, it is searched in processes of its own.
 
     Args:
         data: the result of `read_files` for the entry, or `{"loose": True}` if the entry is a file.
         archives: the paths of the nested archives.
     """
-    if archives and ("loose" in data or "nothing" in data):
-        return _take_inner(
-            plain_name(name) if "loose" in data else name, lambda: archive_source(path, is_class=True), archives, parts
-        )
-    if "loose" in data:
-        return _refusal(Path(name).stem, _why_loose(name))
-    return _taken(readable(name), data)
+
+    def entry() -> SubmissionSource:
+        archive = ClassArchive(path, only_downloads=only_downloads)
+        return archive.uncached_source_of(next(entry for entry in archive.names if readable(entry) == name))
+
+    whole = partial(archive_source, path, is_class=True)
+    if "nothing" in data:
+        return Taken(take_archives(name, whole, archives, parts, entry))
+    if archives and "loose" in data:
+        return Taken(take_archives(plain_name(name), whole, archives, parts, None))
+    return Taken(take_loose(name, entry, parts)) if "loose" in data else _taken(name, data)
 
 
 # ------------------------------------------------------------------ folders and repositories
@@ -377,7 +375,7 @@ def _take_repository(path: Path, parts: Collection[str], rev: str, until: float 
             raise UsageError(f"{path}@{rev} names a revision, but {path} is not a git repository")
         return GitSource(folder, rev or "HEAD", until)
 
-    taken = _take(path.resolve().name.removesuffix(".git"), source, parts)
+    taken = _taken(path.resolve().name.removesuffix(".git"), read_work(source, parts))
     if rev in ("", "HEAD") and until is None and (path / ".git").is_dir():
         return _note_uncommitted(taken, take_folder(path, parts=parts))
     return taken
@@ -395,46 +393,7 @@ def _note_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
     return replace(taken, result=replace(result, notes=(*result.notes, note)))
 
 
-def _take_student(folder: Path, parts: Collection[str]) -> Taken:
-    """Reads a student's folder. If the folder has no graded package, looks for the submission in archives there."""
-    name = folder.resolve().name
-
-    def look() -> dict[str, Any]:
-        data = read_files(lambda: FolderSource(folder), parts)
-        if "nothing" in data:
-            data["archives"] = [os.fsencode(path) for path in archives_below(FolderSource(folder))]
-        return data
-
-    data = in_child(look)
-    if data.get("archives"):
-        return _take_inner(name, lambda: FolderSource(folder), data["archives"], parts)
-    return _taken(name, data)
-
-
-def _take_inner(
-    name: str, source: Callable[[], SubmissionSource], archives: Sequence[bytes], parts: Collection[str]
-) -> Taken:
-    """Reads one student's nested archives, and returns the one that is the submission.
-
-    Args:
-        source: opens the folder or archive that contains the nested archives.
-        archives: the paths of the nested archives. They are bytes, because a file name may not be valid UTF-8.
-    """
-    found: dict[str, Taken] = {}
-    for path in map(os.fsdecode, archives[:_MOST_ARCHIVES]):
-        taken = _take(name, lambda path=path: archive_source(source().read([path], MOST_ARCHIVE)[path]), parts)  # type: ignore[misc]
-        file = readable(path.rpartition("/")[2])
-        if isinstance(taken.result, Refusal):
-            taken = _refusal(name, f"{file}: {taken.result.reason}")
-        found[file] = taken
-    return one_of(found)
-
-
 # ------------------------------------------------------------------ reading one submission
-
-
-def _take(name: str, make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> Taken:
-    return _taken(name, in_child(lambda: read_files(make_source, parts)))
 
 
 def _taken(name: str, data: dict[str, Any]) -> Taken:

@@ -81,7 +81,9 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
 def _choose_one(author: Student, files: Sequence[Taken]) -> dict[str, Taken]:
     if all(taken.owners for taken in files) and len({taken.among for taken in files}) == 1:
         return {author.key: one_of({taken.handed_in: taken for taken in files})}
-    first, *others = sorted(files, key=lambda taken: isinstance(taken.result, Refusal))
+    first, *others = sorted(
+        files, key=lambda taken: 2 if isinstance(taken.result, Refusal) else bool(taken.result.found_in)
+    )
     reason = f"there is another submission called {author.name}; only that one is graded"
     keys = {f"{author.key}{SECOND}{number}": taken for number, taken in enumerate(others, 2)}
     return {author.key: first} | {

@@ -94,6 +94,8 @@ class Repairs:
     def _was_replaced(self, key: str, part: str, work: Work) -> bool:
         marks: Mapping[str, list[str]] = self._facts.replaced.get(key, {})
         unhashed = [_fingerprint(replace(work, content=""))] if isinstance(work, Refusal) else []
+        if isinstance(work, Submission) and work.found_in:  # earlier releases refused untidy work
+            unhashed = [work.content, f"refused {work.handed_in}"]
         return any(mark in marks.get(part, ()) for mark in (_fingerprint(work), *unhashed))
 
 

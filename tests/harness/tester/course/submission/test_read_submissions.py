@@ -58,13 +58,11 @@ def test_modules_beside_the_packages_are_taken_if_they_are_imported(tmp_path, ma
     assert submission(make(tmp_path / ("a.zip" if make is make_zip else "a"), files | others)).files == files
 
 
-def test_a_lone_file_is_refused_wherever_it_lies(tmp_path):
+def test_a_lone_file_that_fits_no_package_is_refused_wherever_it_lies(tmp_path):
     make_folder(tmp_path / "class" / "ann", GOOD)
-    alone = make_folder(tmp_path / "class", {"zoe.py": b"class Raft: ..."}) / "zoe.py"
+    alone = make_folder(tmp_path / "class", {"zoe.py": b"print(1)"}) / "zoe.py"
     _, zoe = (taken.result for taken in take_all([str(alone.parent)]))
-    assert zoe == Refusal(
-        "zoe", "zoe.py is a single file; hand in an archive or a folder with the whole package, such as raft/"
-    )
+    assert zoe.reason.endswith("there is zoe.py: put it into the folder of its part")
     assert zoe == take_all([str(alone)])[0].result
     assert passed_over([str(alone.parent)]) == []
     many = {f"{name}/{path}": content for name in ("ann", "bob") for path, content in GOOD.items()}
@@ -163,7 +161,7 @@ def test_a_project_called_raft_is_not_taken_for_the_package(tmp_path):
         make_folder(tmp_path / name, files)
     assert submission(tmp_path / "class").files == GOOD
     assert submission(make_zip(tmp_path / "s.zip", files)).files == GOOD
-    golden(reason(tmp_path / "more"))
+    assert submission(tmp_path / "more").files == GOOD
     capital = {name.replace("raft/", "Raft/", 1): content for name, content in files.items()}
     assert submission(make_zip(tmp_path / "c.zip", capital)).files == GOOD
     package = {**GOOD, "raft/raft/more.py": b""}
@@ -221,9 +219,9 @@ def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
     [
         (
             {},
-            "there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/ at its top or one folder down",
+            "there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/",
         ),
-        ({"raft.rar": b"", "a.py": b""}, "archives inside it, such as 'raft.rar', are not opened"),
+        ({"raft.rar": b"", "a.py": b""}, "raft.rar is an archive that cannot be read"),
         ({"a/raft/x.py": b"", "b/raft/x.py": b""}, "raft/ is in several folders, a/ and b/"),
         ({"a/mapreduce/x.py": b"", "b/mapreduce/x.py": b""}, "mapreduce/ is in several folders, a/ and b/"),
         ({"a/raft/x.py": b"", "b/kvraft/x.py": b""}, "raft/ or kvraft/ is in several folders, a/ and b/"),
@@ -255,21 +253,9 @@ def test_what_cannot_be_understood_or_is_too_large_is_refused(tmp_path, files, e
         assert expected in reason(make_zip(tmp_path / "s.zip", files))
 
 
-@pytest.mark.parametrize(
-    ("file", "expected"),
-    [
-        ("a/b/raft/x.py", "; raft/ is in a/b/: hand in that folder"),
-        (
-            "raft.py",
-            "; there is raft.py: put it into the folder of its part",
-        ),
-        (
-            "lab/raft.py",
-            "; there is lab/raft.py: put it into the folder of its part",
-        ),
-    ],
-)
-def test_code_in_another_place_is_pointed_at(tmp_path, file, expected):
+@pytest.mark.parametrize("file", ["mine.py", "lab/mine.py"])
+def test_code_in_another_place_is_pointed_at(tmp_path, file):
+    expected = f"; there is {file}: put it into the folder of its part"
     folder = make_folder(tmp_path / "class" / "s", {file: b""})
     assert reason(folder.parent).endswith(expected)
     assert reason(make_zip(tmp_path / "s.zip", {file: b""})).endswith(expected)

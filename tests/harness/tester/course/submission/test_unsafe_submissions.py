@@ -197,9 +197,8 @@ def test_too_many_members_are_refused(tmp_path, monkeypatch):
     assert "more than 50 members" in reason(make_tar(tmp_path / "s.tar", many))
 
 
-def test_an_archive_in_an_archive_is_not_opened(tmp_path):
+def test_an_archive_beside_the_code_is_not_opened(tmp_path):
     inner = make_zip(tmp_path / "inner.zip", GOOD).read_bytes()
-    assert "are not opened" in reason(make_zip(tmp_path / "outer.zip", {"inner.zip": inner}))
     taken = submission(make_zip(tmp_path / "both.zip", {**GOOD, "raft/inner.zip": inner}))
     assert taken.files == GOOD
     golden("\n".join(taken.notes))

@@ -214,10 +214,10 @@ def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
     assert found(folder) == {
         "ann": "one",
         "bob": "a.zip and b.zip differ, and each could be the submission: hand in only one",
-        "cid": "a.zip: there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/ "
-        "at its top or one folder down",
+        "cid": "a.zip: there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/; it has readme",
         "dan": "one",
-        "eve": "eve_1_2_a.py is a single file; hand in an archive or a folder with the whole package, such as raft/",
+        "eve": "there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/; "
+        "there is eve_1_2_a.py: put it into the folder of its part",
         "fay": "fay_2_3_a.pdf is not an archive; hand in one with the whole package, such as raft/; "
         "fay_2_text.html is not an archive; hand in one with the whole package, such as raft/",
     }
