@@ -88,6 +88,8 @@ def passes(test: TestScore) -> Markup:
     """Formats how many runs passed, with a bar for the confidence interval if there is one."""
     if test.interval is None:
         return tag("small", f"{len(test.passed)} of {test.counted}, final") if test.counted else Markup("–")
+    if test.counted == 1:  # the interval would span 79 % of the bar, whatever the run showed
+        return tag("small", f"{len(test.passed)} of 1")
     low, high = test.interval
     text = f"{len(test.passed)} of {test.counted}, {percent(low)}–{percent(high)} %"
     return join([interval_bar(len(test.passed) / test.counted, low, high), tag("small", text)])

@@ -16,9 +16,9 @@ def bar(share: float) -> Markup:
 
 
 def interval_bar(share: float, low: float, high: float) -> Markup:
-    """Draws a mark at `share` and a band for its confidence interval. All values are between 0 and 1."""
+    """Draws a mark at `share` and a thin line for its confidence interval. All values are between 0 and 1."""
     return _strip(
-        _rect("between", low * _WIDTH, max(1.0, (high - low) * _WIDTH), 2, 8),
+        _rect("between", low * _WIDTH, max(1.0, (high - low) * _WIDTH), 5, 2),
         _rect("share", min(_WIDTH - 3.0, max(0.0, share * _WIDTH - 1.5)), 3, 0, 12),
     )
 
