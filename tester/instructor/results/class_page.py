@@ -17,6 +17,7 @@ from tester.instructor.results.results_json import exception_sentences, why_no_p
 from tester.instructor.results.similar_failures import kinds, verdict_of
 from tester.instructor.results.svg_charts import bar, histogram
 from tester.instructor.results.unrun_work import unrun_causes
+from tester.instructor.similar.similar_code import Pair
 from tester.parts import PARTS
 from tester.report.failures.failure_kinds import alike
 
@@ -29,6 +30,7 @@ _BINS = 10
 _HARDEST = 8
 _MOST_VERDICTS = 15
 _MOST_NAMES = 8
+_MOST_PAIRS = 50
 
 
 def class_page(
@@ -36,6 +38,7 @@ def class_page(
     refusals: Sequence[Refusal],
     course: str,
     missing: Mapping[str, Sequence[str]] = MappingProxyType({}),
+    similar: Mapping[tuple[str, ...], Sequence[Pair]] = MappingProxyType({}),
 ) -> bytes:
     """Returns the class's page as HTML.
 
@@ -44,6 +47,7 @@ def class_page(
             that student but leaves them out of the statistics.
         course: the course's name.
         missing: maps a student's name to the parts for which the student handed in nothing.
+        similar: maps parts to the pairs whose code for these parts is flagged as similar.
     """
     scores = [score for score in everybody if not score.is_trial]
     sections = [
@@ -55,6 +59,8 @@ def class_page(
         ("Unresolved", "unresolved", _unresolved(everybody)),
         ("Refused", "refused", _refused(everybody, refusals)),
         ("No submission", "missing", _missing(missing)),
+        ("Drafts", "drafts", _drafts(everybody)),
+        ("Similar code", "similar", _similar(similar)),
         ("Flaky", "flaky", _flaky(scores)),
         ("Submissions", "submissions", _students(everybody, refusals)),
         ("All tests", "tests", _tests(scores)),
@@ -243,6 +249,28 @@ def _missing(missing: Mapping[str, Sequence[str]]) -> list[Markup]:
     return _table("Students who have no work for some parts.", [Column("student"), Column("parts", "words")], rows)
 
 
+def _draft_parts(score: SubmissionScore) -> str:
+    return ", ".join(part.part for part in score.parts if part.submission.arrival.is_draft)
+
+
+def _drafts(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = [[_link(score), parts] for score in scores if (parts := _draft_parts(score))]
+    caption = "Work that Moodle's worksheet listed as a draft. It is graded like any other."
+    return _table(caption, [Column("submission"), Column("parts", "words")], rows)
+
+
+def _similar(similar: Mapping[tuple[str, ...], Sequence[Pair]]) -> list[Markup]:
+    pairs = sorted(((parts, pair) for parts in similar for pair in similar[parts]), key=lambda entry: -entry[1].percent)
+    rows = [
+        [f"{pair.first} and {pair.second}", ", ".join(parts), "equal" if pair.is_equal else f"{pair.percent} %"]
+        for parts, pair in pairs[:_MOST_PAIRS]
+    ]
+    caption = "Pairs with largely the same code. That is a hint to read both, and changes no points."
+    left = len(pairs) - _MOST_PAIRS
+    rest = [tag("p", f"And {left} more, which tester similar lists.", class_="soft")] if left > 0 else []
+    return [*_table(caption, [Column("pair"), Column("parts", "words"), Column("shared", "number")], rows), *rest]
+
+
 def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
     for score in scores:
@@ -267,6 +295,7 @@ def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) ->
         late = f"−{shown(score.deduction)}" if score.deduction else ""
         remarks = [*map(plain, filter(None, (why_no_points(score), *score.notes, score.refused)))]
         remarks += exception_sentences(score)
+        remarks += [badge(f"draft in {drafts}", "doubt")] if (drafts := _draft_parts(score)) else []
         remarks += ["Canvas's test student, who is in no figure"] * score.is_trial
         uploaded = [grade_cells(score).get(column, "") for column in grades]
         rows[score.name] = [_link(score), _total(score), *cells, late, *uploaded, join(remarks, "; ")]

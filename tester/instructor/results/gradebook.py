@@ -119,7 +119,7 @@ def fill(
             whose name contains the part's name.
         most: the grade that full points are scaled to, or None to leave the points unscaled.
         teams: the path of a list of teams. It is needed only if neither the grading nor the gradebook knows the teams.
-        with_reports: whether to pack the reports of the students who get points.
+        with_reports: whether to pack the reports of the students who get points, or whose work was refused.
         course: the path of the course file, or None for the file that the grading used.
         names: the path of the `--names` file, which says which student a row or a submission belongs to.
         missing_as_zero: whether to write 0 into the empty cells of students without a submission.
@@ -166,7 +166,7 @@ def fill(
         if (why := upload.obstacle(*pair)) or pair not in listed
     ]
     left_out, notes, missing = list(dict.fromkeys(left_out)), upload.notes, []
-    reports = Reports(grades, upload.points.scores.values(), name_for_moodle if is_moodle else name_for_canvas)
+    reports = Reports(grades, upload.points, name_for_moodle if is_moodle else name_for_canvas)
     filled: dict[str, tuple[str, ...]] = {}
     written: dict[str, SubmissionScore] = {}
     titles = upload.matcher.facts.roster.titles()
@@ -179,6 +179,8 @@ def fill(
             if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):
                 filled[row.where] = _with_cell(row.written, at, "0")
         if not keys or any(upload.obstacle(key, part) for part, key in keys.items()):
+            if why := reports.add_refusal(row, keys) if with_reports else "":
+                left_out.append(f"{name}: no report, since {why}")
             continue
         score = upload.score(keys)
         grade = Grade(scale, score.total, of)

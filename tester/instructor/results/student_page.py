@@ -33,8 +33,8 @@ _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "hist
 _HOW_TO_READ = (
     "Every test runs under many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
     "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it is. "
-    "In a bar, the mark is the share of runs that passed, and the band is the interval. Where the runs ended as soon "
-    "as the points were final, there is no interval.",
+    "In a bar, the mark is the share of runs that passed, and the thin line is the interval. After a single run, or "
+    "where the runs ended as soon as the points were final, there is no interval.",
     "A replay command repeats a run exactly. Use it in the course's lab folder, with the submitted code in it. "
     "tester replay --help explains how to stop at an instant, or to debug a server with pdb.",
 )
@@ -44,18 +44,23 @@ def failure_folder(job: Job) -> str:
     return f"{job.test}-seed-{job.seed}"
 
 
-def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Mapping[str, bytes]]) -> bytes:
+def student_page(
+    score: SubmissionScore, course: str, artefacts: Mapping[Job, Mapping[str, bytes]], refused_parts: Sequence[str] = ()
+) -> bytes:
     """Returns a student's page as HTML.
 
     Args:
         course: the course's name.
         artefacts: maps each failing run to its saved files, as {file name: content}. The page links to these files, and
             expects them in failures/<test>-seed-<n>/.
+        refused_parts: the parts for which the student's work was refused.
     """
     name = plain(score.original)
     seen = score.without({"hidden"})
     failing = [test for test in seen.tests if test.failed]
     body: list[Markup] = [_head(name, course, seen, score), *_notes(seen)]
+    if score.refused:
+        body += _remedy(refused_parts)
     if seen.tests:
         body += [tag("h2", "Parts"), _parts_table(seen)]
     for part in (part for part in seen.parts if seen.tests and part.submission.digest):
@@ -74,7 +79,8 @@ def refusal_page(refusal: Refusal, course: str) -> bytes:
     head = [tag("p", course, class_="soft"), tag("h1", name)]
     score = tag("p", "not graded", class_="score")
     why = tag("p", f"This submission cannot be graded: {plain(refusal.reason)}", class_="note bad")
-    return render(f"{name}: results", [tag("main", tag("div", tag("div", *head), score, class_="head"), why)])
+    top = tag("div", tag("div", *head), score, class_="head")
+    return render(f"{name}: results", [tag("main", top, why, *_remedy(refusal.parts))])
 
 
 def verdict_badge(test: TestScore) -> Markup:
@@ -85,6 +91,15 @@ def verdict_badge(test: TestScore) -> Markup:
     if test.flaky:
         return badge("flaky", "doubt")
     return badge("fails", "bad") if test.failed else badge("passes", "good")
+
+
+def _remedy(parts: Sequence[str]) -> Iterator[Markup]:
+    """Yields what a student can do about refused work for `parts`."""
+    command = " ".join(["tester check", *([f"--parts {','.join(parts)}"] if parts else []), "--hand-in hand-in.zip"])
+    yield tag("h2", "What to do")
+    yield tag("p", "Run this in your lab folder. It reads your work as the grading does, and packs it if it is valid.")
+    yield tag("code", command, class_="command", tabindex=0)
+    yield tag("p", "Hand in hand-in.zip and nothing else. If the deadline has passed, ask your instructor first.")
 
 
 def _head(name: str, course: str, seen: SubmissionScore, score: SubmissionScore) -> Markup:

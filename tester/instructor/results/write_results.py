@@ -11,10 +11,12 @@ test's runs are included.
 
 from __future__ import annotations
 
+import contextlib
 import csv
 import io
 import re
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
 
@@ -30,6 +32,7 @@ from tester.instructor.results.results_folder import ResultsWriter, is_ours
 from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
 from tester.instructor.results.similar_failures import failing_alike
 from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
+from tester.instructor.similar.similar_code import flagged_pairs
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.points import Points, derive, missing_students
 
@@ -68,19 +71,26 @@ def write(
     points = derive(facts, course, store.outcomes)
     scores, refusals = list(points.scores.values()), points.refusals
     of = sum(map(course.points_of, course.parts), Decimal(0))
+    refused_parts = {work.name: tuple(own) for own in points.refused.values() for work in own.values()}
+    similar = {}
+    with contextlib.suppress(UsageError):  # `tester grade` prints why nothing was compared
+        similar = flagged_pairs(store)
     with ResultsWriter(out, on_kept) as tree:
         for score in scores:
-            _write_submission(tree, score, store, course.name)
+            _write_submission(tree, score, store, course.name, refused_parts.get(score.name, ()))
         for refusal in refusals:
             folder = f"submissions/{refusal.name}"
             tree.write(f"{folder}/results.json", as_bytes(refusal_json(refusal, of)))
-            tree.write(f"{folder}/{REPORT}", refusal_page(refusal, course.name))
+            tree.write(
+                f"{folder}/{REPORT}", refusal_page(replace(refusal, parts=refused_parts[refusal.name]), course.name)
+            )
         tree.write("class.csv", class_csv(scores, refusals, course.tests))
         workbook = class_workbook(scores, refusals, course.tests)
         if workbook is not None:
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, course.name, course.tests)))
-        tree.write("index.html", class_page(scores, refusals, course.name, missing_students(facts, course.parts)))
+        missing = missing_students(facts, course.parts)
+        tree.write("index.html", class_page(scores, refusals, course.name, missing, similar))
         tree.write(_ROSTER, roster_csv(facts, course.parts))
     return points
 
@@ -92,7 +102,9 @@ def write_roster(facts: Facts, course: Course, out: Path, on_kept: Callable[[Pat
         tree.keep_others()
 
 
-def _write_submission(tree: ResultsWriter, score: SubmissionScore, store: Store, course: str) -> None:
+def _write_submission(
+    tree: ResultsWriter, score: SubmissionScore, store: Store, course: str, refused_parts: Sequence[str]
+) -> None:
     folder = f"submissions/{score.name}"
     artefacts: dict[Job, dict[str, bytes]] = {}
     for test, *_ in failing_alike(score.without({"hidden"}).tests):
@@ -107,7 +119,7 @@ def _write_submission(tree: ResultsWriter, score: SubmissionScore, store: Store,
                 raise HarnessError(f"{name!r} is not a valid name for a file of {job.test}, seed {job.seed}")
             tree.write(f"{folder}/failures/{failure_folder(job)}/{name}", content)
     tree.write(f"{folder}/results.json", as_bytes(submission_json(score, reports)))
-    tree.write(f"{folder}/{REPORT}", student_page(score, course, artefacts))
+    tree.write(f"{folder}/{REPORT}", student_page(score, course, artefacts, refused_parts))
 
 
 def roster_csv(facts: Facts, parts: Sequence[str]) -> bytes:

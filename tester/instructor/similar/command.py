@@ -45,7 +45,7 @@ def similar_command(
 
     Names, comments, layout, the order of functions and the skeleton are ignored.
     A flagged pair is only a hint to read both submissions. It changes no points,
-    and appears in no report.
+    and appears in no student's report.
 
     A part's own package is compared, with the modules that it imports. No code
     is run. A fingerprint is the shortest run of statements with 16 syntax nodes,

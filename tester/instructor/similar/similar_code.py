@@ -3,7 +3,7 @@
 `comparisons` collects the code to compare from a grading's results. `pairs_in` then compares it by fingerprints, which
 are short sequences of statements (see fingerprints.py), and flags the pairs that are similar.
 
-A flagged pair is only a hint for the instructor. Pairs are not stored, so they affect neither points nor reports.
+A flagged pair is only a hint for the instructor. Pairs are not stored, and affect no points and no student's report.
 """
 
 from __future__ import annotations
@@ -31,7 +31,17 @@ from tester.instructor.term.matching import Matcher
 from tester.instructor.term.teams import read_teams, set_teams
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
 
-__all__ = ["LEAST", "REFERENCE", "Comparison", "Pair", "Work", "comparisons", "pairs_in", "similar_line"]
+__all__ = [
+    "LEAST",
+    "REFERENCE",
+    "Comparison",
+    "Pair",
+    "Work",
+    "comparisons",
+    "flagged_pairs",
+    "pairs_in",
+    "similar_line",
+]
 
 LEAST = 60
 """A pair is flagged if one submission contains at least this percentage of the other's fingerprints."""
@@ -155,13 +165,18 @@ def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], li
     return sorted(pairs, key=lambda pair: (-pair.percent, not pair.is_equal)), notes
 
 
+def flagged_pairs(store: Store, parts: Sequence[str] = ()) -> dict[tuple[str, ...], list[Pair]]:
+    """Returns the flagged pairs of each comparison, by its parts. Takes and raises the same as `comparisons`."""
+    return {group.parts: pairs_in(group)[0] for group in comparisons(store, parts)[0]}
+
+
 def similar_line(store: Store, parts: Sequence[str]) -> str:
     """Returns the line that `tester grade` prints about flagged pairs in `parts`, or "" if no pair is flagged."""
     try:
-        found, _ = comparisons(store, parts)
+        found = flagged_pairs(store, parts)
     except UsageError as error:  # a hint must not make a grading fail
         return f"submissions were not compared for similar code: {error}"
-    count = len({(pair.first, pair.second) for group in found for pair in pairs_in(group)[0]})
+    count = len({(pair.first, pair.second) for pairs in found.values() for pair in pairs})
     words = ["tester", "similar", "--grades", str(store.path.parent), *(["--parts", ",".join(parts)] if parts else [])]
     pairs = "1 pair has" if count == 1 else f"{count} pairs have"
     return f"{pairs} largely the same code, which changes no points; see: {command_line(words)}" if count else ""

@@ -283,8 +283,10 @@ def _timed(
         former: all due dates that the part has been graded with.
     """
     arrival, days = time
-    if same is not None and time == (structs.replace(same.arrival, due_then=None), same.days_late):
-        return replace(work, arrival=same.arrival, days_late=same.days_late)
+    if same is not None:
+        stored = structs.replace(same.arrival, is_draft=arrival.is_draft)
+        if time == (structs.replace(stored, due_then=None), same.days_late):
+            return replace(work, arrival=stored, days_late=same.days_late)
     return replace(work, arrival=arrival.stored_under(due, former), days_late=days)
 
 

@@ -115,7 +115,7 @@ class CheckedTerm:
         )
         if has_reports:
             reached = {int(name.split("_")[1]) % 10_000 for name in filled.reports}
-            compare("reports", reached, {number for number, grade in points.items() if grade is not None})
+            compare("reports", reached, {*points})
         if after_grading:
             self._shown = self.model.points()
         else:

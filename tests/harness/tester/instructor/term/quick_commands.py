@@ -68,9 +68,10 @@ def stand_ins() -> Iterator[None]:
         for name in ("_why_not_sandboxed", "points_table", "similar_line"):
             patch.setattr(grade, name, lambda *_: "")
         patch.setattr(write_results, "class_workbook", lambda *_: None)
+        patch.setattr(write_results, "flagged_pairs", lambda *_: {})
         patch.setattr(write_results, "class_json", lambda *_: {})
         patch.setattr(write_results, "class_page", lambda *_: b"")
-        patch.setattr(write_results, "refusal_page", lambda *_: b"")
+        patch.setattr(write_results, "refusal_page", lambda work, *_: (work.original or work.name).encode())
         patch.setattr(write_results, "student_page", lambda score, *_: score.original.encode())
         yield
 
