@@ -165,6 +165,7 @@ class Claims:
                 f"had more than {self._bounds.effects} effects in one step, which is at most a millisecond of CPU"
             )
         last, self._last = now, effects[-1] if effects else None
+        self._before_races = effects[-2] if type(self._last) is frames.Raced and effects[1:] else self._last
         for effect in effects:
             if effect.at < last:
                 raise BrokenClaim(_OUT_OF_TIME)
@@ -262,6 +263,11 @@ class Claims:
         )
         effect.detail = harmless(effect.detail, _MOST_DETAIL, keeps="\t\n")
 
+    def _busy(self, effect: frames.Busy) -> None:
+        if effect is not self._before_races:
+            raise BrokenClaim("named a busy thread before the end of a step")
+        effect.thread, effect.site = harmless(effect.thread, _MOST_NAME), harmless(effect.site, _MOST_NAME)
+
     def _raced(self, effect: frames.Raced) -> None:
         self._reports += len(effect.races)
         if effect is not self._last or self._reports > self._bounds.reports:
@@ -301,6 +307,7 @@ _CHECKS: dict[type, Callable[[Claims, Any], None]] = {
     frames.Annotation: Claims._annotation,
     frames.AnnotationEnd: Claims._annotation_end,
     frames.Diagnosis: Claims._report,
+    frames.Busy: Claims._busy,
     frames.Raced: Claims._raced,
     frames.Packet: Claims._packet,
     frames.Consumed: Claims._packet,

@@ -21,6 +21,7 @@ __all__ = [
     "Answer",
     "Apply",
     "Boot",
+    "Busy",
     "Call",
     "Consumed",
     "Control",
@@ -330,6 +331,14 @@ class Diagnosis(_Frame, tag="Report", omit_defaults=True):  # stored recordings 
     new: int | str | None = None
 
 
+class Busy(_Frame):
+    """`thread` has computed for long without waiting, and is at `site`. Only `Raced` may follow. Not journaled."""
+
+    at: int
+    thread: str
+    site: str
+
+
 class Raced(_Frame):
     """The data races that the detector has newly found. This is the last effect of a step, and is not journaled."""
 
@@ -339,5 +348,5 @@ class Raced(_Frame):
 
 Effect = (
     Call | Answer | Save | Saved | Apply | ControlResult | Output | FileChange | DiskChange
-    | Annotation | AnnotationEnd | Diagnosis | Packet | Consumed | Raced
+    | Annotation | AnnotationEnd | Diagnosis | Packet | Consumed | Busy | Raced
 )  # fmt: skip

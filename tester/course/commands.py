@@ -13,10 +13,11 @@ from rich.text import Text
 
 from labrpc.errors import UsageError
 
-__all__ = ["ALL_RUNS", "PARTS", "WALL_LIMIT", "WORKERS", "as_command", "names", "on_os_error", "say", "warn"]
+__all__ = ["ALL_RUNS", "FRESH", "PARTS", "WALL_LIMIT", "WORKERS", "as_command", "names", "on_os_error", "say", "warn"]
 
 PARTS = typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in course.toml, or 2A to 4B")
 ALL_RUNS = typer.Option("--all-runs", help="Go on when the points of a test are certain, to see how often it passes.")
+FRESH = typer.Option("--fresh", help="Make all runs anew, also those whose results are known.")
 WALL_LIMIT = typer.Option(min=1, help="The most seconds of real time for a run.")
 WORKERS = typer.Option(
     "--workers", "-n", min=1, help="How many runs at the same time.", show_default="one per CPU, as memory allows"

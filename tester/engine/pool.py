@@ -3,7 +3,8 @@
     in_parallel --> WorkerProcess.ask --task--> a process that calls `serve` --heartbeats, then the answer-->
 
 A worker that dies, stops sending heartbeats, or takes too much time or memory is killed. Only its current task is lost,
-and the next task gets a new process. Pickle is safe here: both ends are the harness, and neither runs a submission.
+and the next task gets a new process. Pickle is safe here: both ends are the harness, and a worker runs only the user's
+own code in its process.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from typing import IO, Any, NamedTuple, TypeVar
 from labrpc.base.systems import CAN_FORK
 from labrpc.errors import UsageError
 from labrpc.hosts.fork_server import describe_status
+from labrpc.virtual.busy_threads import busy_listeners
 from labrpc.wire.socket_messages import Splitter, receive, send
 from raftlab.labs import INSTALL
 
@@ -74,6 +76,12 @@ class _Beat(NamedTuple):
     memory: int
 
 
+class _Note(NamedTuple):
+    """A sentence about a busy thread in the worker's current run."""
+
+    text: str
+
+
 class WorkerProcess:
     """A worker process that is started on first use, and restarted after it was lost.
 
@@ -87,6 +95,8 @@ class WorkerProcess:
         if find_spec("psutil") is None:
             raise UsageError(f"this command needs the package psutil; run `{INSTALL}` in your lab")
         self._start_process, self._environment, self._limits = start, environment, limits
+        self.on_busy: Callable[[str], None] = lambda sentence: None
+        """Called with a sentence about a thread that seems to spin, on the thread that waits in `ask`."""
         self._mu = threading.Lock()
         self._is_over = False
         self._process: subprocess.Popen[bytes] | None = None
@@ -160,6 +170,9 @@ class WorkerProcess:
             send(connection, pickle.dumps(task))
             chunks = iter(lambda: connection.recv(1 << 20), b"")
             for reply in (pickle.loads(message) for chunk in chunks for message in self._splitter.feed(chunk)):
+                if isinstance(reply, _Note):
+                    self.on_busy(reply.text)
+                    continue
                 if not isinstance(reply, _Beat):
                     return reply
                 if reply.memory > limits.memory:
@@ -240,6 +253,7 @@ def serve(answer_to: Callable[[Any], object], clean_up: Callable[[], object] = l
             time.sleep(_BEAT_S)
 
     threading.Thread(target=beat, name="beat", daemon=True).start()
+    busy_listeners.append(lambda sentence: reply(_Note(sentence)))
     gc.collect()
     gc.freeze()
     for done, task in enumerate(iter(lambda: receive(connection), None), 1):

@@ -18,7 +18,7 @@ from labrpc.base.systems import demand_fork
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course import commands
-from tester.course.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
+from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.course_tests import check_course_tests
@@ -26,7 +26,9 @@ from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seed
 from tester.course.runs.grades_database import FILE as GRADES
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
-from tester.course.runs.progress import GradingProgress
+from tester.course.runs.passed_runs import FILE as PASSED_RUNS
+from tester.course.runs.passed_runs import PassedRuns
+from tester.course.runs.progress import GradingProgress, say_reused
 from tester.course.runs.run_jobs import needed_jobs
 from tester.course.runs.scores import Scale, SubmissionScore
 from tester.course.runs.worker_pool import Limits, LocalPool, Pool
@@ -163,6 +165,7 @@ class GradeRequest:
         Path | None,
         typer.Option(help="A list of all students, so that those without a submission are named.", show_default=False),
     ] = None
+    fresh: Annotated[bool, FRESH] = False
 
 
 _FROM_COURSE = (
@@ -235,7 +238,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
                     results,
                     plan,
                     parts=course.parts,
-                    suite=grading_options.suite_digest(),
+                    suite=grading_options.suite_here(why_not),
                     seeds=seeds.fingerprint,
                     course=json.dumps(whole.as_json()),
                     settings={"not_sandboxed": why_not, "seeds": kind},
@@ -405,17 +408,29 @@ def _print_kept(err: Console, facts: Facts, course: Course, keys: Collection[str
 
 
 def _do(err: Console, store: Store, course: Course, request: GradeRequest, submissions: Iterable[Submission]) -> None:
+    if request.fresh:
+        store.forget_outcomes()
     missing, count = needed_jobs(store, course.tests), store.count()
     if len(missing) < count:
         needless = ", or not needed" if len(missing) < len(store.missing()) else ""
         say(err, f"{count - len(missing)} of {count} runs are already known{needless}")
     if not missing:
         return
+    with contextlib.closing(PassedRuns(request.out / PASSED_RUNS, store)) as passed:
+        if request.fresh:
+            passed.forget(missing)  # or a command that continues this one would reuse them
+        say_reused(err, passed.reuse(missing, wall_limit_s=request.wall_limit), count)
+        if missing := needed_jobs(store, course.tests):
+            names = _names_by_digest(submissions)
+            with contextlib.closing(_pool(request)) as pool:
+                GradingProgress(err, names, missing).do(store, missing, pool, course, passed)
+
+
+def _names_by_digest(submissions: Iterable[Submission]) -> dict[str, list[str]]:
     names: dict[str, list[str]] = {}
     for submission in submissions:
         names.setdefault(submission.digest, []).append(plain(submission.original or submission.name))
-    with contextlib.closing(_pool(request)) as pool:
-        GradingProgress(err, names, missing).do(store, missing, pool, course)
+    return names
 
 
 def _pool(request: GradeRequest) -> Pool:

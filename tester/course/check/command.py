@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
 from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -12,12 +14,14 @@ import typer
 from rich.console import Console
 
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_no_terminal, name_of, output_path
+from labrpc.base.systems import CAN_FORK
 from labrpc.errors import UsageError
+from labrpc.virtual.busy_threads import BusyNotes
 from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course import commands
 from tester.course.check.github_report import GitHubReport
-from tester.course.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
+from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.course_tests import check_course_tests
@@ -25,7 +29,8 @@ from tester.course.rules.seeds import PublicSeeds, read_seeds
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
 from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.progress import GradingProgress
+from tester.course.runs.passed_runs import PassedRuns, file_for
+from tester.course.runs.progress import GradingProgress, say_reused
 from tester.course.runs.scores import SubmissionScore, TestScore, score, shown
 from tester.course.runs.worker_pool import Limits, LocalPool
 from tester.course.submission.hand_in import write_hand_in
@@ -37,6 +42,12 @@ from tester.parts import PARTS as TITLES
 
 __all__ = ["CheckRequest", "check", "register"]
 
+_MOST_PASSES = 50_000
+_UNCONFINED = (
+    "once a test has passed in the sandbox, its other runs start this code unconfined, as pytest does; "
+    "if it is another person's, press Ctrl-C and add --sandbox-all"
+)
+
 
 @dataclass(frozen=True)
 class CheckRequest:
@@ -46,6 +57,10 @@ class CheckRequest:
     shows how many runs passed, the points, the first failure, and the command
     that repeats the failing run. If your course has secret tests, it says how
     many points they add; it cannot run them.
+
+    In your own lab, most runs are made without the sandbox, as under pytest. Add
+    --sandbox-all for another person's code. A run that has passed is not made
+    again until something changes that it depends on.
 
     With --hand-in, the files that were graded are packed for you to upload.
 
@@ -86,6 +101,10 @@ class CheckRequest:
             show_default=False,
         ),
     ] = None
+    sandbox_all: Annotated[
+        bool, typer.Option("--sandbox-all", help="Make every run in the sandbox, as a grading does.")
+    ] = False
+    fresh: Annotated[bool, FRESH] = False
 
 
 def register(app: typer.Typer) -> None:
@@ -129,17 +148,29 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     if why_not:
         warn(err, f"your code runs without the sandbox that the grading uses: {why_not}")
     warn(err, *(f"note: {note}" for note in submission.notes))
+    is_own_code = CAN_FORK and _solution(request.folder) is None and not (request.github or request.sandbox_all)
     with TemporaryDirectory(prefix="raftlab-check-") as temporary, Store(Path(temporary)) as store, stops_on_sigterm():
-        suite = grading_options.suite_digest()
+        suite = grading_options.suite_here(why_not)
         plan = jobs_of(course, [submission], source)
         store.begin([submission], plan, parts=course.parts, suite=suite, seeds=source.fingerprint)
+        passed = PassedRuns(None if request.github else file_for(request.folder), store, most=_MOST_PASSES)
+        if request.fresh:
+            passed.forget(store.missing())
+        else:
+            reused = passed.reuse(store.missing(), wall_limit_s=request.wall_limit, may_be_unconfined=is_own_code)
+            say_reused(err, reused, store.count())
         missing = store.missing()
+        if is_own_code and any(job.run for job in missing):
+            warn(err, _UNCONFINED)
         progress = GradingProgress(err, {submission.digest: [submission.name]}, missing)
         is_stopped = False
-        with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit)) as pool:
+        pool = LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit))
+        pool.listen_for_busy_threads(BusyNotes(functools.partial(warn, err)))
+        with pool, contextlib.closing(passed):
             for part in course.parts:
                 try:
-                    progress.do(store, [job for job in missing if job.part == part], pool, course)
+                    jobs = [job for job in missing if job.part == part]
+                    progress.do(store, jobs, pool, course, passed, is_own_code=is_own_code)
                     _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
                     _show_secret(out, course, part)
                 except KeyboardInterrupt:

@@ -7,6 +7,7 @@ same seed gives the same run everywhere, so students can repeat a graded run wit
 from __future__ import annotations
 
 import functools
+import platform
 from pathlib import Path
 
 from labrpc.base.systems import CAN_FORK
@@ -16,7 +17,7 @@ from tester.clusters.run import Options, protections
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import GradedTest, graded_tests
 
-__all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "why_not_sandboxed"]
+__all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "suite_here", "why_not_sandboxed"]
 
 ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
 """The entry modules of a graded run: `worker` makes the run, and `run_jobs` turns its result into an outcome."""
@@ -62,3 +63,13 @@ def graded_here(part: str) -> list[GradedTest]:
 def suite_digest() -> str:
     """Hashes the graded tests and all code that can affect their results. The hash is the same on every Python."""
     return fingerprint.with_tests(*ENTRIES) + "+races" * (course_races() == "fail")
+
+
+def suite_here(why_not: str) -> str:
+    """Returns `suite_digest`, with what else may decide a run on this machine: Python's version, and the sandbox.
+
+    `why_not` is the result of `why_not_sandboxed`.
+    """
+    return f"{suite_digest()} {platform.python_implementation()} {platform.python_version()}" + " unsandboxed" * bool(
+        why_not
+    )

@@ -149,7 +149,7 @@ class Store:
 
     @property
     def suite(self) -> str:
-        """The digest of the tester's code. Outcomes from another version of the tester do not count."""
+        """The digest of the tester's code, and of how it runs here. Outcomes under another digest do not count."""
         return self.fact("suite")
 
     def seeds_before(self, submission: Submission, part: str) -> dict[tuple[str, int], int]:
@@ -253,6 +253,11 @@ class Store:
             for name, digest, files, left_out, notes, days_late, original, handed_in, arrival, parts in rows
         ]
 
+    def files_of(self, digest: str) -> dict[str, bytes]:
+        """Returns the files of the stored submission with this digest."""
+        [(files,)] = self._db.execute("SELECT files FROM trees WHERE digest = ?", (digest,))
+        return msgspec.msgpack.decode(zlib.decompress(files), type=dict[str, bytes])
+
     def refusals(self) -> list[Refusal]:
         """Returns the submissions that could not be graded, sorted by name."""
         rows = self._db.execute(
@@ -280,6 +285,15 @@ class Store:
             (int(self.fact("after", "0")), Status.HARNESS.value),
         )
         return [Job(*row) for row in rows]
+
+    def forget_outcomes(self) -> None:
+        """Removes the outcomes of the current grading's jobs, so that all are missing."""
+        planned = (
+            "(digest, suite, test, run, seed) IN (SELECT digest, suite, test, run, seed FROM plan WHERE place > ?)"
+        )
+        with self.transaction():
+            for table in ("outcomes", "artefacts"):
+                self._db.execute(f"DELETE FROM {table} WHERE {planned}", (int(self.fact("after", "0")),))
 
     def count(self) -> int:
         """Returns the number of jobs in the current grading."""

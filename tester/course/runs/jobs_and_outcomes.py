@@ -47,6 +47,8 @@ class Task(msgspec.Struct, frozen=True):
         explain: whether to return artefacts if the run fails.
         schedule: as in `Options`. Submissions are always graded under the default.
         wall_limit_s: the run's limit in seconds of real time; the pool sets it.
+        may_be_unconfined: whether the run is tried outside the sandbox first, as under pytest. Only a pass counts
+            there. It is set only for the user's own code.
     """
 
     job: Job
@@ -54,6 +56,7 @@ class Task(msgspec.Struct, frozen=True):
     explain: bool = True
     schedule: str = Options.schedule
     wall_limit_s: float = 0.0
+    may_be_unconfined: bool = False
 
 
 class Outcome(Result, frozen=True):

@@ -45,6 +45,11 @@ class NeededRuns:
         """Whether `job` may still count towards the points, given the outcomes so far."""
         return job.test not in self._rules or job.run < self._end(self._rules[job.test])
 
+    def has_only_passed(self, test: str) -> bool:
+        """Whether the first run of `test` has passed, and so has every other run that has ended."""
+        runs = self._runs.get(test, {})
+        return 0 in runs and all(outcome.status is Status.PASSED for outcome in runs.values())
+
     def counted(self, rule: TestRule) -> list[Outcome]:
         """Returns the recorded outcomes of a test, without those of needless runs."""
         end = self._end(rule)

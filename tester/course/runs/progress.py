@@ -11,11 +11,20 @@ from tester.course.commands import say, warn
 from tester.course.rules.course_rules import Course
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.runs.passed_runs import PassedRuns
 from tester.course.runs.run_jobs import do_jobs
 from tester.course.runs.worker_pool import Pool
 from tester.engine.progress_line import ProgressLine
 
-__all__ = ["GradingProgress"]
+__all__ = ["GradingProgress", "say_reused"]
+
+
+def say_reused(err: Console, reused: int, count: int) -> None:
+    if reused:
+        say(
+            err,
+            f"{reused} of {count} runs are reused, since they have passed on the same code; --fresh makes them anew",
+        )
 
 
 class GradingProgress:
@@ -34,9 +43,34 @@ class GradingProgress:
         self._ended, self._total, self._finished_submissions, self._doubts = 0, len(jobs), 0, 0
         self._line = ProgressLine(err, f"0 of {len(jobs)} runs")
 
-    def do(self, store: Store, jobs: Sequence[Job], pool: Pool, course: Course) -> None:
+    def do(
+        self,
+        store: Store,
+        jobs: Sequence[Job],
+        pool: Pool,
+        course: Course,
+        passed: PassedRuns | None = None,
+        *,
+        is_own_code: bool = False,
+    ) -> None:
+        """Runs `jobs`, and adds their outcomes to `passed`. For `is_own_code`, see `do_jobs`."""
+
+        def ended(outcome: Outcome) -> None:
+            if passed is not None:
+                passed.add(outcome)
+            self.outcome(outcome)
+
         with self._line:
-            do_jobs(store, jobs, pool, self.outcome, self.doubt, rules=course.tests, on_needless=self.needless)
+            do_jobs(
+                store,
+                jobs,
+                pool,
+                ended,
+                self.doubt,
+                rules=course.tests,
+                on_needless=self.needless,
+                is_own_code=is_own_code,
+            )
 
     def outcome(self, outcome: Outcome) -> None:
         job = outcome.job

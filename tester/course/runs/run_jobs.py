@@ -62,6 +62,7 @@ def do_jobs(
     *,
     rules: Sequence[TestRule] = (),
     on_needless: Callable[[Job], None] = lambda job: None,
+    is_own_code: bool = False,
 ) -> None:
     """Runs `jobs` and stores their outcomes.
 
@@ -71,6 +72,7 @@ def do_jobs(
         on_doubt: called with each job that will be repeated.
         rules: the rules that decide when a test has had enough runs. A test without a rule gets all its runs.
         on_needless: called with each job that is skipped because its test has had enough runs.
+        is_own_code: whether a test's later runs may leave the sandbox, as long as all its runs have passed.
     """
     needed = _needed_runs(store, jobs, rules)
     may_end_early = {rule.test for rule in rules if not rule.all_runs}
@@ -83,6 +85,9 @@ def do_jobs(
         store.add(outcome)
         needed[outcome.job.digest].add(outcome)
         on_outcome(outcome)
+
+    def may_be_unconfined(job: Job) -> bool:
+        return is_own_code and job not in doubtful and needed[job.digest].has_only_passed(job.test)
 
     def is_confirmed(job: Job, result: Result | Lost) -> bool:
         return isinstance(result, Result) and result.depends and (job.digest, job.test) in confirmed
@@ -120,7 +125,7 @@ def do_jobs(
 
     while jobs:
         waiting: list[Job] = []
-        for job, result in pool.run(_tasks(store, in_turn(jobs, waiting), files)):
+        for job, result in pool.run(_tasks(store, in_turn(jobs, waiting), files, may_be_unconfined)):
             if job in doubtful:
                 del doubtful[job]
                 keep_second(job, result)
@@ -134,9 +139,16 @@ def do_jobs(
         jobs = waiting
 
 
-def _tasks(store: Store, jobs: Iterable[Job], files: Mapping[str, Mapping[str, bytes]]) -> Iterator[Task]:
+def _tasks(
+    store: Store,
+    jobs: Iterable[Job],
+    files: Mapping[str, Mapping[str, bytes]],
+    may_be_unconfined: Callable[[Job], bool] = lambda job: False,
+) -> Iterator[Task]:
     for job in jobs:
-        yield Task(job, dict(files[job.digest]), explain=not store.is_explained(job))
+        yield Task(
+            job, dict(files[job.digest]), explain=not store.is_explained(job), may_be_unconfined=may_be_unconfined(job)
+        )
 
 
 def is_doubtful(result: Result | Lost) -> bool:

@@ -3,6 +3,7 @@
     Task --> the submission's files into FOLDER/trees/DIGEST, one graded test on them --> Result
 
 This process only reads and compiles a submission. The submission's code runs in sandboxed children of the fork server.
+The exception is a task with `may_be_unconfined`, which only `tester check` makes, in the user's own lab.
 """
 
 from __future__ import annotations
@@ -23,8 +24,8 @@ from msgspec.structs import replace
 from labrpc.errors import HarnessError
 from labrpc.hosts.fork_server import innermost_site, shared_cpu_seconds
 from labrpc.virtual.processes import ProcessMachines
-from tester.base.course_parts import use_inherited_course
-from tester.clusters.run import Run
+from tester.base.course_parts import course_races, use_inherited_course
+from tester.clusters.run import Options, Run
 from tester.course.rules import grading_options
 from tester.course.runs.artefacts import DRAWN_EVENTS, NO_REPLAY, artefacts_of
 from tester.course.runs.jobs_and_outcomes import Job, Status, Task
@@ -173,7 +174,17 @@ def run_worker(answer_to: Callable[[Task, Path], Result]) -> None:
     )
 
 
+def _unconfined(task: Task, solution: Path) -> Result:
+    """Makes the run in this process. The result has no report, since only a pass counts."""
+    run, began = Run(task.job.seed, Options(solution=solution, races=course_races())), time.monotonic()
+    with attempt(graded_test(task.job.test), run, during=interrupts.limits(wall_s=task.wall_limit_s)) as made:
+        result, warnings = Result.of(made), warnings_of(run, unnamed=f"{solution.resolve()}{os.sep}")
+    return replace(result, warnings=warnings, is_unconfined=True, wall_s=round(time.monotonic() - began, 3))
+
+
 def _answer(task: Task, solution: Path) -> Result:
+    if task.may_be_unconfined:
+        return _unconfined(task, solution)
     return answer_of(task.job, solution, explain=task.explain, wall_limit_s=task.wall_limit_s)
 
 

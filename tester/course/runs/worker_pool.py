@@ -20,7 +20,7 @@ from labrpc.base.child_processes import start_python
 from raftlab.labs import is_small_lab
 from tester.base.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.base.material import material_root
-from tester.course.runs.jobs_and_outcomes import Job, Task
+from tester.course.runs.jobs_and_outcomes import Job, Status, Task
 from tester.engine.pool import Limits, Lost, WorkerProcess, in_parallel
 from tester.engine.result import Result
 
@@ -75,7 +75,15 @@ class Worker(WorkerProcess):
         self._jobs = self._submissions = 0
 
     def do(self, task: Task) -> Result | Lost:
-        """Runs one job. If the worker's process has reached its limit of jobs or submissions, it is replaced first."""
+        """Runs one job. A run that does not pass outside the sandbox is made again inside it."""
+        answer = self._do_once(task)
+        if task.may_be_unconfined and (isinstance(answer, Lost) or answer.status is not Status.PASSED):
+            self.end()  # the run may have left threads behind
+            return self._do_once(replace(task, may_be_unconfined=False))
+        return answer
+
+    def _do_once(self, task: Task) -> Result | Lost:
+        """If the worker's process has reached its limit of jobs or submissions, it is replaced first."""
         if self._jobs >= _MOST_JOBS or (task.job.digest != self._digest and self._submissions >= _MOST_SUBMISSIONS):
             self.end()
         is_new, self._digest = task.job.digest != self._digest, task.job.digest
@@ -110,6 +118,11 @@ class LocalPool:
     @property
     def pids(self) -> list[int]:
         return [worker.pid for worker in self._workers if worker.pid is not None]
+
+    def listen_for_busy_threads(self, listener: Callable[[str], None]) -> None:
+        """Calls `listener` with a sentence about each thread that seems to spin, on a thread of the pool."""
+        for worker in self._workers:
+            worker.on_busy = listener
 
     def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
         with contextlib.closing(self.each(tasks, Worker.do)) as results:

@@ -1,0 +1,36 @@
+"""Names a thread that seems to spin, long before the verdict on it. The note is no part of the run or its journal.
+
+A spinning thread fails its run after a second of virtual CPU time, which takes half a minute to simulate.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable
+
+from labrpc.wire import frames
+
+__all__ = ["BusyNotes", "announce_busy", "busy_listeners"]
+
+_AGAIN_AFTER_S = 60.0
+
+busy_listeners: list[Callable[[str], None]] = []
+"""Each is called with a sentence about the thread, on the thread that drives the run."""
+
+
+def announce_busy(busy: frames.Busy) -> None:
+    for listener in busy_listeners:
+        listener(f"thread {busy.thread} has computed for long without waiting, and is at {busy.site}")
+
+
+class BusyNotes:
+    """A listener that passes a note to `say`, at most once a minute."""
+
+    def __init__(self, say: Callable[[str], None]) -> None:
+        self._say, self._said_at = say, -math.inf
+
+    def __call__(self, sentence: str) -> None:
+        if time.monotonic() - self._said_at > _AGAIN_AFTER_S:
+            self._said_at = time.monotonic()
+            self._say(f"note: {sentence}; if that is a loop without a sleep or a wait, press Ctrl-C and add one")

@@ -1,0 +1,45 @@
+"""Finds the files of a submission that can decide a run of one of the lab's parts. In doubt, that is all of them."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Mapping
+
+from labrpc.hosts.code.outline import outline_of
+from tester.course.submission.imported_modules import imported_modules, module_of
+from tester.course.submission.read_submission import digest_of
+from tester.parts import LAB_PACKAGES, LAB_PARTS
+
+__all__ = ["digests_by_part"]
+
+_MAY_IMPORT_ANYTHING = re.compile(
+    rb"__import__|builtins|importlib|pkgutil|runpy|pydoc|pickle|marshal|logging\.config|import +config|mock"
+    rb"|\b(?:exec|eval|compile)\b"
+)
+
+
+def digests_by_part(files: Mapping[str, bytes]) -> dict[str, str]:
+    """Hashes, for each of the lab's parts, all `files` but the lab's packages that the part cannot import.
+
+    A package counts whole, since all its files decide how each is compiled. So do the names of messages that are
+    defined twice anywhere, since they are spelt otherwise on the wire.
+    """
+    messages = Counter(name for source in files.values() for name in set(outline_of(source).messages))
+    twins = sorted(name for name, count in messages.items() if count > 1)
+    by_packages = {packages: digest_of(_used(files, set(packages))) for packages in {p.packages for p in LAB_PARTS}}
+    return {part.name: f"{by_packages[part.packages]} {twins}" for part in LAB_PARTS}
+
+
+def _used(files: Mapping[str, bytes], packages: set[str]) -> Mapping[str, bytes]:
+    unused = {*LAB_PACKAGES} - packages
+    while True:
+        used = {path: source for path, source in files.items() if _top(module_of(path)) not in unused}
+        reached = unused.intersection(map(_top, imported_modules(map(module_of, used), files)))
+        if not reached:
+            return files if any(map(_MAY_IMPORT_ANYTHING.search, used.values())) else used
+        unused -= reached
+
+
+def _top(module: str) -> str:
+    return module.partition(".")[0]
