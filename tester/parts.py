@@ -33,6 +33,8 @@ class Part:
         elective: whether it is graded only in courses that name it. A solution may lack its last package.
         seed_s: the rough CPU seconds that all its tests take for one seed, on a correct submission in the sandbox.
         folder: the folder of the course that declares it; None for a part of the lab.
+        polling_s: `seed_s` for a submission whose Raft polls, as most students' does; None if it uses no Raft, or was
+            not measured. `python -m benchmarks.planning` measures both.
     """
 
     name: str
@@ -41,6 +43,7 @@ class Part:
     elective: bool = False
     seed_s: float = 5
     folder: Path | None = None
+    polling_s: float | None = None
 
 
 LAB_PARTS = (

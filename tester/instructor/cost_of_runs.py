@@ -20,14 +20,19 @@ _RARE = 0.1
 """A failure is called rare if it occurs in this fraction of a test's runs."""
 
 
-def cpu_seconds(course: Course) -> float:
-    """Estimates the CPU time to grade one correct submission. A test that was never timed counts as an average one."""
+def cpu_seconds(course: Course, *, polls: bool = False) -> float:
+    """Estimates the CPU time to grade one correct submission. A test that was never timed counts as an average one.
+
+    Args:
+        polls: whether its Raft polls. Otherwise it is like the reference.
+    """
     table, seconds = tuned_table(_TUNED), 0.0
     for part in course.parts:
         timed = {name: test.cpu_s for name, test in table[part].tests.items()} if part in table else {}
         average, rules = statistics.fmean(timed.values() or [1]), course.of_part(part)
         weights = [timed.get(rule.test, average) for rule in rules]
-        seconds += TABLE[part].seed_s * statistics.fmean([rule.runs for rule in rules], weights)
+        seed_s = (polls and TABLE[part].polling_s) or TABLE[part].seed_s
+        seconds += seed_s * statistics.fmean([rule.runs for rule in rules], weights)
     return seconds
 
 
@@ -36,18 +41,24 @@ def choices_table(course: Course, submissions: int) -> Table:
 
     Each row shows the CPU time for `submissions` correct submissions, and how well the runs catch mistakes.
     """
-    shown = Table("runs", "of a test", "CPU time", "mutants caught", "rare failure seen", box=None, pad_edge=False)
+    headers = ("runs", "of a test", "CPU time", "if they poll", "mutants caught", "rare failure seen")
+    shown = Table(*headers, box=None, pad_edge=False)
     shown.caption_justify = "left"
     shown.caption = (
-        f"CPU time is an estimate for {submissions} correct submission{'s' * (submissions != 1)}. A mutant is caught "
+        f"CPU time is an estimate for {submissions} correct submission{'s' * (submissions != 1)} like the reference. "
+        "Most students' Rafts poll, with a loop that sleeps for 10 ms or less. A mutant is caught "
         f"if a run fails. A rare failure occurs in {100 * _RARE:.0f} % of one test's runs."
     )
     for name, rules in {"this grading": course, **{str(row): _with_runs(course, row) for row in _CHOICES}}.items():
-        runs, minutes = [rule.runs for rule in rules.tests], submissions * cpu_seconds(rules) / 60
-        time = f"{minutes:.1f} min" if minutes < 90 else f"{minutes / 60:.1f} h"
+        runs = [rule.runs for rule in rules.tests]
+        times = (_duration(submissions * cpu_seconds(rules, polls=polls)) for polls in (False, True))
         seen = [round(100 * (1 - (1 - _RARE) ** count)) for count in runs]
-        shown.add_row(name, _range(runs), time, _caught(rules), f"{_range(seen)} %")
+        shown.add_row(name, _range(runs), *times, _caught(rules), f"{_range(seen)} %")
     return shown
+
+
+def _duration(seconds: float) -> str:
+    return f"{seconds / 60:.1f} min" if seconds < 90 * 60 else f"{seconds / 3600:.1f} h"
 
 
 def _with_runs(course: Course, setting: int | str) -> Course:

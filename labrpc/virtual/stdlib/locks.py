@@ -117,6 +117,7 @@ class _OwnedLock(NumberedObject):
         waiters = self._waiters
         waiters.append(thread)
         thread.wanted_lock = self
+        late_steps = host.late_steps
         while self.owner is not None:
             if thread not in waiters:  # it was woken, but another thread was faster
                 waiters.appendleft(thread)
@@ -124,6 +125,9 @@ class _OwnedLock(NumberedObject):
                 continue
             if deadline is not None:
                 break
+            if host.late_steps != late_steps:  # the owner could not run while the host was paused
+                late_steps, until = host.late_steps, host.clock() + diagnosis.LOCK_WAIT_LIMIT_NS
+                continue
             thread.waits_for = self
             diagnosis.overdue_acquire(host, self)
             until = None

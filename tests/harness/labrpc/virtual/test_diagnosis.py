@@ -116,6 +116,33 @@ def test_a_function_that_has_released_the_lock_is_not_blamed(lab, kind):
     assert line_of(methods, "# here") in str(fault(lab, "threads", methods))
 
 
+@pytest.mark.parametrize("holds_s", [0.1, 100])
+def test_the_time_of_a_pause_is_no_wait_for_a_lock(lab, world, holds_s):
+    methods = f"""
+    def go(self):
+        threading.Thread(target=self.use, args=({holds_s},)).start()
+        time.sleep(0.01)
+        threading.Thread(target=self.use, args=(0,)).start()
+    def use(self, seconds):
+        with self.mu:
+            time.sleep(seconds)
+            time.sleep(0.01)
+"""
+    cluster = lab(BASE + methods, world=world)
+    cluster.server(0).call("go")
+    cluster.sleep(0.01)
+    cluster.network.pause(0)
+    cluster.sleep(3)
+    cluster.network.resume(0)
+    cluster.sleep(1)
+    if holds_s == 100:
+        with pytest.raises(CodeFault) as caught:
+            cluster.sleep(4)
+        assert Verdict.of(caught.value).rule == NO_DEADLOCK.name
+    else:
+        cluster.sleep(10)
+
+
 def test_a_function_that_ends_without_a_release_is_named(lab, world):
     methods = """
     def go(self):

@@ -68,6 +68,7 @@ def test_tuned_runs_are_among_the_20_so_nobody_earns_less():
 
 def test_runs_of_a_slow_test_cost_more():
     assert cpu_seconds(course("runs = 7")) == pytest.approx(7 * TABLE["2A"].seed_s)
+    assert cpu_seconds(course("runs = 7"), polls=True) == pytest.approx(7 * TABLE["2A"].polling_s)
     quick, slow = (cpu_seconds(course(f"test.test_{it}.runs = 99")) for it in ("initial_election", "many_elections"))
     assert cpu_seconds(course("")) < quick < slow
 
