@@ -66,8 +66,9 @@ def test_the_headline_figures_are_those_of_their_pages():
     quality = " ".join((ROOT / "docs" / "quality.md").read_text().split())
     [(sample, tested, hunted)] = re.findall(r"found, of (\d+) .* three seeds \| (\d+) .*? seconds \| (\d+)", quality)
     assert re.search(rf"of {sample} from .* found {tested} at the first try, .* minute {hunted}\b", readme)
-    wronged = [int(points) for points in re.findall(r"\| (?:yes|no) \| \d+ \| \d+ \| \d+ \| (\d+) \|", quality)]
+    rows = [list(map(int, row)) for row in re.findall(r"\| (\d+) of (\d+)" + r" \| (\d+)" * 4, quality)]
+    wronged = [row[-1] for row in rows]
     [each] = set(wronged) - {0}
-    assert re.search(rf"of {len(wronged)} public solutions, .*? {wronged.count(each)} lost {each} points each", readme)
-    lost = [int(true) + int(stated) for true, stated in re.findall(r"\| yes \| \d+ \| (\d+) \| (\d+) \|", quality)]
-    assert f"lost {min(lost)} to {max(lost)} points" in readme
+    assert re.search(rf"of {len(rows)} public Rafts, .*? {wronged.count(each)} lost {each} points", readme)
+    lost = [true + stated for passed, tests, _, true, stated, _ in rows if passed == tests]
+    assert f"lost at least {min(lost)} to {max(lost)} points" in readme
