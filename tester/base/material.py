@@ -3,6 +3,7 @@
 a checkout, or a student's tree    tests/labs, docs/handouts, tests/mutants, pyproject.toml, … beside raft/
 an installed package               the same paths below tester/material/, where pyproject.toml puts them
 the students' package              also below tester/material/, with the rest of their tree except the lab's code
+the simulator's package            has no tests, handouts or reference: it is for projects with servers of their own
 """
 
 from __future__ import annotations
@@ -11,8 +12,12 @@ import importlib.util
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from raftlab.labs import is_lab
 
-__all__ = ["HARNESS_ROOT", "LABS", "MATERIAL", "SKELETON", "is_packed", "material_root", "place_of", "reference_root"]
+__all__ = [
+    "HARNESS_ROOT", "IS_SIMULATOR", "LABS", "MATERIAL", "SIMULATOR_ONLY", "SKELETON", "is_packed", "material_root",
+    "place_of", "reference_root",
+]  # fmt: skip
 
 LABS = "tests/labs"
 """The folder of the graded tests, relative to `material_root`."""
@@ -28,17 +33,31 @@ HARNESS_ROOT = Path(__file__).resolve().parents[2]
 
 _INSTALLED = Path(__file__).resolve().parent.with_name("material")
 
+IS_SIMULATOR = (_INSTALLED / "simulator.txt").is_file()
+"""Whether the simulator's package is running. A package named `raft` outside a lab is then the project's own."""
+
+SIMULATOR_ONLY = (
+    "only the simulator is installed here; for the reference solution, the graded tests and the commands of a course, "
+    "install the whole of raftlab in another environment: pip install git+URL, without #subdirectory=simulator"
+)
+"""The end of an error message about something that the simulator's package lacks."""
+
 
 def reference_root() -> Path:
     """Returns the folder that holds this installation's own raft/ and kvraft/."""
     spec = importlib.util.find_spec("raft")
-    if spec is None or spec.origin is None:
+    root = None if spec is None or spec.origin is None else Path(spec.origin).parent.parent
+    if IS_SIMULATOR and (root is None or not is_lab(root)):
+        raise UsageError(f"this needs a solution of the lab (--solution DIR), and {SIMULATOR_ONLY}")
+    if root is None:
         raise UsageError("no raft package is installed here; name one with --solution DIR")
-    return Path(spec.origin).parent.parent
+    return root
 
 
 def material_root() -> Path:
     """Returns the folder that the material's paths, such as `LABS`, are relative to."""
+    if IS_SIMULATOR:
+        return _INSTALLED
     root = reference_root().resolve()
     return root if (root / LABS).is_dir() or not _INSTALLED.is_dir() else _INSTALLED
 

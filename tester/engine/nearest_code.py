@@ -6,6 +6,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from raftlab.labs import is_lab
+from tester.base.material import IS_SIMULATOR
 from tester.clusters.run import reference_root
 from tester.parts import PACKAGES
 
@@ -46,4 +48,6 @@ def _code_above(path: Path) -> Path | None:
 
 
 def _has_code(folder: Path) -> bool:
+    if IS_SIMULATOR and not is_lab(folder):
+        return False
     return any((folder / name / "__init__.py").is_file() for name in PACKAGES)

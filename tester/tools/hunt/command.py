@@ -15,6 +15,7 @@ from rich.console import Console
 from labrpc.base.systems import demand_fork
 from labrpc.errors import HarnessError, UsageError
 from tester.base.course_parts import use_nearest_course
+from tester.base.material import IS_SIMULATOR, SIMULATOR_ONLY
 from tester.clusters.run import Options, parse_seed
 from tester.engine.find_test import find_test, own_test_files
 from tester.engine.graded import graded_parts, graded_tests
@@ -132,6 +133,8 @@ def _all_tests(options: Options) -> list[str]:
     present = {file.partition("/")[0] for file in Options(solution=root).bundle().files.values()}
     parts = [part for part in graded_parts() if present.issuperset(packages_of(part))]
     if not parts:
+        if IS_SIMULATOR:
+            raise UsageError(f"there are no graded tests for {root}: {SIMULATOR_ONLY}")
         raise UsageError(f"{root} lacks the packages for any part; a solution has some of {', '.join(PACKAGES)}")
     return _tests_of(parts)
 
