@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import copy
 import re
+import sys
 from collections.abc import Generator
 from itertools import pairwise
 from pathlib import Path
@@ -22,12 +23,13 @@ import pytest
 
 from raftlab import PATH_OPTIONS, lab_above, use_lab
 from raftlab.labs import INSTALLED
+from raftlab.leftovers import leftovers_in
 from raftlab.plain_imports import import_lab_plainly
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
 from raftlab.used_fixtures import UsedFixtures, files_of_tests, has_other_tests
 from raftlab.variables import watch_variables
 
-__all__ = ["OPTIONS", "PART", "pytest_load_initial_conftests"]
+__all__ = ["OPTIONS", "PART", "pytest_addhooks", "pytest_load_initial_conftests"]
 
 OPTIONS = frozenset(
     {
@@ -42,6 +44,13 @@ _VARIABLES = frozenset(option.lstrip("-").replace("-", "_") for option in OPTION
 
 PART = re.compile(r"\b[0-9][A-Z]\b", re.IGNORECASE)
 """Matches the name of a part, such as 2A, in an expression for `-m`."""
+
+
+def pytest_addhooks() -> None:
+    """Warns of leftovers. pytest calls this before it captures output, and before it imports any conftest file."""
+    for folder in leftovers_in(INSTALLED):
+        warning = f"{folder} is left from an earlier installation, and may hide your own {folder.name}; delete it"
+        print(f"raftlab: {warning}", file=sys.stderr)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -88,7 +97,7 @@ def _check_there_is_a_lab(config: pytest.Config, tests: list[Path]) -> None:
     if not is_asked_for or tests or config.inipath is not None or has_other_tests(config):
         return
     here, installed = config.invocation_params.dir, INSTALLED
-    if (installed / "tester" / "instructor").is_dir() or (installed / "tester/material/release.json").is_file():
+    if (installed / "tester" / "instructor").is_dir() or (installed / "tester" / "material").is_dir():
         raise pytest.UsageError(f"there is no lab in {here}; make one with: tester new DIR")
     raise pytest.UsageError(f"there is no lab in {here}; run pytest in yours: {installed}")
 
