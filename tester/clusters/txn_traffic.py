@@ -146,7 +146,7 @@ class Bank:
                     clerk.name,
                 )
 
-    def cut_off_commits(self, only: str = "", *, cut: Cut = Cut.REQUEST) -> Iterator[CutOffCommit]:
+    def cut_off_commits(self, only: str = "", *, cut: Cut = Cut.REQUEST, quiet: float = 0) -> Iterator[CutOffCommit]:
         """Yields a series of commits. The first is cut off at its first request, the next at its second, and so on.
 
         The series ends when a commit gets through. Before each commit, all accounts are read and the history is
@@ -154,9 +154,10 @@ class Bank:
 
         Args:
             cut: the kind of message that is counted and lost, if not the clerk's requests.
+            quiet: with another `cut`, the seconds between the reads and the commit, in which their last requests end.
         """
         if cut is not Cut.REQUEST:
-            yield from self._rounds(only, cut)
+            yield from self._rounds(only, cut, quiet)
             return
         clerk = self.cluster.clerk()
         for step in range(1, _MOST_STEPS):
@@ -167,7 +168,7 @@ class Bank:
                 break
         self.check()
 
-    def _rounds(self, only: str, cut: Cut) -> Iterator[CutOffCommit]:
+    def _rounds(self, only: str, cut: Cut, quiet: float) -> Iterator[CutOffCommit]:
         """Like `cut_off_commits`, but yields only commits that were interrupted. Shrinking omits whole rounds."""
         cluster, clerk = self.cluster, None
         for step in range(1, _MOST_STEPS):
@@ -175,7 +176,7 @@ class Bank:
                 continue
             with cluster.whole_round():
                 clerk = clerk if clerk and cluster.coordinator.is_up(clerk.name) else cluster.clerk()
-                commit = CutOffCommit(self, clerk, step, only, cut=cut)
+                commit = CutOffCommit(self, clerk, step, only, cut=cut, quiet=quiet)
                 if not commit.steps.has_reached_step:
                     commit.returns()
                     break
@@ -208,13 +209,18 @@ class CutOffCommit:
     `step`-th message. They meet again at `returns` or `dies`, or after `APART_FOR` seconds.
     """
 
-    def __init__(self, bank: Bank, clerk: TxnClerk, step: int, only: str = "", *, cut: Cut = Cut.REQUEST) -> None:
+    def __init__(
+        self, bank: Bank, clerk: TxnClerk, step: int, only: str = "", *, cut: Cut = Cut.REQUEST, quiet: float = 0
+    ) -> None:
         self._cluster = cluster = bank.cluster
         self._bank, self._clerk = bank, clerk
         self._coordinator = ""
         """The server whose call to the other group was lost, as long as the groups are parted."""
         self.expected, balances = bank.read(clerk, cluster.random.sample(bank.accounts, len(bank.accounts)))
         cluster.assert_linearizable()
+        if quiet:
+            cluster.sleep(quiet)
+        self._outcome = ""
         self.writes = {only: bank.value(balances[only])} if only else bank.transferred(balances)
         self.rewritten = {key: bank.value(balance) for key, balance in balances.items()}
         """For each account, a new value with the balance that it had before the commit."""
@@ -250,7 +256,7 @@ class CutOffCommit:
 
     def _commit(self) -> None:
         with contextlib.suppress(ClerkDied):
-            self._clerk.commit(self.expected, self.writes)
+            self._outcome = self._clerk.commit(self.expected, self.writes)
 
     def dies(self) -> None:
         """Crashes the clerk. If a shrunk run omits the crash, the clerk is reconnected instead.
@@ -269,3 +275,14 @@ class CutOffCommit:
         if self._cluster.coordinator.is_up(self._clerk.name):
             self._cluster.network.connect(self._clerk.name)
         self._task.join()
+
+    def commits(self) -> None:
+        """Like `returns`, for a commit without a rival. Asserts that it has committed."""
+        self.returns()
+        if self._outcome != "COMMITTED":
+            self._cluster.assert_linearizable()
+        with self._cluster.examining(self._task):
+            assert self._outcome == "COMMITTED", (
+                f"{host_title(self._clerk.name)}'s commit ended in {self._outcome}, though it had no rival; "
+                "a group that does not answer has not voted no"
+            )

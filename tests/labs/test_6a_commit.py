@@ -132,7 +132,7 @@ def test_other_keys_do_not_wait(txn_cluster):
                     raise COMMITS_IN_TIME.failed(text, other.clerk.name)
             commit.returns()
     local = [Bank(cluster, (shard, shard), "c") for shard in SHARDS[:2]]
-    for commit in bank.cut_off_commits(cut=Cut.BETWEEN_GROUPS):
+    for commit in bank.cut_off_commits(cut=Cut.BETWEEN_GROUPS, quiet=1):
         for other in local:  # no transfer across the groups can end now
             if (took := time_a_transfer(other)) > OTHERS_WITHIN:
                 transfer = cluster.latest_call()
@@ -145,8 +145,8 @@ def test_other_keys_do_not_wait(txn_cluster):
                     with cluster.examining(transfer):
                         raise COMMITS_IN_TIME.failed(text, other.clerk.name)
                 break
-        cluster.sleep(max(0, bank.apart_until - cluster.now))  # the commit has no rival, so it may not give way
-        commit.returns()
+        cluster.sleep(max(0, bank.apart_until - cluster.now))
+        commit.commits()
 
 
 @part("6A", points=5)
