@@ -19,7 +19,8 @@ from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import CERTAIN_NO_KEY, ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked
-from tester.judge.linearizability import NotLinearizable, Refutation, events_of, host_of, refutation_of, returned_at
+from tester.judge.history_clock import HistoryClock, host_of
+from tester.judge.linearizability import NotLinearizable, Refutation, events_of, refutation_of
 from tester.judge.log_place import effect_time, log_index, log_place
 from tester.judge.operation_story import Answerer, OperationStory
 from tester.judge.trace.journal_reader import read
@@ -166,8 +167,7 @@ class Clerk:
     def _do(self, control: str, asked: KvInput, *args: Any) -> Any:
         clerks = self._clerks
         position = len(clerks.history)
-        called = clerks.coordinator.now
-        clerks.history.append(Operation(self.name, asked, called))
+        clerks.history.append(Operation(self.name, asked, clerks.clock.call_time(self.name)))
         clerks.rules.begin(self.name)
         result = self.call(control, *args)
         if result is None and clerks.coordinator.is_up(self.name):
@@ -177,7 +177,7 @@ class Clerk:
             raise UsageError(f"clerk {self.name} is not running")
         err, value, version = (result, "", 0) if control == "put" else (result[2], result[0], result[1])
         output = KvOutput(err, value, version)
-        output = clerks.conclude(position, asked, output, returned_at(clerks.coordinator.now, called))
+        output = clerks.conclude(position, asked, output, clerks.clock.return_time())
         return output.err if control == "put" else result
 
 
@@ -232,6 +232,7 @@ class Clerks:
         self.coordinator = cluster.coordinator
         self.history: list[Operation] = []
         """Operations in the order of their calls; times in ns of the run's clock."""
+        self.clock = HistoryClock(cluster.coordinator)
         self._retried: list[tuple[Operation, str]] = []
         """(put, the result that its clerk gave) for each retried put that may still take effect after its return."""
         self.rules = ClerkRules(cluster.coordinator, unjudged)
@@ -268,7 +269,9 @@ class Clerks:
         self.coordinator.boot(name, self._program, servers or self._servers, self._config)
         return self.handle(self, name)
 
-    def conclude(self, position: int, asked: KvInput, output: KvOutput, at: int, only: Rule | None = None) -> KvOutput:
+    def conclude(
+        self, position: int, asked: KvInput, output: KvOutput, at: float, only: Rule | None = None
+    ) -> KvOutput:
         """Checks the result of the get or put at `history[position]`, and records it. Returns the recorded output."""
         begun, recorded = self.history[position], output
         clerk = host_of(begun)

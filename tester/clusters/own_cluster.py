@@ -30,7 +30,8 @@ from tester.clusters.own.find_project import ProjectSettings, find_project, name
 from tester.clusters.own.project_messages import ProjectMessages
 from tester.clusters.own.script import Script
 from tester.clusters.run import Run
-from tester.judge.linearizability import NotLinearizable, Undecided, refutation_of, returned_at
+from tester.judge.history_clock import HistoryClock
+from tester.judge.linearizability import NotLinearizable, Undecided, refutation_of
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import Model, Operation
 
@@ -105,9 +106,9 @@ class OwnClient(_Methods):
             raise UsageError(f"{host_title(self.name)} is in an operation; start one client for each task")
         if not self.is_up:
             return None
-        history, coordinator = self._cluster.history, self._cluster.coordinator
+        history, clock = self._cluster.history, self._cluster._history_clock
         client = f"{self.name}/{self._unfinished}" if self._unfinished else self.name
-        asked = Operation(client, Asked(control, self._cluster._copy(args)), coordinator.now)
+        asked = Operation(client, Asked(control, self._cluster._copy(args)), clock.call_time(self.name))
         history.append(asked)
         self._busy = self._cluster._has_operations = True
         try:
@@ -121,7 +122,7 @@ class OwnClient(_Methods):
         finally:
             self._busy = False
         if result is not None or self.is_up:
-            output, returned = Told(self._cluster._copy(result)), returned_at(coordinator.now, asked.call_time)
+            output, returned = Told(self._cluster._copy(result)), clock.return_time()
             history[_index_of(asked, history)] = dataclasses.replace(asked, output=output, return_time=returned)
         return result
 
@@ -178,6 +179,7 @@ class ClassCluster(Cluster):
         self.history: list[Operation] = []
         """The clients' operations in the order of their calls. Inputs are `Asked`, outputs `Told`, times in ns."""
         super().__init__(run, list(by_name), program="tester.programs.own_class", **options)
+        self._history_clock = HistoryClock(self.coordinator)
         self.coordinator.disks = disks
         self.start_all()
 

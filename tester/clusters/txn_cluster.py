@@ -15,7 +15,7 @@ from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
 from tester.clusters.commit_cuts import MessageCut
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
-from tester.judge.linearizability import SERIALIZABLE, returned_at
+from tester.judge.linearizability import SERIALIZABLE
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
 from tester.porcupine.transaction_effects import ENDINGS
@@ -46,7 +46,7 @@ class TxnClerk(Clerk):
         put = asked if control == "put" else None
         if isinstance(asked, KvInput):
             asked = TxnInput(asked.op, asked.key, asked.value, asked.version)
-        position, called = len(history), coordinator.now
+        position, called = len(history), self._clerks.clock.call_time(self.name)
         history.append(Operation(self.name, asked, called))
         result = self.call(control, *args)
         if result is None:
@@ -56,7 +56,7 @@ class TxnClerk(Clerk):
             allowed = " or ".join(ENDINGS[control])
             text = f"{host_title(self.name)}: {control}() ended in {output.err:.40}, not in {allowed}"
             raise self._wrong_result(control, text)
-        returned = returned_at(coordinator.now, called)
+        returned = self._clerks.clock.return_time()
         if isinstance(put, KvInput):
             return self._clerks.conclude(position, put, output, returned, only=CERTAIN_NO_KEY).err
         history[position] = Operation(self.name, asked, called, output, returned)

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import UsageError
+from tester.judge.history_clock import CallFinder, host_of
 from tester.judge.trace.run_elements import Call, RunTrace
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
@@ -21,9 +22,7 @@ __all__ = [
     "Refutation",
     "Undecided",
     "events_of",
-    "host_of",
     "refutation_of",
-    "returned_at",
     "time_of_failure",
 ]
 
@@ -82,9 +81,9 @@ class Refutation(NamedTuple):
         named = sorted(self.named, key=lambda operation: operation is not self.culprit)
         if self.culprit is not None:
             returned = self.culprit.return_time
-            if returned is not None:  # the journal has the exact time; see `returned_at`
+            if returned is not None:  # the journal has the exact time; see `HistoryClock`
                 returned = next((call.end for call in _calls_of([self.culprit], trace)), returned)
-            facts.update(called_ns=self.culprit.call_time, returned_ns=returned)
+            facts.update(called_ns=int(self.culprit.call_time), returned_ns=returned)
             facts.update(("event", event) for event in events_of([self.culprit], trace)[-1:])
         text = f"the history is not {self.property}: {self.why}{more}"
         hosts = dict.fromkeys((*map(host_of, named), *servers))
@@ -117,27 +116,10 @@ def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float 
     return Refutation(str(why), in_order, named[0] if named else None, model.property)
 
 
-def returned_at(now: int, called: float) -> int:
-    """Returns the `return_time` to record for an operation that returns at `now` ns: one nanosecond earlier.
-
-    A test calls its next operation at the very instant at which the last one returns. The checker would treat these two
-    operations as concurrent. So without the offset, a read would be allowed to miss the write that has just returned.
-    """
-    return max(round(called), now - 1)
-
-
 def time_of_failure(verdict: Verdict) -> int | None:
     """Returns the time, in ns, at which the culprit of a non-linearizable history returned. None for other verdicts."""
     returned = verdict.facts.get("returned_ns")
     return returned if type(returned) is int else None
-
-
-def host_of(operation: Operation) -> str:
-    """Returns the host that did `operation`, such as "c0".
-
-    The `client_id` may differ from the host: c0 goes on as "c0/1" after an operation that never returned.
-    """
-    return str(operation.client_id).partition("/")[0]
 
 
 def events_of(operations: Sequence[Operation], trace: RunTrace) -> list[int]:
@@ -146,8 +128,7 @@ def events_of(operations: Sequence[Operation], trace: RunTrace) -> list[int]:
 
 
 def _calls_of(operations: Sequence[Operation], trace: RunTrace) -> list[Call]:
-    calls = {(call.host, call.start): call for call in trace.calls}
-    found = (calls.get((host_of(operation), round(operation.call_time))) for operation in operations)
+    found = map(CallFinder(trace.calls).call_of, operations)
     return [call for call in found if call is not None]
 
 

@@ -14,8 +14,11 @@ __all__ = ["explain_stuck", "explanation_in_seconds", "moment", "named_in", "ref
 
 
 def moment(time: Time) -> str:
-    """Formats a time. A float gets nine digits, enough to distinguish nanoseconds in a run of one second."""
-    return str(time) if isinstance(time, int) else f"{time:.9g}"
+    """Formats a time. A float gets nine digits, enough to distinguish nanoseconds in a run of one second.
+
+    It never gets an exponent for being large, or for lying a hair after zero.
+    """
+    return str(int(time)) if isinstance(time, int) or time >= 1e9 else f"{round(time, 12):.9g}"
 
 
 class _Sentence(str):
@@ -87,7 +90,7 @@ def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
 def explanation_in_seconds(info: LinearizationInfo, origin: Time = 0) -> str:
     """Returns the explanation with its times converted from ns to seconds since `origin`, or "" if there is none."""
     operations = [operation for partition in info.partitions for operation in partition]
-    times = {str(time) for operation in operations for time in (operation.call_time, operation.return_time)}
+    times = {moment(time) for operation in operations for time in (operation.call_time, operation.return_time or 0)}
 
     def in_seconds(found: re.Match[str]) -> str:
         return f"{(int(found[0]) - origin) / 1e9:.9f} s" if found[0] in times else found[0]

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from tester.base.text import shortened
+from tester.judge.history_clock import CallFinder
 from tester.judge.trace.message_text import words
 from tester.judge.trace.run_elements import Call
 from tester.porcupine.explain import explanation_in_seconds
@@ -34,7 +35,7 @@ def order_of(
     """
     if isinstance(model, NondeterministicModel):
         model = model.to_model()
-    numbers = {(call.host, call.start): number for number, call in enumerate(calls)}
+    finder, numbers = CallFinder(calls), {id(call): number for number, call in enumerate(calls)}
     columns: dict[str, list[Any]] = {name: [] for name in ("call", "place", "of", "deadline", "state", "partition")}
     culprit = None
     for partition, operations in enumerate(info.partitions):
@@ -43,7 +44,7 @@ def order_of(
         places = {index: place for place, index in enumerate(order)}
         states = _states(model, operations, order)
         for index, operation in enumerate(operations):
-            call = numbers.get((str(operation.client_id).partition("/")[0], int(operation.call_time)))
+            call = numbers.get(id(finder.call_of(operation)))
             if call is None:
                 continue
             place = places.get(index, -1)
@@ -52,7 +53,7 @@ def order_of(
             columns["call"].append(call)
             columns["place"].append(place + 1)
             columns["of"].append(len(order))
-            columns["deadline"].append(end if operation.return_time is None else operation.return_time)
+            columns["deadline"].append(end if operation.return_time is None else int(operation.return_time))
             columns["state"].append(states[place] if place >= 0 else "")
             columns["partition"].append(partition)
     return {

@@ -23,6 +23,7 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
+from tester.report.timeline.page_linearization import order_of
 from tests.harness.docs.documents import DOCS, ROOT, run
 from tests.harness.verdicts import assert_breaks
 
@@ -84,6 +85,14 @@ class Client:
     def append(self, value):
         raise TimeoutError
 
+class Forgetful(dict):
+    put = dict.__setitem__  # each client answers from its own memory; built-in methods take no time
+
+    def __init__(self): ...
+
+    def refused(self):
+        raise NoEffect("no leader")
+
 class Slow:
     mu = threading.Lock()
 
@@ -104,6 +113,10 @@ class Register:
 
     def read(self, server):
         return self.value
+
+
+class Table(dict):
+    put = dict.__setitem__
 
 
 @pytest.fixture(scope="module")
@@ -316,6 +329,42 @@ def test_a_read_right_after_a_write_must_see_it(shop, build, reader):
     assert clients[reader].read(1) == 0
     with pytest.raises(NotLinearizable):
         cluster.assert_linearizable(Register)
+
+
+@pytest.mark.parametrize("start", [0, 100])
+def test_operations_that_take_no_time_keep_their_order(shop, build, start):
+    cluster = build(shop.Node, arguments={"first": 0})
+    writer, reader = cluster.client(shop.Forgetful), cluster.client(shop.Forgetful)
+    cluster.sleep(start)
+    assert (reader.get("k"), writer.put("k", 7), writer.get("k")) == (None, None, 7)
+    cluster.assert_linearizable(Table)
+    with pytest.raises(NoEffect):
+        reader.refused()
+    assert (reader.get("k"), reader.put("k", 7), reader.get("k")) == (None, None, 7)
+
+    with pytest.raises(NotLinearizable) as raised:
+        cluster.assert_linearizable(Table)
+
+    evidence = Evidence(cluster.run, raised.value, "test")
+    stale = evidence.trace.calls[4]
+    assert len({(call.start, call.end) for call in evidence.trace.calls}) == 1
+    assert (evidence.verdict.blamed_event, evidence.verdict.facts["called_ns"]) == (stale.end_order, stale.start)
+    page = order_of(*Report.of(evidence).history, evidence.trace.calls, 0)
+    assert page["culprit"] == 4
+    assert f"called at {start}" in evidence.verdict.text
+    assert f"called at {start}" in page["explanation"]
+
+
+def test_operations_that_overlap_within_one_instant_are_concurrent(shop, build):
+    cluster = build(shop.Node, arguments={"first": 0})
+    writer, reader = cluster.client(shop.Forgetful), cluster.client(shop.Forgetful)
+    cluster.sleep(1)
+    tasks = cluster.spawn(writer.put, "k", 7), cluster.spawn(reader.get, "k")
+    assert [task.join() for task in tasks] == [None, None]
+    write, read = Evidence(cluster.run, AssertionError(), "test").trace.calls
+    assert write.start == read.end
+    assert write.order < read.order < write.end_order < read.end_order
+    cluster.assert_linearizable(Table)
 
 
 @pytest.mark.slow

@@ -16,7 +16,8 @@ from labrpc.hosts.code.project import Project
 from labrpc.storage.file_system.disks import Disks
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
-from tester.judge.linearizability import NotLinearizable, refutation_of, returned_at
+from tester.judge.history_clock import HistoryClock
+from tester.judge.linearizability import NotLinearizable, refutation_of
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Model, Operation, kv_model
 from tests.harness.conftest import ROOT
@@ -77,6 +78,7 @@ class SimulatedService(Cluster):
         self.coordinator.disks = Disks(power_loss=power_loss)
         self.judge = ServiceJudge(self.coordinator, founders, self.n)
         self.history: list[Operation] = []
+        self._history_clock = HistoryClock(self.coordinator)
         self.outcomes: Counter[tuple[str, str]] = Counter()
         """(put, or the way of a get; its err) -> how many operations ended so."""
         self.members: list[str] = []
@@ -127,14 +129,14 @@ class SimulatedService(Cluster):
         """
         if not self.coordinator.is_up(node) or self.now < self._avoided_until[node]:
             return None
-        called, is_put = self.coordinator.now, asked.op == "put"
+        called, is_put = self._history_clock.call_time(node), asked.op == "put"
         answer = self.call(node, "operate", asked.key, asked.value if is_put else None, asked.version, reads)
         output = KvOutput(*answer or ["MAYBE"])
         self.outcomes[reads or "put", output.err] += 1
         operation = Operation(len(self.history), asked, called)
         if output.err in ("OK", "NO_KEY", "VERSION"):
             self.history.append(
-                dataclasses.replace(operation, output=output, return_time=returned_at(self.coordinator.now, called))
+                dataclasses.replace(operation, output=output, return_time=self._history_clock.return_time())
             )
             return output
         if output.err == "MAYBE" and is_put:
@@ -144,12 +146,10 @@ class SimulatedService(Cluster):
 
     def read(self, node: str, kind: str, pause: float) -> None:
         """Runs a slow reader on `node` for up to 2 s. What its "gets" or its "backup" has found joins the history."""
-        called = self.coordinator.now
+        called = self._history_clock.call_time(node)
         for key, value, version in self.call(node, "read", kind, pause, 2) or ():
             get, output = Operation(len(self.history), KvInput("get", key), called), KvOutput("OK", value, version)
-            self.history.append(
-                dataclasses.replace(get, output=output, return_time=returned_at(self.coordinator.now, called))
-            )
+            self.history.append(dataclasses.replace(get, output=output, return_time=self._history_clock.return_time()))
             self.outcomes[kind, "OK"] += 1
 
     def operations(self) -> tuple[Model, Sequence[Operation]]:
