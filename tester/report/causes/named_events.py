@@ -45,13 +45,30 @@ def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
     """Returns the event of the last pause or restart in the verdict's span, or [] if there is none.
 
     These hosts count: the one at fault, the first server that the verdict names, and the senders of its messages.
+    A verdict on a history may name only clients. Then a restart among its operations comes first.
     """
     senders = (message.source for message in trace.messages.values() if message.order in verdict.events)
     servers = [host for host in verdict.hosts if not is_clerk(host)]
+    if verdict.breaks(LINEARIZABLE) and not servers and (restart := _restart_among_operations(trace, verdict)):
+        return restart
     hosts, span = {*verdict.hosts[:1], *servers[:1], *senders}, span_of(trace, verdict)
     events = [band.order for band in trace.bands if band.kind == "paused" and not hosts.isdisjoint(band.hosts)]
     events += (note.order for note in trace.notes if note.kind == "boot" and note.value > 1 and note.host in hosts)
     return sorted(event for event in events if event in span)[-1:]
+
+
+def _restart_among_operations(trace: RunTrace, verdict: Verdict) -> list[int]:
+    """Returns the event of the last restart between the first named operation and the culprit's return, or [].
+
+    A restart of the server that answered the culprit is preferred.
+    """
+    answers = {
+        event for call in trace.calls if call.end_order == verdict.blamed_event for event in _last_answer(trace, call)
+    }
+    answerers = {message.source for message in trace.messages.values() if message.order in answers}
+    span = range(min(verdict.events, default=0), span_of(trace, verdict).stop)
+    starts = [note for note in trace.notes if note.kind == "boot" and note.value > 1 and note.order in span]
+    return [note.order for note in sorted(starts, key=lambda note: note.host in answerers)[-1:]]
 
 
 def _last_answer(trace: RunTrace, call: Call) -> list[int]:

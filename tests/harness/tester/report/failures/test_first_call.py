@@ -202,3 +202,73 @@ def test_over_sockets_the_first_call_is_the_one_that_answered_the_stale_read(tmp
     first = report_of(StaleRead(), "shelf", SHELF, tmp_path).causes.chain[0]
     assert first.host == "0"
     assert 'answer = self.cache.setdefault("value", self.value)' in [line.text.strip() for line in first.lines]
+
+
+MEMORY = """\
+import socket, threading
+from labrpc import rpc
+
+class Server:
+    def __init__(self):
+        self.value = "0"
+        threading.Thread(target=self.serve, args=[socket.create_server(("", 80))], daemon=True).start()
+
+    def serve(self, listener):
+        while True:
+            with listener.accept()[0] as peer:
+                peer.sendall(self.ask(peer.recv(9).decode()).encode())
+
+    @rpc
+    def ask(self, request: str) -> str:
+        if request != "get":
+            self.value = request
+        return self.value
+
+class OverRpc:
+    def __init__(self, servers):
+        self.server = servers[0]
+
+    def ask(self, request):
+        return self.server.call("Server.ask", request)
+
+class OverSockets:
+    def ask(self, request):
+        with socket.create_connection(("0", 80)) as peer:
+            peer.sendall(request.encode())
+            return peer.recv(9).decode()
+"""
+
+
+class LostWrite:
+    """Server 0 loses a write in a restart. Server 1 is not used, and restarts later."""
+
+    name = "test_lost_write"
+
+    def __init__(self, client):
+        self.client = client
+
+    def attempt(self, run):
+        cluster = ClassCluster(run, "memory:Server", 2)
+        cluster.sleep(0.1)
+        client = cluster.client(self.client)
+        for request in "123":
+            client.ask(request)
+        for server in (0, 1):
+            cluster.crash(server)
+            cluster.start(server)
+            cluster.sleep(1)
+        for request in ("get", "4", "get"):
+            client.ask(request)
+        try:
+            cluster.assert_linearizable(Register)
+        except AssertionError as error:
+            return error
+
+
+@pytest.mark.parametrize("client", ["OverRpc", "OverSockets"])
+@pytest.mark.parametrize("footer", [0, 40], ids=["with room", "without room"])
+def test_the_timeline_of_a_lost_write_has_the_restart_that_lost_it(tmp_path, client, footer):
+    report = report_of(LostWrite(f"memory:{client}"), "memory", MEMORY, tmp_path)
+    timeline = short_report(report, place="", footer=["more"] * footer).partition("\ntimeline")[2]
+    assert "0 restarts" in timeline, timeline
+    assert "1 restarts" not in timeline
