@@ -9,18 +9,19 @@ Nothing here can reach a real socket: of the real module only constants and pure
 A lost segment is sent again after 0.2 s, then after twice as long each time, up to 1.6 s. If a thread polls 50 times
 without a result and without blocking, that poll waits for up to 10 ms. So outside `asyncio`, a busy wait for a socket
 is not reported as a spin. As on Linux, closing with unread data resets the peer, and `shutdown` ends another thread's
-`recv` or `accept` while `close` does not.
+`recv`, `accept`, `connect` or `select` while `close` does not.
 
 Differences from Linux, besides those in the manual:
 
 - `SOCK_SEQPACKET`, urgent data and ancillary data raise `OSError`.
 - `getservbyport`, `sethostname`, `CMSG_LEN`, `EPOLLRDHUP` and the like are missing.
 - The only known service names are `domain`, `http` and `https`.
-- An `epoll` stays open until `close`, and its own descriptor cannot be polled. `selectors` uses `poll` by default.
+- An `epoll` stays open until `close`, and its own descriptor cannot be polled.
+- `selectors.DefaultSelector` is named `PollSelector`. It acts like an `epoll`, but has no descriptor and accepts files.
 - Other hosts can reach a socket that is bound to a loopback address, even by using the name of the socket's host.
 - If an open connection (one from before a restart, say) has the same peer address, `accept` reports another peer port.
 - A backlog has no limit, and a pipe holds 64 KiB. Integers are not checked against the ranges of C.
 - `MSG_PEEK` with `MSG_WAITALL` returns what has arrived.
-- Without a connection, `shutdown` fails with no effect. After a reset or a refusal, `bind` and `listen` may differ.
+- Before `connect`, `shutdown` fails with no effect. After a reset or a refusal, `bind` and `listen` may differ.
 - A socket that is dropped without `close` gives no `ResourceWarning`. In a reference cycle it stays open.
 """

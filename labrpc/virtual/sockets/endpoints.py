@@ -45,11 +45,15 @@ class Endpoint:
     def is_writable(self) -> bool:
         return True
 
+    def polls_writable(self) -> bool:
+        """Whether `poll` reports room. A full socket pair has none, even if it is shut down and writes fail."""
+        return self.is_writable()
+
     def events(self) -> int:
         if type(self) is Endpoint:
             return POLLOUT | POLLHUP
         ended = POLLERR * bool(self.error) | POLLHUP * (self.has_all and self.has_sent_all)
-        return POLLIN * self.is_readable() | POLLOUT * self.is_writable() | ended
+        return POLLIN * self.is_readable() | POLLOUT * self.polls_writable() | ended
 
     def waits_for(self, port: int, *, writes: bool) -> str:
         """Describes a thread that waits here, for reports."""
@@ -57,6 +61,17 @@ class Endpoint:
 
     def has_peer(self) -> bool:
         return self.peer is not None
+
+    def watch_shutdowns(self) -> Callable[[], bool]:
+        """Returns a function that says whether a direction has ended since its last call. That wakes every `poll`."""
+        seen = self.has_all, self.has_sent_all
+
+        def has_changed() -> bool:
+            nonlocal seen
+            before, seen = seen, (self.has_all, self.has_sent_all)
+            return seen != before
+
+        return has_changed
 
     def take_error(self) -> int:
         code, self.error = self.error, 0
@@ -93,7 +108,7 @@ class Channel(Endpoint):
         self.consumed: Callable[[int], None] = lambda count: None
         """A callback that reports how many bytes the program has read; see `frames.Consumed`."""
         self.peer_has_sent_all = False
-        self.is_reset = False
+        self.is_reset = self._is_abandoned = False
         self._room = BUFFER
         self._read = 0
         """The bytes that were read since the last window update was sent to the other end."""
@@ -104,6 +119,9 @@ class Channel(Endpoint):
 
     def is_writable(self) -> bool:
         return (self.is_connected and self._room > 0) or self.has_sent_all
+
+    def polls_writable(self) -> bool:
+        return self.is_writable() if self.partner is None else self._room > 0 or self.partner.is_closed
 
     def waits_for(self, port: int, *, writes: bool) -> str:
         return super().waits_for(port, writes=writes) if self.is_connected else "connects to {}:{}".format(*self.peer)
@@ -120,7 +138,7 @@ class Channel(Endpoint):
             del self.received[:size]
             self.consumed(len(data))
             self._read += len(data)
-            if self._read >= _SEGMENT and not self.has_all:
+            if self._read >= _SEGMENT and not (self.peer_has_sent_all or self.is_reset):
                 count, self._read = self._read, 0
                 self.send("window", count, b"")
         return data
@@ -159,6 +177,15 @@ class Channel(Endpoint):
         elif writes and not self.has_sent_all:
             self.send("close", 0, b"")
         super().shut_down(reads=reads, writes=writes)
+
+    def abandon(self) -> None:
+        """Ends an attempt to connect, as `shutdown` does."""
+        self.close(abort=True)
+        self.error = errno.ECONNRESET
+        self.is_reset = self._is_abandoned = self.has_all = self.has_sent_all = True
+
+    def events(self) -> int:
+        return super().events() & ~(POLLIN * self._is_abandoned)
 
     def close(self, *, abort: bool = False) -> None:
         super().close()
@@ -219,6 +246,9 @@ class Mailbox(Endpoint):
         return bool(self.datagrams) or self.has_all
 
     def is_writable(self) -> bool:
+        return self.polls_writable() or self.has_sent_all
+
+    def polls_writable(self) -> bool:
         return self.partner is None or self.partner.is_closed or self.partner._size < BUFFER
 
     def waits_for(self, port: int, *, writes: bool) -> str:

@@ -32,8 +32,9 @@ class _Interests(Waitable):
     As on Linux, an entry lasts until the last descriptor of its open file is closed.
     """
 
-    def __init__(self, stack: Stack) -> None:
+    def __init__(self, stack: Stack, *, rotates: bool = True) -> None:
         super().__init__(stack, Endpoint(stack.host))
+        self._rotates = rotates
         self.masks: dict[_Key, int] = {}
         self._changes = 0
 
@@ -62,7 +63,7 @@ class _Interests(Waitable):
         while self._wait_for_change(left) and not self._ready():  # another thread has changed an entry
             left = timeout and max(0, timeout - (clock() - start_ns) / 1e9)
         taken = self._ready()[:most]
-        for key, _ in taken:
+        for key, _ in taken if self._rotates else ():
             mask = self.masks.pop(key)  # it moves to the end, so that no entry starves
             self.masks[key] = 0 if mask & EPOLLONESHOT else mask
         return [(fd, events) for (fd, _), events in taken]
@@ -120,5 +121,34 @@ class epoll:
             )
 
 
+class _DefaultPoll:
+    """The poller of `selectors.DefaultSelector`, which is an `epoll` on Linux.
+
+    Like an `epoll`, it forgets a socket that is closed, and notices a registration while it waits. Stored runs depend
+    on what it shares with `poll`: it takes no descriptor, and reports events in the order of registration.
+    """
+
+    def __init__(self) -> None:
+        self._interests = _Interests(stack_of(), rotates=False)
+        self._keys: dict[int, _Key] = {}
+
+    def register(self, fd: int, events: int) -> None:
+        self._keys[fd] = key = fd, self._interests.stack.table.description(fd)
+        self._interests.set(key, events)
+
+    def modify(self, fd: int, events: int) -> None:
+        if self._keys[fd][1] is not self._interests.stack.table.description(fd):
+            raise failure(errno.ENOENT)
+        self._interests.set(self._keys[fd], events)
+
+    def unregister(self, fd: int) -> None:
+        self._interests.masks.pop(self._keys.pop(fd), None)
+
+    def poll(self, milliseconds: float | None) -> list[tuple[int, int]]:
+        with self._interests:
+            return self._interests.take(None if milliseconds is None else milliseconds / 1000, None)
+
+
 def epoll_namespace() -> dict[str, Any]:
-    return {"epoll": epoll, **{name: value for name, value in globals().items() if name.startswith("EPOLL")}}
+    constants = {name: value for name, value in globals().items() if name.startswith("EPOLL")}
+    return {"epoll": epoll, "_DefaultPoll": _DefaultPoll, **constants}

@@ -96,23 +96,40 @@ class OpenSocket(Waitable):
         default = struct.pack(*defaults[name]) if level == real.SOL_SOCKET and name in defaults else bytes(4)
         return self.options.get((level, name), default)
 
-    def poll(self, timeout: float | None, *, writes: bool) -> bool:
-        """Waits up to `timeout` seconds until a read (or a write) would not block. Returns whether it is ready."""
+    def poll(self, timeout: float | None, is_open: Callable[[], bool], *, writes: bool) -> bool:
+        """Waits up to `timeout` seconds as the system call `poll` does. Returns whether it ended before that.
+
+        `is_open` says whether the caller's descriptor is still open. The wait asks that only when it is woken.
+        """
         end = self.endpoint
-        ready = end.is_writable if writes else end.is_readable
+        is_woken = end.watch_shutdowns()
+
+        def takes_a_write() -> bool:
+            return end.polls_writable() or (end.has_all and end.has_sent_all) or (is_woken() and not is_open())
+
+        return self._until(takes_a_write if writes else end.is_readable, timeout, writes=writes)
+
+    def _until(self, ready: Callable[[], bool], timeout: float | None, *, writes: bool) -> bool:
+        end = self.endpoint
         return ready() or self.stack.wait([end], ready, timeout, end.waits_for(self.address[1], writes=writes))
 
-    def _wait(self, flags: int = 0, *, writes: bool = False) -> bool:
-        """Like `poll`, but takes the timeout from the flags and the socket's options."""
-        timeout = None
+    def _waiter(self, flags: int = 0, *, writes: bool = False) -> Callable[[], bool]:
+        """Returns a function that waits until a read (or a write) would not block, and returns whether that is so.
+
+        Its timeout comes from the flags and the socket's options. What another thread sets later does not change it.
+        """
+        timeout, end = None, self.endpoint
         if flags & _OOB:
-            raise failure(errno.EOPNOTSUPP, hint="urgent data is not simulated")
+            raise failure(errno.EOPNOTSUPP, hint="urgent data is not simulated; send it as ordinary data")
         if flags & MSG_DONTWAIT or self.flags & O_NONBLOCK:
             timeout = 0
         elif option := self.options.get((real.SOL_SOCKET, real.SO_SNDTIMEO if writes else real.SO_RCVTIMEO)):
             seconds, microseconds = struct.unpack_from("ll", option)
             timeout = seconds + microseconds / 1e6 or None
-        return self.poll(timeout, writes=writes)
+        return lambda: self._until(end.is_writable if writes else end.is_readable, timeout, writes=writes)
+
+    def _wait(self, flags: int = 0, *, writes: bool = False) -> bool:
+        return self._waiter(flags, writes=writes)()
 
 
 class StreamSocket(OpenSocket):
@@ -177,7 +194,8 @@ class StreamSocket(OpenSocket):
         channel, data, peek = self.endpoint, b"", bool(flags & _PEEK)
         if not isinstance(channel, Channel):
             raise failure(errno.ENOTCONN)
-        while self._wait(flags):
+        wait = self._waiter(flags)
+        while wait():
             if not channel.received and not data and channel.error not in (0, errno.EPIPE):
                 raise failure(channel.take_error())
             if not channel.received and self.family == AF_UNIX:
@@ -193,23 +211,28 @@ class StreamSocket(OpenSocket):
         channel, sent = self.endpoint, 0
         if not isinstance(channel, Channel):
             raise failure(errno.EPIPE)
-        while self._wait(flags, writes=True) and not channel.has_sent_all:
+        learns_of_reset = self.family != AF_UNIX or not channel.is_writable()  # in a pair, only a call that waits does
+        wait, blocks = self._waiter(flags, writes=True), not self.flags & O_NONBLOCK
+        while wait() and not channel.has_sent_all:
             sent += channel.write(data[sent:])
-            if sent == len(data) or self.flags & O_NONBLOCK:
+            if sent == len(data) or not blocks:
                 return sent
         if sent:
             return sent
         if not channel.has_sent_all:
             raise failure(errno.EAGAIN)
-        raise failure((self.family != AF_UNIX and channel.take_error()) or errno.EPIPE)
+        raise failure((learns_of_reset and channel.take_error()) or errno.EPIPE)
 
     def shutdown(self, *, reads: bool, writes: bool) -> None:
-        if not isinstance(listener := self.endpoint, ListeningPort):
+        end = self.endpoint
+        if isinstance(end, Channel) and not (end.is_connected or end.is_reset):
+            end.abandon()
+        elif not isinstance(end, ListeningPort):
             self.peer()
-            self.endpoint.shut_down(reads=reads, writes=writes)
+            end.shut_down(reads=reads, writes=writes)
         elif reads:
             self._become(Endpoint(self.stack.host))
-            listener.close()
+            end.close()
 
 
 class DatagramSocket(OpenSocket):
@@ -226,8 +249,8 @@ class DatagramSocket(OpenSocket):
         return self.stack.address_towards(target[0], self.address[0]), self.address[1]
 
     def receive(self, size: int, flags: int) -> tuple[bytes, Address | None]:
-        mailbox = self.endpoint
-        if not self._wait(flags) or (not mailbox.datagrams and (self.flags & O_NONBLOCK or flags & MSG_DONTWAIT)):
+        mailbox, blocks = self.endpoint, not (self.flags & O_NONBLOCK or flags & MSG_DONTWAIT)
+        if not self._wait(flags) or not (mailbox.datagrams or blocks):
             raise failure(errno.EAGAIN)
         return mailbox.read(peek=bool(flags & _PEEK))
 

@@ -105,6 +105,15 @@ poller, (r, w) = select.epoll(), os.pipe()
 answer = poller.poll(0.01)
 threading.Timer(0.01, poller.register, [r]).start(); threading.Timer(0.05, os.write, [w, b'x']).start()
 answer += [(fd == r, events) for fd, events in poller.poll()]""",
+    "the default selector wakes for a new entry": """import os, selectors, threading
+selector, (r, w) = selectors.DefaultSelector(), os.pipe()
+os.write(w, b'x'); threading.Timer(0.01, selector.register, [r, selectors.EVENT_READ, 'it']).start()
+answer = [key.data for key, _ in selector.select()]""",
+    "a descriptor that is closed before the wait": """import os, select, selectors
+selector, (r, w) = selectors.DefaultSelector(), os.pipe()
+selector.register(r, selectors.EVENT_READ); os.close(r); answer = [selector.select(0), selector.unregister(r).events]
+try: select.select([r], [], [], 0)
+except OSError as error: answer.append(error.errno)""",
     "generated calls of epoll": """import os, random, select, socket
 draw, answer = random.Random(1).choice, []
 for _ in range(40):

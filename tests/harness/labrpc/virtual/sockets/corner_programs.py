@@ -35,6 +35,15 @@ class Corners:
         near.send(b"x")
         return near.recv(1), seen
 
+    def close_under_select_until_its_timeout(self):
+        _near, far = pair()
+        seen = meanwhile(select.select, [far], [], [], 3)
+        far.close()
+        time.sleep(1)
+        early = list(seen)
+        time.sleep(2)
+        return early, seen == [([far], [], [])]
+
     def shutdown_under_accept(self):
         listener = socket.create_server(PORT)
         seen = meanwhile(listener.accept)

@@ -199,6 +199,7 @@ def test_datagrams_are_answered_lost_and_doubled(build):
 
 CORNERS = {
     "close_under_recv": (b"", [b"x"]),
+    "close_under_select_until_its_timeout": ([], True),
     "shutdown_under_accept": (["EINVAL"], "ECONNREFUSED"),
     "shutdown_under_recvfrom": ("ENOTCONN", [b""]),
     "shutdown_after_both_have_finished": [None, "ENOTCONN"],
