@@ -327,12 +327,18 @@ class HostBase:
         `error` is the exception behind that, if any.
         """
         text = f"it exits with status {status or 0}{f' after {_describe(error)}' if error else ''}"
+        text += self._refusal_before(error) if error else ""
         site = (error and self._site_of(error)) or self.running_site()
         self.report("exit", text, site, self._traceback(error) if error else "")
         self.loader.import_module("threading").Event().wait()
         raise context.HostEnded
 
+    def _refusal_before(self, error: BaseException) -> str:
+        libraries = self.loader.libraries
+        return "" if libraries is None else libraries.quiet_refusals.note_on(error)
+
     def _report_error(self, kind: str, text: str, error: BaseException, **facts: Any) -> None:
+        text += self._refusal_before(error)
         self.report(kind, text, self._site_of(error), self._traceback(error), error_type=type(error).__name__, **facts)
 
     def report_threads(self, item: frames.Dump, threads: Sequence[ThreadState], objects: str = "") -> None:

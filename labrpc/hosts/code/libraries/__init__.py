@@ -7,7 +7,7 @@ These details of a host's environment are not in the manual:
 - The reloaders of Flask and uvicorn are off. A traceback shows only a library's innermost three frames.
 - Calling a function that is not simulated fails the run, even if the exception is caught. Two kinds of call only raise
   `OSError`, so that the code can fall back: a call during an import, and a library's call to `subprocess`, `ctypes`,
-  `resource` or `termios`.
+  `resource` or `termios`. If that library then fails with an error of its own, the report adds the refusal.
 - `ctypes.util.find_library` finds nothing. Limits from `resource.setrlimit` are stored, and not enforced.
 - For a set that native code makes, `isinstance(x, set)` holds, but `type(x) is set` and `case set()` do not.
 - The user is `root`, on Linux with one CPU. `os.uname().nodename` is the host's name.

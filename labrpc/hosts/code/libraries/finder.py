@@ -15,6 +15,7 @@ from typing import Any
 from labrpc.hosts.code.allowed_modules import ALLOWED, OVERLAYS
 from labrpc.hosts.code.host_modules import adapt_package
 from labrpc.hosts.code.libraries import adapted, real_machine, refused
+from labrpc.hosts.code.libraries.quiet_refusals import QuietRefusals
 from labrpc.hosts.code.project import Project, is_within
 
 __all__ = ["Libraries"]
@@ -46,6 +47,7 @@ class Libraries:
         """The host's `sys.path`."""
         self.importing: list[str] = []
         """The top-level packages whose import is in progress."""
+        self.quiet_refusals = QuietRefusals(host)
         self._native: set[str] = set()
         """Packages that have tried to import native code."""
         self._shared: set[str] = set()
@@ -107,7 +109,8 @@ class Libraries:
         """Returns a stub or an adapted version of module `full`, or None if the module is loaded as usual."""
         top = full.partition(".")[0]
         if top in refused.ABSENT:
-            raise ModuleNotFoundError(f"a host has no module {top}: its native code cannot be simulated", name=top)
+            text = f"a host has no module {top}: its native code cannot be simulated; do without it if its import fails"
+            raise ModuleNotFoundError(text, name=top)
         if top in refused.ADVICE:
             return refused.inert(self._host, self.real(full))
         return adapted.replacement(self._host, full)

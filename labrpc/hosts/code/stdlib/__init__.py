@@ -56,7 +56,7 @@ def _idle(name: str, *functions: str) -> Fill:
     def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
         real = vars(importlib.import_module(name))
         constants = {key: value for key, value in real.items() if key[0].isupper()}
-        advise = os_and_sys.advising(name, {}, "it belongs to the whole process, not to one server")
+        advise = os_and_sys.advising(name, {}, os_and_sys.OF_THE_PROCESS)
         constants |= {key: real[key] for key in real.keys() & {"valid_signals"}}
         return {**constants, **dict.fromkeys(functions, lambda *args, **kwargs: 0), "__getattr__": advise}
 
@@ -109,7 +109,9 @@ def _metadata(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str,
         return [own(point) for point in real.entry_points().select(**selection)]
 
     contents = {name: getattr(real, name) for name in ("PackageNotFoundError", "metadata", "version")}
-    return _only(module.__name__, "it is not simulated", entry_points=entry_points, **contents)(host, modules, module)
+    return _only(module.__name__, os_and_sys.NOT_SIMULATED, entry_points=entry_points, **contents)(
+        host, modules, module
+    )
 
 
 class WeakSet(weakref.WeakSet[Any]):

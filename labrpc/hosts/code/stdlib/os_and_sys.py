@@ -14,10 +14,13 @@ from labrpc.errors import UsageError
 from labrpc.hosts.code.host_interface import CodeHost
 from labrpc.hosts.code.stdlib import file_modules
 from labrpc.hosts.code.stdlib.printing import stderr, stdin, stdout
+from labrpc.hosts.code.stdlib.terminal_commands import clearing_result
 from labrpc.storage.file_system.descriptors import failure
 
-__all__ = ["advising", "os_namespace", "sys_namespace"]
+__all__ = ["NOT_SIMULATED", "OF_THE_PROCESS", "advising", "os_namespace", "sys_namespace"]
 
+NOT_SIMULATED = "it is not simulated; do without it in the test"
+OF_THE_PROCESS = "it belongs to the whole process, not to one server; do without it in the test"
 _USE_THREADS = "a server is one process; use threading"
 _USE_KILL = "a server ends when the test stops or crashes it"
 
@@ -40,6 +43,7 @@ _PROCESS_FUNCTIONS = (
     "spawnl", "spawnv", "system", "wait", "waitid", "waitpid",
 )  # fmt: skip
 """Functions that a project may import but not call. `fork` is left out, since libraries test whether it exists."""
+_RUNNING = "exec", "popen", "spawn", "system"
 _OS_ADVICE = {
     **dict.fromkeys((*_PROCESS_FUNCTIONS, "fork", "forkpty", "posix_spawn", "register_at_fork"), _USE_THREADS),
     **dict.fromkeys(("_exit", "abort", "kill", "killpg"), _USE_KILL),
@@ -55,6 +59,15 @@ def _process_id(host: CodeHost) -> int:
 
 def _refuse(name: str, *args: object, **options: object) -> NoReturn:
     raise UsageError(f"server code may not use os.{name}: {_OS_ADVICE[name]}")
+
+
+def _run_program(name: str, /, *args: Any, **options: Any) -> Any:
+    if (result := clearing_result(f"os.{name}", args, options)) is not None:
+        return result
+    raise UsageError(
+        f"os.{name} is not simulated: a host runs no other program; do that work in Python, leave it out in the test, "
+        "or give each process a Script"
+    )
 
 
 def _pidfd_open(pid: int, flags: int = 0) -> NoReturn:
@@ -99,11 +112,12 @@ def os_namespace(
         "urandom": urandom,
     }
     if host.bundle.project:
-        own |= {name: functools.partial(_refuse, name) for name in _PROCESS_FUNCTIONS}
+        for name in _PROCESS_FUNCTIONS:
+            own[name] = functools.partial(_run_program if name.startswith(_RUNNING) else _refuse, name)
         own["kill"] = functools.partial(_kill, host)
         own["pidfd_open"] = _pidfd_open
     contents = {**_shared_os(), **{name: staticmethod(function) for name, function in own.items()}, "path": path}
-    advise = advising("os", _OS_ADVICE, "it is not simulated")
+    advise = advising("os", _OS_ADVICE, NOT_SIMULATED)
     contents["__getattr__"] = lambda name: host.loader.import_module(name) if name == "sys" else advise(name)
     contents["__all__"] = [name for name in (*contents["__all__"], *own) if name in contents]
     return contents
@@ -155,6 +169,6 @@ def sys_namespace(host: CodeHost, modules: MutableMapping[str, ModuleType], modu
         stdin=stdin(host),
         stdout=stdout(host),
         warnoptions=[],
-        __getattr__=advising("sys", _SYS_ADVICE, "it belongs to the whole process, not to one server"),
+        __getattr__=advising("sys", _SYS_ADVICE, OF_THE_PROCESS),
     )
     return contents

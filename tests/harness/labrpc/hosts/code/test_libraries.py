@@ -28,8 +28,19 @@ LIBRARIES = {
     "halfway/__init__.py": "",
     "halfway/fast/__init__.py": "import halfway.fast.core as core",
     "halfway/fast/core.py": "import halfway.fast\nimport absent",
+    "reads_api.py": "import ctypes\nctypes.pythonapi.PyObject_Size\ndef size(): return 4",
+    "imports_api.py": "from ctypes import pythonapi\ndef size(): return 4",
+    "loads.py": "import ctypes\ntry: ctypes.CDLL(None)\nexcept OSError: raise SystemError('no C') from None\n"
+    "def size(): return 4",
+    "loads_late.py": "import ctypes\ndef size(): return ctypes.CDLL(None).abs(-4)",
+    "searches.py": "import ctypes.util\nclass Absent(Exception): ...\ndef size():\n"
+    " if not ctypes.util.find_library('c'):\n  raise Absent\n return 4",
+    "does_without.py": "import ctypes\ntry: c = ctypes.CDLL(None)\nexcept OSError: c = None\n"
+    "def size(): return c.abs(-4)\ndef connect(): raise ConnectionError",
+    "wraps.py": "try: from imports_api import size\nexcept ImportError: raise RuntimeError('install it')",
     "writing.py": "def write(path):\n with open(path, 'w') as file: file.write('real')",
 }
+USERS_OF_CTYPES = "reads_api", "imports_api", "loads", "loads_late", "searches", "does_without"
 PROJECT = {
     "lib/helper.py": "def fail(): raise KeyError(8)",
     "templates/page.html": "hello {{ name }}",
@@ -161,7 +172,8 @@ def answers(tmp_path, monkeypatch):
             return [cluster.files(host)["/answer"].decode() for host in range(len(scripts))]
 
     yield answers
-    sys.modules.pop("writing", None)
+    for name in ("writing", "own_native", *USERS_OF_CTYPES):
+        sys.modules.pop(name, None)
 
 
 @pytest.mark.slow(but=["checks of an event loop"])
@@ -279,6 +291,62 @@ def test_a_use_is_refused_at_its_line_even_if_the_error_is_caught(answers, tmp_p
         answers(f"import {module}\ntry: {module}.{use}\nexcept Exception: answer = 0")
     assert (tmp_path / "secret").exists()
     assert not (tmp_path / "made").exists()
+
+
+@pytest.mark.slow(but=["reads_api"])
+@pytest.mark.skipif(sys.platform != "linux", reason="the libraries call the C library")
+@pytest.mark.parametrize("library", USERS_OF_CTYPES)
+def test_a_library_that_needs_ctypes_is_named_with_a_remedy_that_works(answers, library):
+    program = f"import {library}\nanswer = {library}.size()"
+    with pytest.raises(
+        CodeFault, match=rf"{library} uses ctypes\..*not simulated.* add {library} to raftlab_"
+    ) as raised:
+        answers(program)
+    assert str(raised.value).count("raftlab_imports") == 1
+    assert answers(program, (library,)) == ["4"]
+
+
+def test_a_refusal_is_named_behind_the_error_of_another_library(answers):
+    with pytest.raises(CodeFault, match=r"install it .* add imports_api to raftlab_imports"):
+        answers("import wraps")
+
+
+@pytest.mark.parametrize("failing", ["does_without.connect()", "None.size()", "import counting; counting.fail()"])
+def test_an_error_with_another_cause_names_no_refusal(answers, failing):
+    with pytest.raises(CodeFault, match="died") as raised:
+        answers(f"import does_without\n{failing}")
+    assert "raftlab_imports" not in str(raised.value)
+
+
+@pytest.mark.parametrize("use", ["import ctypes; ctypes.pythonapi", "from ctypes import pythonapi"])
+def test_own_code_that_needs_ctypes_gets_a_remedy_that_works(answers, tmp_path, monkeypatch, use):
+    with pytest.raises(CodeFault, match=r"pythonapi is not simulated.*in a module.*raftlab_imports"):
+        answers(use)
+    write(tmp_path, {"own_native.py": f"{use}\nsize = 4"})
+    monkeypatch.syspath_prepend(tmp_path)
+    assert answers("from own_native import size as answer", ("own_native",)) == ["4"]
+
+
+def test_a_program_that_clears_its_terminal_goes_on(answers):
+    results = {
+        "os.system('clear')": 0,
+        "os.system('cls||clear')": 0,
+        "os.system('')": 0,
+        "os.system('/usr/bin/clear; tput reset')": 0,
+        r"""os.system("printf '\033[2J\033[1;1H'")""": 0,
+        "os.popen('clear').read()": "",
+        "subprocess.call('clear', shell=True)": 0,
+        "subprocess.check_output(['tput', 'clear'], text=True)": "",
+        "subprocess.run(args=['clear'], check=True, capture_output=True).stdout": b"",
+        "subprocess.Popen('cls', shell=True).communicate()": (None, None),
+    }
+    assert answers(f"import os, subprocess\nanswer = [{', '.join(results)}]") == [repr([*results.values()])]
+
+
+@pytest.mark.parametrize("call", ["os.system('clear; ls')", "os.popen('clearly')", "subprocess.call('clear > file')"])
+def test_a_command_that_does_more_is_refused_with_a_remedy(answers, call):
+    with pytest.raises(CodeFault, match=rf"{call.partition('(')[0]} is not simulated: .*Script"):
+        answers(f"import os, subprocess\n{call}")
 
 
 @pytest.mark.parametrize("imports", [(), ("writing",)])
