@@ -224,7 +224,7 @@ class ClassCluster(Cluster):
             model: a class with the clients' methods, or a `Model` of `Asked` and `Told`.
             key: computes a key from an operation's method and arguments, if `model` is a class. Each key is checked
                 separately.
-            timeout: seconds of wall time that the check may take.
+            timeout: seconds of wall time that the check may take. A hunt may allow less.
 
         Raises:
             AssertionError: they are not linearizable. The message names an operation that fits into no order.
@@ -238,7 +238,7 @@ class ClassCluster(Cluster):
         if not (callable(model) or isinstance(model, Model)):
             raise UsageError(f"pass the class {type(model).__name__} itself as the model, not an object of it")
         chosen = model if isinstance(model, Model) else class_model(model, key)
-        found = refutation_of(chosen, self.history, timeout=timeout)
+        found = refutation_of(chosen, self.history, timeout=min(timeout, self.run.longest_check_s))
         self._checked = chosen, list(self.history)
         if found is not None:
             raise found.verdict(read(self.journal)).error(NotLinearizable)

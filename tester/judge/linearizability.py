@@ -58,6 +58,11 @@ class NotLinearizable(AssertionError):
 class Undecided(UsageError):
     """The check of a history ran out of time. This says nothing about the code under test."""
 
+    obstacle = ""
+    """What makes the history hard to check."""
+    remedy = ""
+    """How the test could make it easier."""
+
 
 class Refutation(NamedTuple):
     """Why a history is not linearizable.
@@ -134,13 +139,20 @@ def _calls_of(operations: Sequence[Operation], trace: RunTrace) -> list[Call]:
 
 def _undecided(history: Sequence[Operation], limit: str, option: str) -> Undecided:
     unknown = sum(operation.return_time is None for operation in history)
-    remedies = ["check each key alone with key=", "do fewer operations at a time", f"or allow more time with {option}"]
+    obstacle = f"{unknown} of the {len(history)} operations have an unknown outcome"
+    remedies = ["check each key alone with key=", "do fewer operations at a time"]
     if unknown:
         remedies.insert(0, "let clients retry, or raise labrpc.NoEffect where an operation certainly failed")
-    return Undecided(
+        remedies.insert(1, "let a client stop after a few timeouts")
+    else:
+        obstacle = f"{len({*map(host_of, history)})} clients did {len(history)} operations"
+    remedy = "; ".join(remedies)
+    error = Undecided(
         f"unknown whether the history is linearizable: the check reached {limit}, which says nothing about the "
-        f"servers; {unknown} of the {len(history)} operations have an unknown outcome; {'; '.join(remedies)}"
+        f"servers; {obstacle}; {remedy}; or allow more time with {option}"
     )
+    error.obstacle, error.remedy = obstacle, remedy
+    return error
 
 
 def _in_seconds(operation: Operation) -> Operation:

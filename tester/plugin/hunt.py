@@ -97,6 +97,7 @@ class HuntUnderPytest:
             self._search(hunt)
         except KeyboardInterrupt:
             _say(f"stopped after {_effort(hunt)}")
+            self._list_undecided(hunt)
             self._list_suspects(hunt)
             self._list_races(hunt)
             self._exit_code = pytest.ExitCode.INTERRUPTED
@@ -106,6 +107,7 @@ class HuntUnderPytest:
         except HarnessError as error:
             pytest.exit(str(error), returncode=pytest.ExitCode.INTERNAL_ERROR)
         self._list_left_out(hunt)
+        self._list_undecided(hunt)
         if isinstance(strategy, Placements):
             for target in hunt.targets:
                 if strategy.passed[target]:
@@ -118,6 +120,10 @@ class HuntUnderPytest:
         elif not hunt.targets:
             remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
             raise pytest.UsageError(f"no test is left to hunt in{remedy}")
+        elif hunt.undecided and not hunt.passed:
+            raise pytest.UsageError(
+                "nothing was checked: no history was decided in time; change the test as said above"
+            )
         elif not hunt.passed:
             raise pytest.UsageError("nothing was checked: no run finished in time; give the hunt more --seconds")
         else:
@@ -185,6 +191,15 @@ class HuntUnderPytest:
             _say(f"left out, since a run exceeded {hunt.limit_s:.0f} CPU seconds or pytest's timeout: {test.name}")
             _say(f"    to see what it does: {command}")
 
+    def _list_undecided(self, hunt: Hunt) -> None:
+        for target in dict.fromkeys(trial.target for trial, _, _ in hunt.undecided):
+            runs = [run for run in hunt.undecided if run[0].target == target]
+            trial, obstacle, remedy = runs[0]
+            _say(f"undecided: {_many(len(runs), 'run')} of {self._name(target)}, whose history took too long to check")
+            _say(f"    in the first, {obstacle}")
+            _say(f"    to make such runs decidable: {remedy}")
+            _say(f"    to check the first for longer: {self._command(hunt, trial, suffix='-undecided')}")
+
     def _list_suspects(self, hunt: Hunt) -> None:
         suspects = hunt.suspects.found.values()
         if suspects:
@@ -213,6 +228,8 @@ class HuntUnderPytest:
             _say("\n".join(never_ran_lines(missed)))
         elif hunt.strategy.is_finished:
             _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")
+        elif hunt.undecided and not hunt.strategy.has_untried:
+            _say("NOT finished: every placement has run, but not all are decided")
         else:
             _say("NOT finished: the search ran out of time; give it more --seconds")
 
@@ -279,4 +296,5 @@ def _parts(names: list[str]) -> str:
 
 
 def _effort(hunt: Hunt) -> str:
-    return f"{_many(hunt.runs, 'run')} and {hunt.cpu_s:.1f} CPU seconds"
+    undecided = f" ({len(hunt.undecided)} undecided)" if hunt.undecided else ""
+    return f"{_many(hunt.runs, 'run')}{undecided} and {hunt.cpu_s:.1f} CPU seconds"

@@ -42,7 +42,7 @@ class HuntRequest(msgspec.Struct):
 
 def register(app: typer.Typer) -> None:
     app.command(
-        "hunt", epilog="Exit codes: 0 nothing found, 1 a finding, 2 no run ended or a usage error, 3 a harness error."
+        "hunt", epilog="Exit codes: 0 nothing found, 1 a finding, 2 no run decided or a usage error, 3 a harness error."
     )(hunt)
 
 

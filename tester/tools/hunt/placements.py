@@ -48,9 +48,9 @@ class Placements:
         return None
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Records a run that has passed, and queues the runs that add one more fault to it."""
+        """Records a run that has passed or is undecided, and queues the runs that add one more fault to it."""
         faults = faults_of(trial)
-        self.passed[trial.target][faults] += 1
+        self.passed[trial.target][faults] += not result.undecided
         if faults < self.most and result.placements:
             if len(self._open) == faults + 1:
                 self._open.append(deque())
@@ -64,6 +64,10 @@ class Placements:
     def is_finished(self) -> bool:
         """Whether all placements have run and passed. Targets that `leave_out` has removed do not count."""
         return self.passed == self.known
+
+    @property
+    def has_untried(self) -> bool:
+        return any(further and target in self.known for level in self._open for target, _, further in level)
 
     def describe(self, target: Target) -> str:
         """Describes how many runs of `target` have passed: `1 run without a fault, 90 with 1, 12 of 4310 with 2`."""

@@ -139,7 +139,7 @@ class RaceChecks:
             self._see(result)
             return
         self._credit += result.cost // _DETECTOR_SHARE
-        if not trial.is_aimed and self._unseen(result):
+        if not (trial.is_aimed or result.undecided) and self._unseen(result):
             self._waiting.append((trial, result))
 
     def _may_check(self, trial: Trial) -> bool:

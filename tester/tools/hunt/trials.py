@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import warnings
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -17,6 +18,7 @@ from tester.clusters.storm.small_scenario import is_small
 from tester.engine.attempt import LabTest, attempt
 from tester.engine.interrupts import limits
 from tester.engine.result import Result, storable
+from tester.judge.linearizability import Undecided
 
 __all__ = ["FAR_SEEDS", "USUAL_COST", "Key", "Target", "Trial", "TrialResult"]
 
@@ -53,6 +55,7 @@ class Trial:
         is_for_race: whether it was chosen to follow up a race.
         detects_races: whether it uses the race detector. The detector does not change what happens in the run.
         is_repeated: whether it has passed before, and is repeated only for the detector.
+        longest_check_s: see `Run.longest_check_s`.
     """
 
     target: Target
@@ -62,6 +65,7 @@ class Trial:
     is_for_race: bool = False
     detects_races: bool = field(default=False, compare=False)
     is_repeated: bool = False
+    longest_check_s: float = field(default=math.inf, compare=False)
 
     @property
     def needs_file(self) -> bool:
@@ -78,13 +82,18 @@ class Trial:
             options = replace(options, races="note")
             limit_s *= _DETECTOR_SLOWDOWN
         run, limit = _TrialRun(self.seed, replace(options, covers=True), plan=self.plan), limits(cpu_s=limit_s)
+        run.longest_check_s = self.longest_check_s
         with warnings.catch_warnings(action="ignore"), attempt(test, run, during=limit) as made:
-            if isinstance(made.error, UsageError):
+            undecided = None
+            if isinstance(made.error, Undecided):
+                undecided, made.error = (made.error.obstacle, made.error.remedy), None
+            elif isinstance(made.error, UsageError):
                 raise made.error
             return TrialResult(
                 **asdict(Result.of(made)),
                 cost=_EVENTS_OF_A_START + sum(len(cluster.journal) for cluster in run.clusters),
                 is_stormy=run.is_stormy,
+                undecided=undecided,
                 project=run.options.project,
                 branches=run.options.coverage().take() if run.clusters else frozenset(),
                 suspects=tuple(map(storable, (*run.breaches, *run.waived))),
@@ -105,6 +114,8 @@ class TrialResult(Result, frozen=True, kw_only=True):
 
     Attributes:
         cost: the run's work, counted in events. Unlike CPU time, this is the same whenever the run is repeated.
+        undecided: if the check of a history ran out of time, the `obstacle` and the `remedy` of its `Undecided`. Such a
+            run has no verdict, but has not passed either.
         project: the user's own project, if that is the code under test. None for a solution of the lab.
         branches: the branches of the code under test that have run; see `labrpc.hosts.code.coverage`.
         suspects: the run's warnings; see `Run.breaches` and `Run.waived`.
@@ -114,6 +125,7 @@ class TrialResult(Result, frozen=True, kw_only=True):
 
     cost: int = 0
     is_stormy: bool = False
+    undecided: tuple[str, str] | None = None
     project: Project | None = None
     branches: frozenset[int] = frozenset()
     suspects: tuple[Verdict, ...] = ()
