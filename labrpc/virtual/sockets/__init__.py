@@ -17,7 +17,7 @@ Differences from Linux, besides those in the manual:
 - `getservbyport`, `sethostname`, `CMSG_LEN`, `EPOLLRDHUP` and the like are missing.
 - The only known service names are `domain`, `http` and `https`.
 - An `epoll` stays open until `close`, and its own descriptor cannot be polled.
-- `selectors.DefaultSelector` is named `PollSelector`. It acts like an `epoll`, but has no descriptor and accepts files.
+- `selectors.DefaultSelector` acts like an `epoll`, but has no descriptor, accepts files, and orders events like `poll`.
 - Other hosts can reach a socket that is bound to a loopback address, even by using the name of the socket's host.
 - If an open connection (one from before a restart, say) has the same peer address, `accept` reports another peer port.
 - A backlog has no limit, and a pipe holds 64 KiB. Integers are not checked against the ranges of C.

@@ -226,8 +226,12 @@ def test_pidfd_open_fails_as_on_an_old_kernel(answers):
     assert answers(text) == ["True"]
 
 
-def test_selectors_keep_poll_as_their_default(answers):
-    assert answers("import selectors; answer = selectors.DefaultSelector.__name__") == ["'PollSelector'"]
+def test_the_default_selector_keeps_the_order_of_poll_and_takes_no_descriptor(answers):
+    text = """import os, selectors
+ends, selector = [os.pipe()[1] for _ in range(3)], selectors.DefaultSelector()
+for end in reversed(ends): selector.register(end, selectors.EVENT_WRITE)
+answer = [[ends.index(key.fd) for key, _ in selector.select(0)] for _ in range(2)], os.dup(0) - ends[-1]"""
+    assert answers(text) == ["([[2, 1, 0], [2, 1, 0]], 1)"]
 
 
 def test_only_the_garbage_of_ended_hosts_fails_in_silence(answers, tmp_path, monkeypatch):

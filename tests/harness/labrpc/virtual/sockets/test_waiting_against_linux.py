@@ -39,6 +39,7 @@ HERE = Path(__file__).parent
 SEEDS = int(os.environ.get("RAFTLAB_WAITING_SEEDS", "17"))
 WAITS = "it waits"
 SIOCOUTQ, SIOCOUTQNSD = 0x5411, 0x894B
+FIN_WAIT_1 = 4
 
 # ------------------------------------------------------------------ programs
 
@@ -233,6 +234,11 @@ class OnLinux:
         number = call.split()[0]
         return states[0] == states[1] and b"sleeping" in states[0][0] and number.isdigit() and number != FUTEX
 
+    def _awaits_an_ack(self):
+        """Whether `a` has shut down and awaits the acknowledgement. That comes late, and wakes the thread."""
+        state = self.do("a", "r = a.getsockopt(IPPROTO_TCP, TCP_INFO, 1)[0] if isinstance(a, SocketType) else 0")
+        return state == FIN_WAIT_1
+
     def _has_ended(self):
         return self.ends["a"].outcome() != WAITS
 
@@ -247,7 +253,7 @@ class OnLinux:
 
         def is_settled():
             meanwhile()
-            waits = self._is_blocked() or time.clock_gettime(clock) > spun
+            waits = not self._awaits_an_ack() and (self._is_blocked() or time.clock_gettime(clock) > spun)
             return self._has_ended() or (waits and time.monotonic() >= until)
 
         eventually(is_settled, 120)

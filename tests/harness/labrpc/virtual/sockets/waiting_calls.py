@@ -47,7 +47,9 @@ def watch(how, end, events, bell):
         poller.register(end, events)
         poller.register(bell, select.POLLIN)
         with poller if how == "epoll" else contextlib.nullcontext():
-            return sorted((names[fd], found) for fd, found in poller.poll())
+            ready = poller.poll()
+        # Linux reports a reset before it frees the buffer, so whether there is room then is a matter of timing.
+        return sorted((names[fd], found | select.POLLOUT * bool(found & select.POLLERR)) for fd, found in ready)
     with getattr(selectors, how)() as selector:
         selector.register(end, selectors.EVENT_READ if events == select.POLLIN else selectors.EVENT_WRITE)
         selector.register(bell, selectors.EVENT_READ)
