@@ -55,6 +55,8 @@ def inputs(tmp_path, monkeypatch):
 @pytest.fixture
 def grades():
     graded(Path("grades"), {"Zoë Müller": "Zoë Müller_7_assignsubmission_file"})
+    rows = MOODLE.splitlines(keepends=True)  # the work of the other two would be missed
+    Path("sheet.csv").write_bytes(b"".join(row for row in rows if b"Jane Doe" not in row and b"Li Wei" not in row))
 
 
 def run(line: str, stdout: Any = subprocess.PIPE) -> subprocess.CompletedProcess[bytes]:
@@ -205,7 +207,7 @@ def test_a_file_called_dash_is_neither_changed_nor_backed_up(grades):
 def test_a_dash_in_course_toml_names_a_file(grades):
     Path("course.toml").write_text('[instructor]\nupload = "-"\n')
     done = CliRunner().invoke(app, GRADEBOOK.split()[1:])
-    assert (done.exit_code, done.stdout) == (0, ""), done.exception
+    assert (done.exit_code, done.stdout) == (0, ""), done.output
     assert "Zoë" in Path("-").read_text(encoding="utf-8")
 
 

@@ -36,6 +36,7 @@ SAMPLE = [
     "test_put_across_a_move", "test_requests_come_again", "test_many_clerks_during_changes_unreliable",
     "test_controller_dies_at_each_request", "test_rival_controllers_unreliable",
     "test_controller_returns_at_each_request", "test_write_skew", "test_two_clerks_pause",
+    "test_other_keys_do_not_wait",
 ]  # fmt: skip
 
 

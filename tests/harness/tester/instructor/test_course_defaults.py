@@ -62,9 +62,9 @@ def meaning(line: str, course: str, path: str = "course.toml") -> tuple:
         ("grade bo --parts 2B --seeds s --at-deadline", f"--teams c/teams.csv {COMMON}"),
         ("grade bo --parts 2A,2C --hidden-seed s --submitted l", COMMON),
         ("gradebook --parts 2A", "c/gradebook.csv --grades c/grades --out u --feedback f.zip --of 100 "
-         "--names c/names.csv --missing-as-zero"),
+         "--names c/names.csv --missing-as-zero --comments"),
         ("gradebook l --parts 2B --of 0 --missing-as-zero --names n",
-         "--grades c/grades --out u --feedback f.zip --column 'Log replication (4712)'"),
+         "--grades c/grades --out u --feedback f.zip --column 'Log replication (4712)' --comments"),
     ],
 )  # fmt: skip
 def test_keys_mean_what_their_options_mean(short, rest):

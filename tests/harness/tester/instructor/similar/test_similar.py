@@ -34,8 +34,9 @@ def code_in(folder: Path, package: str = "raft") -> dict[str, bytes]:
 
 
 def designs_of(package: str) -> list[Path]:
-    """Without `lease`, whose files are links to the reference and to another design."""
-    return [each.parent for each in sorted(CORRECT.glob(f"*/{package}")) if each.parent.name != "lease"]
+    """Without the designs that share most of their files with the reference or with another design."""
+    derived = {"lease", "read-index", "shards-under-one-key", "snapshots-in-pieces", "store-on-asyncio"}
+    return [each.parent for each in sorted(CORRECT.glob(f"*/{package}")) if each.parent.name not in derived]
 
 
 OWN, OTHER = code_in(CORRECT / "plain-repair"), code_in(CORRECT / "one-thread")
