@@ -181,6 +181,15 @@ class HostThread(threading.Thread):
             host.roster.add(self)
         super().start()
 
+    def run(self) -> None:
+        """Does what `Thread.run` does. An editor's debugger would take `HostEnded` for uncaught below that method."""
+        state = vars(self)
+        try:
+            if state["_target"] is not None:
+                state["_target"](*state["_args"], **state["_kwargs"])
+        finally:
+            del state["_target"], state["_args"], state["_kwargs"]
+
     def _run_and_report(self, host: ThreadedHost, run: Callable[[], None]) -> None:
         del self.run  # breaks the reference cycle with this thread
         try:
@@ -196,6 +205,11 @@ class HostTimer(HostThread, threading.Timer):
     """`threading.Timer` as server code sees it."""
 
     __module__ = "threading"
+
+    def run(self) -> None:
+        if not self.finished.wait(self.interval):
+            self.function(*self.args, **self.kwargs)
+        self.finished.set()
 
 
 HostThread.__name__ = HostThread.__qualname__ = "Thread"
