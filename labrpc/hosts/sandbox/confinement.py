@@ -102,8 +102,10 @@ class Confinement:
             namespaces.cover_mounts()
         os.umask(0o077)
         os.chdir("/")
-        os.closerange(3, keep)
-        os.closerange(keep + 1, 1 << 16)
+        _close_descriptors(keep)
+        if self.missing["limits"]:
+            with contextlib.suppress(OSError, ValueError):
+                _set_limits()  # those that this machine accepts
         for name, step in self._steps().items():
             if not self.missing[name]:
                 step()
@@ -158,7 +160,19 @@ class Confinement:
                 landlock.refuse_everything()
 
 
+def _close_descriptors(keep: int) -> None:
+    if sys.platform == "darwin":  # it has no close_range, so `closerange` would make a system call for each number
+        for descriptor in map(int, os.listdir("/dev/fd")):
+            if descriptor > 2 and descriptor != keep:
+                os.closerange(descriptor, descriptor + 1)  # ignores that the listing's own is closed already
+    else:
+        os.closerange(3, keep)
+        os.closerange(keep + 1, 1 << 16)
+
+
 def _set_limits() -> None:
+    """Sets each limit that this machine accepts, and then raises the first refusal. macOS refuses that on memory."""
+    refusals = []
     for limit, value in (
         (resource.RLIMIT_AS, MEMORY_BYTES),
         (resource.RLIMIT_CPU, CPU_SECONDS),
@@ -168,4 +182,9 @@ def _set_limits() -> None:
         (resource.RLIMIT_MEMLOCK, 0),
         (resource.RLIMIT_NPROC, 0),
     ):
-        resource.setrlimit(limit, (value, value))
+        try:
+            resource.setrlimit(limit, (value, value))
+        except (OSError, ValueError) as error:
+            refusals.append(error)
+    if refusals:
+        raise refusals[0]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import platform
+import sys
 from pathlib import Path
 
 from labrpc.base.systems import CAN_FORK
@@ -28,7 +29,11 @@ def why_not_sandboxed() -> str:
     """Returns the protections that this machine cannot provide, with the reasons, or "" if the sandbox is complete."""
     if not CAN_FORK:
         return "Windows has no sandbox, so servers run as threads; use WSL to get one"
-    return "; ".join(f"{name}: {reason}" for name, reason in protections().items() if reason)
+    if sys.platform != "linux":
+        return "only Linux has a sandbox"
+    missing = {name: reason for name, reason in protections().items() if reason}
+    # Without the filter of system calls there is no sandbox at all, and the other reasons add nothing.
+    return missing.get("system calls") or "; ".join(f"{name}: {reason}" for name, reason in missing.items())
 
 
 def sandbox() -> str:
