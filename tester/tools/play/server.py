@@ -19,6 +19,7 @@ from concurrent.futures import Future
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from socketserver import TCPServer
 from typing import Annotated, Any, Literal
 
 import msgspec
@@ -149,6 +150,11 @@ class _Http(ThreadingHTTPServer):
     path: str
     page: bytes
     orders: queue.Queue[tuple[_Order, Future[bytes]] | None]
+
+    def server_bind(self) -> None:
+        """Binds without HTTPServer's lookup of the address's name, which takes half a minute on some Macs."""
+        TCPServer.server_bind(self)
+        self.server_name, self.server_port = str(self.server_address[0]), self.server_address[1]
 
     def handle_error(self, request: Any, client_address: Any) -> None:
         """Ignores the error, because a browser breaks its connection when the user leaves the page."""

@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from tester.tools.play.server import _Handler, _Http
 from tests.harness.conftest import ROOT
 from tests.harness.pages import chart_texts, overlaps
 from tests.harness.solutions import plant_mutant
@@ -136,6 +137,12 @@ def test_a_kept_failure_opens_and_what_is_done_there_is_saved(tmp_path):
         assert "saved" in ask(do="save", name="votes")["said"]
     assert "rule  one-vote" in run_pytest(tmp_path, "test_votes.py", solution).stdout
     assert run_pytest(tmp_path, "test_votes.py", f"--solution={ROOT}").returncode == 0
+
+
+def test_the_server_does_not_ask_for_the_name_of_its_address(monkeypatch):
+    monkeypatch.setattr("socket.gethostbyaddr", pytest.fail)
+    with _Http(("127.0.0.1", 0), _Handler) as http:
+        assert (http.server_name, http.server_port) == http.socket.getsockname()
 
 
 @pytest.mark.smoke("tester play")
