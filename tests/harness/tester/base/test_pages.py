@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
 
 from tester.base.pages.document import chart_page, static_page
 from tester.base.pages.markup import Markup, filled, tag
+from tests.harness.conftest import ROOT
 from tests.harness.pages import HOSTILE, Page, assert_loads_nothing, data_of, settle
 
 NOTHING = Markup()
@@ -86,3 +88,9 @@ def test_linearization_points_are_in_order_and_before_what_is_left_out(smallest)
     assert points([1, 0], [0, 0], [30, 90]) == [10, 20]  # both before the return of the second
     assert points([0], [0, 0], [90, 10]) == [5]
     assert points([0], [50], [1000]) == [75]
+
+
+def test_each_rule_for_selecting_text_has_the_form_that_safari_knows():
+    sheets = [file for folder in ("tester", "kvraft", "docs/site") for file in (ROOT / folder).rglob("*.css")]
+    text = "".join(sheet.read_text(encoding="utf-8") for sheet in sheets)
+    assert re.findall(r"-webkit-user-select: (\w+)", text) == re.findall(r"(?<!-)user-select: (\w+)", text) != []
