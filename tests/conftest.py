@@ -12,7 +12,7 @@ def pytest_addoption(pluginmanager):
         activate = r".venv\Scripts\activate" if os.name == "nt" else ". .venv/bin/activate"
         raise pytest.UsageError(
             f"the lab is not installed in {sys.prefix}; activate its environment with `{activate}`, "
-            "or install it with `pip install -e .`"
+            f"or set that up with `{'py' if os.name == 'nt' else 'python3'} install.py`"
         )
     # Later versions of the harness make this check themselves.
     if (Path(__file__).parents[1] / ".harness").is_dir() and "raftlab.labs" not in sys.modules:

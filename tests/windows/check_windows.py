@@ -134,3 +134,19 @@ def test_one_command_makes_a_lab_with_an_environment(tmp_path, monkeypatch):
     printed = windows(tmp_path / "my lab", r".venv\Scripts\pytest.exe", "-m", "2A", code=1)
     assert printed.startswith("=")
     assert "not implemented yet" in printed
+
+
+@pytest.mark.parametrize("command", ["new", "release"])
+def test_one_command_sets_up_a_lab_and_repairs_it(tmp_path, monkeypatch, command):
+    lab, python = tmp_path / "C# lab", WINE.with_name("python") / "python.exe"
+    subprocess.run([sys.executable, "-m", "tester", command, lab], cwd=ROOT, check=True)
+    shutil.copy(WINE.with_name("constraints.txt"), lab)
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    monkeypatch.setenv("PIP_FIND_LINKS", f"Z:{WINE.with_name('wheels')}")
+    (lab / ".venv" / "Scripts").mkdir(parents=True)
+    (lab / ".venv" / "Scripts" / "python.exe").write_text("not a program")
+
+    assert r".venv\Scripts\activate" in windows(lab, python, "install.py")
+
+    assert windows(lab, python, "install.py", "--quiet") == ""
+    assert "not implemented yet" in windows(lab, r".venv\Scripts\pytest.exe", "-k", "test_initial_election", code=1)

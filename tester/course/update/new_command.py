@@ -12,8 +12,9 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from raftlab.labs import INSTALL
-from raftlab.new import ENVIRONMENT, is_free
+from raftlab.environment import ACTIVATE, ENVIRONMENT
+from raftlab.install import FIRST_TEST, SET_UP
+from raftlab.new import is_free
 from tester.base.shell_words import quoted
 from tester.course.commands import say
 from tester.course.update.current_release import LAB, has_solutions, tree_to_start_from
@@ -46,8 +47,8 @@ def new(
         raise UsageError(f"{folder} is not empty; name a folder that is empty, or not there yet")
     write_tree(tree, folder)
     lines = [f"{folder} is your lab; next:", f"  cd {quoted(folder)}"]
-    lines += (f"  {command:<22}  {remark}".rstrip() for command, remark in _first_commands(folder / ENVIRONMENT))
-    lines.append("  docs/handouts/0.md      takes you to your first passing test")
+    lines += (f"  {command}" for command in _first_commands(folder / ENVIRONMENT))
+    lines.append("The tests fail, and say what to write first. docs/handouts/0.md takes you to the first that passes.")
     if has_solutions():
         lines.append(
             f"The lab has no solution. The full package in {LAB} has the reference solution, which `tester demo` and "
@@ -57,23 +58,15 @@ def new(
         say(Console(highlight=False), line)
 
 
-def _first_commands(environment: Path) -> list[tuple[str, str]]:
-    """Returns (command, remark) for each step from a new lab to its first test.
+def _first_commands(environment: Path) -> list[str]:
+    """Returns the commands that lead from a new lab to its first test. They have no remarks, so they can be pasted.
 
     The lab needs its own environment, because under pipx or uvx this package's pytest is not on the PATH.
     """
-    first = "pytest -m 2A", "fails, and says what to write first"
-    scripts = rf"{environment.name}\Scripts\activate" if os.name == "nt" else f". {environment.name}/bin/activate"
-    activate = scripts, "also in each new shell"
     if Path(sys.prefix).resolve() == environment.resolve():
-        return [activate, first]
+        return [ACTIVATE, FIRST_TEST]
     if "UV" in os.environ:  # uv has started this command
-        return [(f"uv run {first[0]}", first[1])]
+        return [f"uv run {FIRST_TEST}"]
     python = getattr(sys, "_base_executable", sys.executable)
-    is_python3 = (found := shutil.which("python3")) and Path(found).resolve() == Path(python).resolve()
-    return [
-        (f"{'python3' if is_python3 else quoted(python)} -m venv {environment.name}", ""),
-        activate,
-        (INSTALL, ""),
-        first,
-    ]
+    launcher, script = SET_UP.split()
+    return [SET_UP if shutil.which(launcher) else f"{quoted(python)} {script}", ACTIVATE, FIRST_TEST]

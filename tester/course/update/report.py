@@ -7,7 +7,8 @@ import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from raftlab.labs import HARNESS, INSTALL
+from raftlab.install import SET_UP
+from raftlab.labs import HARNESS
 from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import project_in
 from tester.base.text import some
@@ -46,7 +47,9 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
         yield from _paragraph(f"tests may need these names from the skeletons, which your {folder}/ lacks:", lines)
     added = {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}
     if any(not requirement.startswith("raftlab @") for requirement in added):
-        yield f"the lab needs more packages now: {INSTALL}"
+        yield f"the lab needs more packages now: {SET_UP}"
+    elif "hatch_build.py" in changes.written:
+        yield f"the lab is installed in another way now: {SET_UP}"
 
 
 def _decides_points(file: str) -> bool:

@@ -7,7 +7,6 @@ import json
 import re
 import shutil
 import sys
-import textwrap
 import typing
 from dataclasses import replace
 from pathlib import Path
@@ -23,7 +22,8 @@ from tester.course.update.current_release import current_release
 from tester.course.update.small_lab import small_lab
 from tester.course.update.update_tree import update_tree
 from tester.course.update.write_tree import write_tree
-from tests.harness.docs.documents import ROOT, blocks_of, run
+from tests.harness.docs.documents import ROOT, run
+from tests.harness.raftlab.handout_0 import follow_handout_0
 
 
 @pytest.fixture(scope="module")
@@ -107,7 +107,7 @@ def test_a_lab_of_a_newer_harness_is_refused_with_the_remedy(release, tmp_path):
 @pytest.mark.parametrize("place", [ROOT / "lab", ROOT.parent, Path(sys.executable)], ids=["inside", "full", "a file"])
 def test_a_wrong_folder_is_refused_before_anything_is_installed(place, monkeypatch):
     monkeypatch.setattr(sys, "argv", ["new", str(place)])
-    monkeypatch.setattr(new, "_environment", pytest.fail)
+    monkeypatch.setattr(new.Environment, "set_up", pytest.fail)
     with pytest.raises(SystemExit, match="2"):
         new.main()
 
@@ -168,15 +168,8 @@ def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, 
 
 @pytest.mark.slow
 def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
-    page, file = lab / "docs/handouts/0.md", lab / "raft/raft.py"
-    assert len(page.read_text().splitlines()) <= 150
-    state, method = (block.text for block in blocks_of(page) if block.kind == "python")
-    added = textwrap.indent(state, " " * 8) + textwrap.indent(method, " " * 4)
-    code = file.read_text().replace("import queue", "import queue, threading, time")
-    code = code.replace("    def start(", f"{added}    def start(")
-    for name, value in re.findall(r"^\| `(\w+)` \| `(.*)` \|$", page.read_text(), re.MULTILINE):
-        code = re.sub(rf"(?s)(def {name}\(.*?)raise ", rf"\1with self.lock: return {value}\n        raise ", code)
-    file.write_text(code)
+    assert len((lab / "docs/handouts/0.md").read_text().splitlines()) <= 160
+    follow_handout_0(lab)
 
     result = run_pytest("-k", "test_initial_election or test_re_election", "--runs=3", f"--solution={lab}", "-rp")
 

@@ -89,6 +89,51 @@ def test_a_debugger_stops_only_at_breakpoints_and_changes_nothing(lab, version):
     assert plain == seen != []
 
 
+THREADS = """
+import threading, time
+
+def beat():
+    while True:
+        time.sleep(0.1)
+
+class Beater(threading.Thread):
+    def run(self):
+        beat()
+
+class Delegating(threading.Thread):
+    def run(self):
+        super().run()
+
+class Pulse:
+    def __init__(self):
+        for thread in threading.Thread(target=beat), Beater(), Delegating(target=beat):
+            thread.start()
+        for interval in 0.1, 60:
+            threading.Timer(interval, beat).start()
+"""
+CRASH = """
+from pulse import Pulse
+
+def test_pulse(own_cluster):
+    cluster = own_cluster(Pulse, 1)
+    cluster.sleep(0.5)
+    cluster.crash(0)
+    cluster.sleep(0.5)
+"""
+
+
+@pytest.mark.exhaustive(but=["this-virtual"])
+@pytest.mark.parametrize("clock", ["virtual", "real"])
+@pytest.mark.parametrize("version", ["", "3.15"], ids=["this", "newest"])
+def test_a_debugger_does_not_stop_at_a_crash_in_any_kind_of_thread(tmp_path, version, clock):
+    python = environment(version, "debugpy") if version else sys.executable
+    (tmp_path / "pulse.py").write_text(THREADS)
+    (tmp_path / "test_pulse.py").write_text(CRASH)
+    session = debugged(python, tmp_path, ["test_pulse.py", "--seed", "1", "--clock", clock], [])
+    assert "1 passed" in session.output
+    assert session.stops == []
+
+
 def test_a_run_that_fails_meets_each_breakpoint_once(lab):
     line = with_raft(lab, MORE + "\n    def get_state(self):\n        return 0, False\n")
     session = debugged(sys.executable, lab, ["-k", "test_initial_election", "--seed", "1"], [line])
@@ -188,7 +233,7 @@ def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_pa
 @KINDS
 @pytest.mark.exhaustive
 def test_pip_installs_the_updated_lab_without_asking_for_its_name(release, tmp_path, monkeypatch, is_old, is_edited):
-    lab = written(release, tmp_path / "my lab", is_old, is_edited)
+    lab = written(release, tmp_path / "C# or 100%41" / "my lab", is_old, is_edited)
     update(lab, release, monkeypatch)
     run(BIN / "uv", "venv", folder=lab)
     python = lab / ".venv" / "bin" / "python"
@@ -219,5 +264,5 @@ def test_the_commands_that_tester_new_advises_work_without_its_environment(tmp_p
     monkeypatch.setenv("PATH", os.pathsep.join([*[str(tmp_path / "bin")] * by_uv, os.defpath]))
     monkeypatch.setenv("UV", "uv") if by_uv else monkeypatch.delenv("UV", raising=False)
     lines = CliRunner().invoke(app, ["new", "lab"]).output.splitlines()
-    commands = [line.strip().split("  ")[0] for line in lines if line.startswith("  ") and ".md" not in line]
+    commands = [line.strip() for line in lines if line.startswith("  ")]
     assert "is-implemented" in run("bash", "-ec", "\n".join(commands) + " -x", folder=tmp_path, expected=1)

@@ -6,7 +6,8 @@
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
-READY := $(VENV)/ready
+# A Python that you name is used. Otherwise install.py looks for one that is new enough.
+WHICH_PYTHON := $(if $(filter file,$(origin PYTHON)),,--this-python)
 PARTS := @PARTS@
 RUNS := 1
 
@@ -15,21 +16,14 @@ RUNS := 1
 help:
 	@grep -E '^# make' Makefile | sed 's/^# //'
 
-setup: $(READY)
+setup:
+	@$(PYTHON) install.py $(if $(filter setup,$(MAKECMDGOALS)),,--quiet) $(WHICH_PYTHON)
 
-$(PARTS): $(READY)
+$(PARTS): setup
 	$(BIN)/pytest -m $@ --runs $(RUNS) -n auto
 
-all: $(READY)
+all: setup
 	$(BIN)/pytest --runs $(RUNS) -n auto
-
-$(READY): pyproject.toml constraints.txt $(wildcard .harness/*.whl)
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
-	    { echo "the lab needs Python 3.11 or newer; name one with: make $(MAKECMDGOALS) PYTHON=python3.11"; exit 1; }
-	@echo 'setting up $(VENV)'
-	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install -q --disable-pip-version-check -c constraints.txt -e .
-	@touch $(READY)
 
 clean:
 	rm -rf .venv *.egg-info .raftlab .pytest_cache build dist

@@ -186,7 +186,7 @@ def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, mon
 def test_packages_that_the_lab_needs_now_are_to_be_installed(tree, monkeypatch):
     needs = release_of(NEXT | {"pyproject.toml": '[project]\nversion = "0.1.0"\ndependencies = ["rich", "attrs"]\n'})
     monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: needs)
-    assert "the lab needs more packages now: pip install -c constraints.txt -e ." in update(tree)
+    assert "the lab needs more packages now: python3 install.py" in update(tree)
 
 
 # ------------------------------------------------------------------ what a course left out

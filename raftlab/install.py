@@ -1,0 +1,76 @@
+"""`python3 install.py`: sets up the environment of a lab of either kind, or of the project's clone.
+
+This module runs on Python 3.9, and from inside a wheel.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import os
+import shlex
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from raftlab.environment import ACTIVATE, Environment
+from raftlab.find_python import SetUpError
+
+__all__ = ["FIRST_TEST", "SET_UP", "add_python_option", "exit_at_errors", "main"]
+
+SET_UP = "py install.py" if os.name == "nt" else "python3 install.py"
+"""The command that sets up a lab, in its folder."""
+
+FIRST_TEST = "pytest -m 2A"
+
+
+def main(folder: Path) -> None:
+    """Sets up the environment in `folder`, unless it is ready. Exits with code 2 if that fails."""
+    parser = argparse.ArgumentParser(prog=SET_UP, description="Set up this folder's environment, .venv, or repair it.")
+    add_python_option(parser)
+    parser.add_argument("--quiet", action="store_true", help="do not say what to type next")
+    options = parser.parse_args()
+    is_project = (folder / "tester" / "instructor").is_dir()
+    environment = Environment(folder, only_this_python=options.this_python)
+
+    def install() -> None:
+        arguments = ["-c", "constraints.txt", "-e", ".[dev]" if is_project else "."]
+        if not (is_project and _uv_installs(environment, arguments)):
+            environment.pip_install(*arguments)
+
+    with exit_at_errors():
+        if not environment.is_ready():
+            environment.set_up(install)
+    if not options.quiet:
+        quoted = f'"{folder}"' if os.name == "nt" else shlex.quote(str(folder))
+        commands = [*[f"cd {quoted}"] * (Path.cwd().resolve() != folder), ACTIVATE]
+        print("the environment is ready; activate it in each new shell. Next:")
+        for command in (*commands, "tester demo" if is_project else FIRST_TEST):
+            print(f"  {command}")
+
+
+def _uv_installs(environment: Environment, arguments: list[str]) -> bool:
+    """Tries uv, which takes seconds where pip takes minutes. It may fail: only pip's settings may name the index."""
+    environment.pip_install("-c", "constraints.txt", "uv")
+    command = [str(environment.program("uv")), "pip", "install", "-q", "--python", str(environment.python)]
+    # uv rebuilds the project only if pyproject.toml has changed, and hatch_build.py counts too.
+    command += ["--reinstall-package", "raftlab", *arguments]
+    return subprocess.run(command, cwd=environment.place.parent).returncode == 0
+
+
+def add_python_option(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--this-python", action="store_true", help="use the running Python, and look for no other")
+
+
+@contextlib.contextmanager
+def exit_at_errors() -> Iterator[None]:
+    """Ends the process with a message instead of a traceback if the set-up fails or is interrupted."""
+    try:
+        yield
+    except (SetUpError, OSError) as error:
+        print(f"raftlab: {error}", file=sys.stderr)
+        sys.exit(2)
+    except KeyboardInterrupt:
+        print("raftlab: interrupted; run the same command again", file=sys.stderr)
+        sys.exit(130)

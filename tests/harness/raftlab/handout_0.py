@@ -1,0 +1,22 @@
+"""Edits a lab's Raft as handout 0 says."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from pathlib import Path
+
+from tests.harness.docs.documents import blocks_of
+
+__all__ = ["follow_handout_0"]
+
+
+def follow_handout_0(lab: Path) -> None:
+    page, file = lab / "docs/handouts/0.md", lab / "raft/raft.py"
+    state, method = (block.text for block in blocks_of(page) if block.kind == "python")
+    added = textwrap.indent(state, " " * 8) + textwrap.indent(method, " " * 4)
+    code = file.read_text().replace("import queue", "import queue, threading, time")
+    code = code.replace("    def start(", f"{added}    def start(")
+    for name, value in re.findall(r"^\| `(\w+)` \| `(.*)` \|$", page.read_text(), re.MULTILINE):
+        code = re.sub(rf"(?s)(def {name}\(.*?)raise ", rf"\1with self.lock: return {value}\n        raise ", code)
+    file.write_text(code)
