@@ -92,7 +92,7 @@ def test_what_a_page_says_is_printed(block, student_tree):
 @pytest.mark.slow
 def test_what_takes_long_selects_tests(block, run_pytest):
     for command in commands_of(block):
-        program, *arguments = shlex.split(command.text, comments=True)
+        program, *arguments = shlex.split(command.text)
         assert program == "pytest"
         assert run_pytest(*arguments, "--collect-only", "-qq", tests=str(ROOT / "tests" / "labs")).ret == 0
 

@@ -75,8 +75,9 @@ def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
             os.killpg(shell.pid, signal.SIGKILL)
     printed = (tmp_path / "printed").read_text()
     assert code == 0, printed
-    for shown in re.findall(r" # (.+)", script):
-        assert shown in printed
+    shown = re.findall(r"prints `(.+?)`", (DOCS / "guides" / "operator.md").read_text())
+    assert len(shown) == 3
+    assert [line for line in shown if line not in printed] == []
 
 
 @pytest.mark.exhaustive
@@ -136,7 +137,7 @@ def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path, unused_port):
     [services] = of_kind("console", "in the background")
     graded = of_kind("console", "dask")
     assert graded
-    scheduler, worker = (command.text.partition("#")[0].strip() for command in commands_of(services))
+    scheduler, worker = (command.text for command in commands_of(services))
     assert services.said == "HOST"
     port = unused_port()
     printed, code = run(ROOT, "tester new hand-ins/ada", folder=tmp_path)  # nothing is written yet, so runs are short

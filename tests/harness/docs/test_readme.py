@@ -56,7 +56,7 @@ def test_the_readme_is_short():
     """A new user is running on its first screen; what is looked up has pages of its own."""
     lines = (ROOT / "README.md").read_text().splitlines()
     assert len(lines) <= 150
-    commands = [line.partition("#")[0].strip() for line in lines[:30] if line.startswith("$ ")]
+    commands = [line for line in lines[:31] if line.startswith("$ ")]
     assert commands[:2] == ["$ make demo", "$ make test"]
     assert commands[-1] == "$ pytest -m 2A"
 
