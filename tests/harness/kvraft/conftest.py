@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 from typer.testing import CliRunner
 
@@ -52,12 +53,8 @@ def on_loop(work: Any) -> Any:
 
 def processes_of(folder: Path) -> list[int]:
     """The ids of all processes with `folder`, or a path in it, on their command lines."""
-    found = []
-    for path in Path("/proc").glob("[0-9]*/cmdline"):
-        with contextlib.suppress(OSError):
-            if str(folder) in path.read_text():
-                found.append(int(path.parent.name))
-    return found
+    processes = psutil.process_iter(["cmdline"])
+    return [process.pid for process in processes if str(folder) in " ".join(process.info["cmdline"] or ())]
 
 
 class LocalCluster:

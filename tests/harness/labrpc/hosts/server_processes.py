@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
+import psutil
+
 from tests.harness.waiting import eventually
 
 __all__ = ["damage", "is_running", "wait_until_gone"]
@@ -13,8 +15,8 @@ __all__ = ["damage", "is_running", "wait_until_gone"]
 def is_running(pid: int) -> bool:
     """Whether the process is there and no zombie."""
     try:
-        return "\nState:\tZ" not in Path(f"/proc/{pid}/status").read_text()
-    except (FileNotFoundError, ProcessLookupError):
+        return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
         return False
 
 

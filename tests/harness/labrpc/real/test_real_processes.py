@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, cast
 
+import psutil
 import pytest
 
 from labrpc.errors import UsageError
@@ -417,8 +418,7 @@ def test_a_paused_server_stands_still_and_goes_on(boot):
     server.process.pause(True)
     server.process.pause(True)
     ran = time.monotonic() - began
-    state = Path(f"/proc/{server.process.pid}/stat").read_text()
-    assert ") T " in state
+    assert psutil.Process(server.process.pid).status() == psutil.STATUS_STOPPED
     asked = server.ask("so_far")
     with pytest.raises(queue.Empty):
         server.next(frames.ControlResult, patience=0.5)

@@ -327,7 +327,7 @@ def test_two_clusters_at_once_leave_the_process_as_it_was(lab, world):
     import sys
 
     def process() -> tuple[object, ...]:
-        return sys.getrecursionlimit(), gc.isenabled(), os.sched_getaffinity(0)
+        return sys.getrecursionlimit(), gc.isenabled(), sys.platform == "linux" and os.sched_getaffinity(0)
 
     before = process()
     first, second = lab(COUNTER, world=world), lab(COUNTER, world=world)

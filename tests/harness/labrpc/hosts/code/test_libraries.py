@@ -221,6 +221,7 @@ def test_a_host_reaches_a_name_with_a_hyphen(tmp_path):
         assert cluster.files("node-1")["/answer"] == b"'10.0.0.2'"
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has pidfd_open")
 def test_pidfd_open_fails_as_on_an_old_kernel(answers):
     text = "import errno, os\ntry: os.pidfd_open(1)\nexcept OSError as error: answer = error.errno == errno.ENOSYS"
     assert answers(text) == ["True"]
@@ -282,7 +283,12 @@ def test_the_projects_frames_come_before_a_librarys(answers):
         ("multiprocessing", "Process().start()", "multiprocessing.Process is not simulated"),
         ("ssl", "create_default_context().wrap_socket(None)", "turn TLS off"),
         ("ctypes", "CDLL('absent')", "ctypes.CDLL is not simulated"),
-        ("select", "epoll().register(0, select.EPOLLET)", "select.EPOLLET is not simulated"),
+        pytest.param(
+            "select",
+            "epoll().register(0, select.EPOLLET)",
+            "select.EPOLLET is not simulated",
+            marks=pytest.mark.skipif(sys.platform != "linux", reason="only Linux has epoll"),
+        ),
         ("shlex", "shlex('').sourcehook('secret')", "uses the real file secret through shlex"),
         ("shlex", "sys.modules['io'].open('made', 'w')", "uses the real file made"),
         ("shlex", "sys.modules['os'].remove('secret')", "uses the real file secret"),

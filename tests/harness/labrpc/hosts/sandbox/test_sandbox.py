@@ -102,6 +102,7 @@ for action, path in ((open, "/etc/passwd"), (os.listdir, "/"), (os.mkdir, "new")
 """
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has Landlock")
 def test_landlock_alone_refuses_all_files(tmp_path):
     (tmp_path / "empty").mkdir()
     command = [sys.executable, "-c", LANDLOCKED, str(Path(labrpc.__file__).parent.parent)]
@@ -112,6 +113,7 @@ def test_landlock_alone_refuses_all_files(tmp_path):
     assert [path.name for path in tmp_path.iterdir()] == ["empty"]
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has seccomp")
 def test_a_machine_that_is_not_known_says_so(monkeypatch):
     monkeypatch.setattr("platform.machine", lambda: "riscv64")
     assert seccomp.unavailable() == "the list of system calls is not written for riscv64"

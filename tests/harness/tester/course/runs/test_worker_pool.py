@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 import textwrap
 import threading
 from collections.abc import Iterable, Iterator
@@ -153,6 +154,7 @@ def test_nothing_of_a_submission_runs_in_the_worker(worker):
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /proc")
 def test_a_worker_sees_no_more_of_the_environment_than_it_needs(worker, monkeypatch):
     monkeypatch.setenv("RAFTLAB_SECRET", "correct horse battery staple")
     assert isinstance(worker.do(task(REFERENCE)), Result)
@@ -340,6 +342,7 @@ def test_a_run_that_was_kept_waiting_is_not():
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /proc")
 def test_memory_stays_as_it_is(worker):
     """Eight different submissions, three runs each: after the first ones the worker does not grow."""
     sizes = []

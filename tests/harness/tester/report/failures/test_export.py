@@ -301,6 +301,8 @@ MISTAKES = {
 
 @pytest.mark.parametrize(("arguments", "message"), MISTAKES.values(), ids=MISTAKES.keys())
 def test_a_mistake_is_one_sentence_and_exit_code_2(tester, kept, arguments, message):
+    if "/dev/full" in arguments and not Path("/dev/full").exists():
+        pytest.skip("this system has no /dev/full")
     whole = (kept / "run.journal").read_bytes()
     Path("newer").write_bytes(whole.replace(b"raftlab-journal 1", b"raftlab-journal 2"))
     Path("text").write_bytes(b"hello")
