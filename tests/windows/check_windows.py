@@ -121,13 +121,20 @@ def test_what_needs_fork_names_wsl(lab, command, code):
     assert "WSL" in windows(lab, *command.split(), code=code)
 
 
-def test_one_command_makes_a_lab_with_an_environment(tmp_path, monkeypatch):
+@pytest.fixture
+def clone(tmp_path, monkeypatch):
+    """A copy of the project that allows the versions which Wine can load. pip finds only those."""
     clone = tmp_path / "clone"
     write_tree({file: place.read_bytes() for file, place in load_manifest(ROOT).places.items()}, clone)
-    shutil.copy(WINE.with_name("constraints.txt"), clone)  # with versions that Wine can load
+    shutil.copy(WINE.with_name("constraints.txt"), clone)
+    settings = clone / "pyproject.toml"
+    settings.write_text(re.sub(r'"typer>=[\d.]+"', '"typer"', settings.read_text()))
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.setenv("PIP_FIND_LINKS", f"Z:{WINE.with_name('wheels')}")
+    return clone
 
+
+def test_one_command_makes_a_lab_with_an_environment(clone, tmp_path):
     made = windows(clone, WINE.with_name("python") / "python.exe", "-m", "raftlab.new", r"..\my lab")
 
     assert r".venv\Scripts\activate" in made
@@ -137,12 +144,9 @@ def test_one_command_makes_a_lab_with_an_environment(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("command", ["new", "release"])
-def test_one_command_sets_up_a_lab_and_repairs_it(tmp_path, monkeypatch, command):
+def test_one_command_sets_up_a_lab_and_repairs_it(clone, tmp_path, command):
     lab, python = tmp_path / "C# lab", WINE.with_name("python") / "python.exe"
-    subprocess.run([sys.executable, "-m", "tester", command, lab], cwd=ROOT, check=True)
-    shutil.copy(WINE.with_name("constraints.txt"), lab)
-    monkeypatch.setenv("PIP_NO_INDEX", "1")
-    monkeypatch.setenv("PIP_FIND_LINKS", f"Z:{WINE.with_name('wheels')}")
+    subprocess.run([sys.executable, "-m", "tester", command, lab], cwd=clone, check=True)
     (lab / ".venv" / "Scripts").mkdir(parents=True)
     (lab / ".venv" / "Scripts" / "python.exe").write_text("not a program")
 

@@ -9,13 +9,16 @@ mkdir -p "$1"
 dir=$(cd "$1" && pwd)
 packages=$dir/venv/Lib/site-packages
 
-if [ ! -e "$dir/ready" ]; then
+if [ ! -e "$dir/ready" ] || [ "$0" -nt "$dir/ready" ]; then
     rm -rf "$dir/python" "$dir/venv"
     micromamba create -q -y -p "$dir/python" --platform win-64 -c conda-forge python=3.12
     rm -rf "$dir/python/lib" "$dir/python/bin"  # Wine would confuse lib/ with Lib/
-    # Wine 8 lacks two calls of Windows. Python can do without both.
-    printf '%s\n' 'import _winapi, sys' 'sys.modules["_wmi"] = None' 'del _winapi.CopyFile2' \
-        >"$dir/python/Lib/sitecustomize.py"
+    # Wine 8 lacks two calls of Windows. Python can do without both. Every Python imports `encodings`, whereas pip
+    # replaces sitecustomize while it builds a package.
+    encodings=$dir/python/Lib/encodings/__init__.py
+    printf '%s\n' 'import _winapi, sys' 'sys.modules["_wmi"] = None' 'del _winapi.CopyFile2' |
+        cat "$encodings" - >"$encodings.new"
+    mv "$encodings.new" "$encodings"  # the old file may be a hard link into micromamba's cache
     cat >"$dir/wine" <<END
 #!/bin/sh
 export WINEPREFIX="$dir/prefix" WINEDEBUG=-all WINEDLLOVERRIDES="mscoree=;mshtml=;winedbg.exe=d" LANG=C.UTF-8
