@@ -11,10 +11,13 @@ from tests.harness.audit.whole_report import audit_mutant
 HARD_CASES = ["get-joins-one-under-way", "snapshot-and-log-saved-apart"]
 """One request object goes to several servers; a crash prevents a save whose state equals that of an earlier one."""
 
+STUCK_LEADER = "applier-waits-before-it-looks"
+"""The server that lacks an entry has never got a request."""
+
 
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=[*sample(6), *HARD_CASES])
-@pytest.mark.parametrize("mutant", sorted({*sample(20), *HARD_CASES}))
+@pytest.mark.parametrize("mutant", sorted({*sample(20), *HARD_CASES, STUCK_LEADER}))
 def test_the_report_of_a_mutant_is_true(mutant):
     found = audit_mutant(mutant)
 
