@@ -41,6 +41,9 @@ class Hook(BuildHookInterface):  # type: ignore[type-arg]
         self._temporary = TemporaryDirectory()
         if version != "editable":
             return
+        place = Path(self._temporary.name, "forwards-to.txt")  # for code that locates a package without importing it
+        place.write_text(self.root, encoding="utf-8", errors="surrogateescape")
+        build_data["force_include_editable"][str(place)] = f"raftlab-{place.name}"
         for name in self.build_config.only_include.values():
             if Path(name).name == name and Path(self.root, name, "__init__.py").is_file():
                 forwarder = Path(self._temporary.name, f"{name}.py")

@@ -33,6 +33,9 @@ HARNESS_ROOT = Path(__file__).resolve().parents[2]
 
 _INSTALLED = Path(__file__).resolve().parent.with_name("material")
 
+_FORWARDS_TO = "raftlab-forwards-to.txt"
+"""In site-packages, names the folder of an editable installation. `raft` there only forwards; see hatch_build.py."""
+
 IS_SIMULATOR = (_INSTALLED / "simulator.txt").is_file()
 """Whether the simulator's package is running. A package named `raft` outside a lab is then the project's own."""
 
@@ -47,6 +50,9 @@ def reference_root() -> Path:
     """Returns the folder that holds this installation's own raft/ and kvraft/."""
     spec = importlib.util.find_spec("raft")
     root = None if spec is None or spec.origin is None else Path(spec.origin).parent.parent
+    if root is not None and (place := root / _FORWARDS_TO).is_file():
+        root = Path(place.read_text(encoding="utf-8", errors="surrogateescape"))
+        root = root if (root / "raft" / "__init__.py").is_file() else None
     if IS_SIMULATOR and (root is None or not is_lab(root)):
         raise UsageError(f"this needs a solution of the lab (--solution DIR), and {SIMULATOR_ONLY}")
     if root is None:
