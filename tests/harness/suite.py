@@ -9,8 +9,12 @@ from collections.abc import Generator
 
 import pytest
 
-from labrpc.virtual import interpreter_state
-from tests.harness import shell_variables
+from raftlab.plain_imports import import_lab_plainly
+
+import_lab_plainly()  # pytest loads this plugin before the lab's own, and rewritten asserts would lengthen verdicts
+
+from labrpc.virtual import interpreter_state  # noqa: E402
+from tests.harness import shell_variables  # noqa: E402
 
 pytest_plugins = ["tests.harness.tiers"]
 

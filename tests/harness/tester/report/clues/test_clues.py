@@ -94,7 +94,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "slow-entry-started-again": ("test_rsm_restart_replay", 1, "were sent with equal commands"),
     "result-in-a-shared-place": ("test_rsm_concurrent", 1, "two submits at server 2 returned"),
     "submit-waits-for-ever": ("test_rsm_leader_partition", 1, "1 of 100 submits that waited then"),
-    "waiter-registered-too-late": ("test_rsm_leader_partition", 1, "has sent as the leader of term 4 before and since"),
+    "waiter-registered-too-late": ("test_rsm_leader_partition", 1, "has sent as the leader of term 5 before and since"),
     "leadership-asked-before-the-start": (
         "test_rsm_leader_partition",
         3,
