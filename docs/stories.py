@@ -212,7 +212,7 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
         )
     lines = text.partition("\nthe logs ")[0].rstrip().splitlines()
     # Findings and later symptoms come from a second run, and pytest adds to the test's own assertion.
-    lines.insert(1, "…")
+    lines.insert(1 + lines[1].startswith("in "), "…")  # after the line that names the round, if there is one
     begins = next(number for number, each in enumerate(lines) if each.startswith("timeline: "))
     head, rows = lines[: begins + 2], lines[begins + 2 :]
     left = ["…"] if len(rows) > (block.rows or 0) else []

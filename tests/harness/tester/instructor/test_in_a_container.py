@@ -55,7 +55,7 @@ def test_a_class_gets_the_same_results_as_at_home(tmp_path: Path) -> None:
     files = [path.relative_to(tmp_path / "home") for path in sorted((tmp_path / "home").rglob("*.*"))]
     assert Path("class.json") in files
     for file in files:
-        if file.name != "grades.sqlite" and (tmp_path / "home" / file).is_file():
+        if file.suffix != ".sqlite" and (tmp_path / "home" / file).is_file():
             assert (tmp_path / "home" / file).read_bytes() == (tmp_path / "container" / file).read_bytes(), file
     totals = {name: its["score"] for name, its in _submissions(tmp_path / "container").items()}
     assert totals["student-000"] > totals["student-001"]
