@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from typing import Any, TypeAlias
 
@@ -351,7 +351,18 @@ def _refutation(operations: Sequence[Operation], explained: _Conflict, describe:
             end_of(operations[index]),
         ),
     )
+    if culprit == explained.high and _is_symmetric(operations, explained):
+        explained = replace(explained, low=culprit, high=explained.low)
     return Finding(key.order(), culprit, _sentence(operations, explained, describe))
+
+
+def _is_symmetric(operations: Sequence[Operation], conflict: _Conflict) -> bool:
+    """Whether two puts succeeded at one version, or two gets saw different values there.
+
+    Either may be the wrong one. The sentence begins with the later answer, since the history was legal until then.
+    """
+    is_between_gets = conflict.high is not None and operations[conflict.high].input.op == "get"
+    return conflict.kind == "twice" or (conflict.kind == "value" and is_between_gets)
 
 
 def _ends(operations: Sequence[Operation], conflict: _Conflict) -> list[float]:

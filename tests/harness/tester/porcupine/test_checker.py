@@ -178,6 +178,18 @@ STORIES: dict[str, tuple[Model, list[Operation], str]] = {
         "client 2's put('x', 'b', version 0) -> OK (called at 0, returned at 2) cannot be placed: "
         "client 1's put('x', 'a', version 0) -> OK (called at 0, returned at 1) was done at version 0 of 'x' as well",
     ),
+    "the put that was called first returns last": (
+        kv_model(),
+        [put(1, "a", 0, "OK", 0, 9), put(2, "b", 0, "OK", 1, 2)],
+        "client 1's put('x', 'a', version 0) -> OK (called at 0, returned at 9) cannot be placed: "
+        "client 2's put('x', 'b', version 0) -> OK (called at 1, returned at 2) was done at version 0 of 'x' as well",
+    ),
+    "the get that was called first returns last": (
+        kv_model(),
+        [put(1, "a", 0, "MAYBE", 0, 1), put(2, "b", 0, "MAYBE", 0, 1), get(2, "a", 1, 4, 9), get(3, "b", 1, 5, 6)],
+        "client 2's get('x') -> 'a' (version 1) (called at 4, returned at 9) cannot be placed: "
+        "client 3's get('x') -> 'b' (version 1) (called at 5, returned at 6) gives version 1 of 'x' another value",
+    ),
     "a version from nowhere": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), get(2, "b", 2, 4, 5)],

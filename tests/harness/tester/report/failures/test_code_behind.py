@@ -66,13 +66,8 @@ def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(fa
     assert 5 < len(section.splitlines()) < 45
 
 
-BEHIND_THE_OTHER_PUT = pytest.mark.xfail(
-    strict=True, reason="of two puts at one version, a report follows only the one that cannot be placed"
-)
-
-
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("seed", [pytest.param(1, marks=BEHIND_THE_OTHER_PUT), 2, 3, 4, 7])
+@pytest.mark.parametrize("seed", [1, 2, 3, 4, 7])
 def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_path, seed):
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft", "shardkv"):
