@@ -110,6 +110,8 @@ class Rule:
         part: the first part in which breaking it costs points, or "" for all parts. See `tester.judge.scope`.
         is_local: whether a correct server keeps the rule no matter what other servers send. If so, a report shows only
             the code of the server at fault.
+        spares_clerks: whether correct servers and controllers keep the rule no matter what clerks send. If so, a report
+            shows no code of a clerk.
         observes: the events that a verdict rests on. Each safety rule of the lab names them.
         infers: what the check concludes beyond those events, and when that may convict. "" if it concludes nothing.
     """
@@ -121,6 +123,7 @@ class Rule:
     kind: RuleKind = "safety"
     part: str = ""
     is_local: bool = False
+    spares_clerks: bool = False
     observes: str = ""
     infers: str = ""
 

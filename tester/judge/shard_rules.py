@@ -91,6 +91,7 @@ NO_LOST_PUT = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    spares_clerks=True,
     observes="A group's answers to gets and puts.",
 )
 
