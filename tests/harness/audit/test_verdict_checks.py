@@ -23,6 +23,7 @@ from tester.clusters.shard_cluster import ShardCluster
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
 from tests.harness.audit import named_events, sentences, verdict_checks  # noqa: F401  # it registers the checks
 from tests.harness.audit.failures import CATCHES
 from tests.harness.audit.sentences import Sentence
@@ -274,3 +275,23 @@ def test_the_last_try_of_a_clerk_that_is_held_up_is_named(monkeypatch):
     monkeypatch.setattr("tester.clusters.txn_traffic.GOES_ON_WITHIN", 0.001)
     with failed(graded_test("test_clerk_dies_at_each_request")) as sentence:
         assert_checked(sentence, "the last time with")
+
+
+@pytest.mark.slow
+def test_a_failure_that_is_noticed_in_a_later_round_names_its_own_round():
+    def two_rounds(shard_cluster):
+        cluster, answers = shard_cluster(), []
+        for step in (8, 9):
+            victim = cluster.new_controller()
+            victim.cut_off_at(step)
+            victim.current()
+            answers.append(len(cluster.journal))
+        raise ASSERTION.failed("the first answer was wrong", events=answers[:1])
+
+    with failed(dataclasses.replace(graded_test("test_one_group"), _function=two_rounds)) as verdict:
+        evidence = verdict.failure.evidence
+        [line] = Report.of(evidence).more
+        latest = evidence.run.clusters[-1].stage_at(len(verdict.journal))
+
+        assert_checked(dataclasses.replace(verdict, text=line), "controller 1 at its request 8")
+        assert is_refuted(dataclasses.replace(verdict, text=latest))

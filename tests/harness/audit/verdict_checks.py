@@ -9,7 +9,6 @@ __all__ = ["verdict_checks_of_raft", "verdict_checks_of_services"]
 
 # Places in a log, and the rules that a verdict quotes.
 claims_no_order("tester/judge/linearizability.py:_undecided", "let a client stop after a few timeouts")  # advice
-claims_no_order("tester/clusters/cluster.py:begins_round", "in or after the round that")  # written as the round begins
 claims_no_order("tester/judge/applied_commands.py:_commands", "the state at its last included index")
 claims_no_order("tester/judge/log_matching.py:on_append", "terms never fall along a log")
 claims_no_order("tester/judge/up_to_date.py:on_vote", "as its last entry")

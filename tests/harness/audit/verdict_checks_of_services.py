@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import pairwise
 
+from labrpc.base.host_names import host_named
 from labrpc.wire.journal import Annotated, Booted, Faulted, Returned, Saving, Sent, Stopped
 from tests.harness.audit.raw_journal import (
     NEVER,
@@ -423,3 +424,15 @@ def _(sentence):
 def _(sentence, count):
     [get] = carried_calls(sentence, "get")
     assert sum(call.end < get.begin for call in calls(sentence, "increment")) == int(count)
+
+
+# ------------------------------------------------------------------ rounds
+
+
+@check("tester/clusters/cluster.py:stage_at", r"in or after the round that (.* (\w+ \d+) at .*)")
+def _(sentence, action, victim):
+    evidence, host = sentence.failure.evidence, host_named(victim)
+    failed = evidence.verdict.blamed_event or len(sentence.journal)
+    begin = min(first for first, other in evidence.run.clusters[-1]._rounds if other == action)
+    assert events(sentence, Booted, host=host)[0] < begin <= failed
+    assert any(call.begin >= begin for call in calls(sentence, host=host))

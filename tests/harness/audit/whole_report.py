@@ -34,6 +34,8 @@ class Audit(NamedTuple):
 def sentences_of(failure: Failure) -> Iterator[Sentence]:
     report = failure.report
     yield Sentence("verdict", report.verdict.text, report.verdict.events, failure)
+    for line in report.more:
+        yield Sentence("verdict", line, report.verdict.events, failure)
     for finding in report.causes.findings:
         yield Sentence("finding", finding.text, finding.events, failure)
     for clue in report.causes.clues:
