@@ -173,7 +173,8 @@ def fill(
     for row, keys, student in zip(rows, keys_of_rows, upload.students, strict=True):
         name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
         if not keys and is_moodle and (why := _why_not_missing(row)):
-            left_out.append(f"{name}: {why}")
+            # Uploading only a part of the class is no error, unless every cell was to be filled.
+            (left_out if missing_as_zero else notes).append(f"{name}: {why}")
         elif not keys and not (student and student.is_trial):
             missing.append(name)
             if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):

@@ -55,8 +55,6 @@ def inputs(tmp_path, monkeypatch):
 @pytest.fixture
 def grades():
     graded(Path("grades"), {"Zoë Müller": "Zoë Müller_7_assignsubmission_file"})
-    rows = MOODLE.splitlines(keepends=True)  # the work of the other two would be missed
-    Path("sheet.csv").write_bytes(b"".join(row for row in rows if b"Jane Doe" not in row and b"Li Wei" not in row))
 
 
 def run(line: str, stdout: Any = subprocess.PIPE) -> subprocess.CompletedProcess[bytes]:

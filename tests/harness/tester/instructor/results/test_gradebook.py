@@ -261,3 +261,17 @@ def test_a_result_that_was_changed_by_hand_is_named_and_kept(tmp_path):
         notes = filled(tmp_path, CANVAS, {"Jane Doe": ""})[1].notes
         assert ["class.csv was changed by hand" in note for note in notes] == ([True] if edit else [])
     assert kept == {"class.csv": "first", "class-2.csv": "second"}
+
+
+@pytest.mark.parametrize(("options", "code"), [([], 0), (["--missing-as-zero"], 1)])
+def test_a_part_of_a_class_can_be_uploaded_and_the_others_get_no_grade(tmp_path, monkeypatch, options, code):
+    monkeypatch.chdir(tmp_path)
+    Path("sheet.csv").write_bytes(MOODLE)
+    graded(Path("g"), {"Zoë Müller": "Zoë Müller_7_assignsubmission_file"})
+
+    command = ["gradebook", "sheet.csv", "--grades", "g", "--parts", "2A", "--out", "up.csv", *options]
+    result = CliRunner().invoke(app, command)
+
+    assert result.exit_code == code
+    assert "Jane Doe: Moodle has work that was not graded" in " ".join(result.stderr.split())
+    assert {line[1] for line in read(Path("up.csv"))} & {"Zoë Müller", "Jane Doe"} == {"Zoë Müller"}
