@@ -101,7 +101,8 @@ class CheckedTerm:
         self._note(str(filled.notes))
         if teams:
             self._set_teams(of)
-        points, column = self.model.upload(of.part, of.people), filled.lines[0].index(system.id_column)
+        withheld = self.model.overspent(self.seen) if self.kind == "Moodle" else set()
+        points, column = self.model.upload(of.part, of.people, withheld), filled.lines[0].index(system.id_column)
         ungraded = {it.number for it in people if self.kind == "Moodle" and of.work_of(it)} - points.keys()
         people = [it for it in people if it.number not in ungraded]  # Moodle shows their work, so they get no 0
         cells = {system.id_of(it): points.get(it.number, 0) for it in people if zero or it.number in points}
@@ -115,7 +116,7 @@ class CheckedTerm:
         )
         if has_reports:
             reached = {int(name.split("_")[1]) % 10_000 for name in filled.reports}
-            compare("reports", reached, {*points})
+            compare("reports", reached, {number for number in points if (number, of.part) not in withheld})
         if after_grading:
             self._shown = self.model.points()
         else:

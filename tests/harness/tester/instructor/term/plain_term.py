@@ -105,7 +105,7 @@ class PlainTerm:
         """Returns the points of each row in each graded part. Without work or points by hand there are none."""
         result = {}
         for row in {row for row, _ in (*self.work, *self.teams)} | {line.who for line in self.lines}:
-            budget = self.slip_days
+            free = self.slip_days_used(row)
             for part in self.graded:
                 work = self.work_of(row, part)
                 adjustment = sum(self.values(row, part, "adjustment"))
@@ -115,9 +115,7 @@ class PlainTerm:
                     continue
                 elif work:
                     days = self.late_days(row, part, work)
-                    free = min(days, budget)
-                    budget -= free
-                    deduction = work.points * min(self.most, self.percent * (days - free)) / 100
+                    deduction = work.points * min(self.most, self.percent * (days - free[part])) / 100
                     points = work.points - deduction.quantize(Decimal("0.01"), ROUND_HALF_UP)
                 elif adjustment and (self.teams.get((row, part)), part) not in self.work:
                     points = Decimal(0)
@@ -126,8 +124,32 @@ class PlainTerm:
                 result[row, part] = max(Decimal(0), points + adjustment)
         return result
 
-    def upload(self, part: str, students: Iterable[int]) -> dict[int, Decimal | None]:
-        """Returns each student's own points, or else those of the team's row; None for refused work."""
-        points = self.points() | dict.fromkeys(self.refused())
+    def slip_days_used(self, row: Row) -> dict[str, int]:
+        """Returns the slip days that each part costs this row. Refused work and points by hand cost none."""
+        used: dict[str, int] = {}
+        for part in self.graded:
+            work = self.work_of(row, part)
+            if work and work.points is not None and not self.values(row, part, "points"):
+                used[part] = min(self.late_days(row, part, work), self.slip_days - sum(used.values()))
+        return used
+
+    def overspent(self, students: Iterable[int]) -> set[tuple[Row, str]]:
+        """Returns each (row, part) whose slip days give a student too many, counting those of the student's teams."""
+        points, found = self.points() | dict.fromkeys(self.refused()), set()
+        for student in students:
+            spent = 0
+            for part in self.graded:
+                row = student if (student, part) in points else self.teams.get((student, part), student)
+                days = self.slip_days_used(row).get(part, 0)
+                spent += days
+                if days and spent > self.slip_days:
+                    found.add((row, part))
+        return found
+
+    def upload(
+        self, part: str, students: Iterable[int], withheld: Iterable[tuple[Row, str]] = ()
+    ) -> dict[int, Decimal | None]:
+        """Returns each student's own points, or else those of the team's row; None for refused or `withheld` work."""
+        points = self.points() | dict.fromkeys((*self.refused(), *withheld))
         rows = ((each, row) for each in students for row in (self.teams.get((each, part), ""), each))
         return {each: points[row, part] for each, row in rows if (row, part) in points}
