@@ -23,7 +23,7 @@ def overspent(facts: Facts, course: Course, points: Points) -> dict[tuple[str, s
         return {}
     parts = sorted(course.parts, key=lambda part: (course.due_at(part) or math.inf, part))
     used, people = _used(points, course), [who for who in facts.roster.students.values() if not who.is_team]
-    groups = {part: _groups(facts, part) for part in parts}
+    groups = {part: _groups(facts, points, part) for part in parts}
     spent = {
         (who.key, part): used[row, part]
         for who in people
@@ -69,11 +69,18 @@ def _used(points: Points, course: Course) -> dict[tuple[str, str], int]:
     return used
 
 
-def _groups(facts: Facts, part: str) -> dict[str, str]:
-    """Maps each member of a Moodle group that is graded like one student in `part` to the group's roster key."""
+def _groups(facts: Facts, points: Points, part: str) -> dict[str, str]:
+    """Maps each member of a Moodle group that is graded like one student in `part` to the group's roster key.
+
+    A member who has a result of their own, such as points by hand, does not get the group's.
+    """
+    own = {key for key, score in points.scores.items() for of in score.parts if of.part == part and of.is_graded}
     works = {key: facts.work.get(team.author, {}).get(part) for key, team in facts.roster.teams_in(part).items()}
     return {
         key: team.author
         for key, team in facts.roster.teams_in(part).items()
-        if not team.is_shared and (work := works[key]) and owner_of(work.handed_in).system == moodle.NAME
+        if key not in own
+        and not team.is_shared
+        and (work := works[key])
+        and owner_of(work.handed_in).system == moodle.NAME
     }

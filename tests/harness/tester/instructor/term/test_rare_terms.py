@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse
 
 EXCEPTIONS = "name,part,extension,points,adjustment,reason\n"
@@ -68,3 +70,18 @@ def test_a_new_policy_that_wants_more_runs_asks_for_another_grading(course: Quic
         course.write("course.toml", f'runs = "tuned-1"\npolicy = "{policy}"\npart.2B.runs = 1')
         said = course.grade("2B", [File("ann.zip")])
         assert any(each.startswith("2A has a new policy") for each in said) == is_asked
+
+
+@pytest.mark.parametrize(("exception", "grades"), [("", []), ("Ann Ames,2B,,50,,an oral exam", ["50", "100"])])
+def test_a_groups_slip_days_count_only_for_members_who_get_its_result(course: QuickCourse, exception, grades) -> None:
+    course.write("course.toml", "runs = 1\n[late]\npercent_per_day = 10\nslip_days = 2")
+    sheet = "Identifier,Full name,Status,Group,Grade,Last modified (submission),Last modified (grade)\n" + "".join(
+        f"Participant {who},Submitted for grading - 1 day late - ,Red,,-,-\n" for who in ("11,Ann Ames", "12,Bo Li")
+    )
+    course.grade("2A", [File("Ann Ames_1_assignsubmission_file")], submitted="name,days_late\nAnn Ames,2")
+    course.grade("2B", [File("Red_3_assignsubmission_file", version=1)], submitted=sheet)
+    course.write("exceptions.csv", EXCEPTIONS + exception)
+
+    head, *lines = course.upload("2B", sheet).lines
+
+    assert [line[head.index("Grade")] for line in lines] == grades
