@@ -242,7 +242,7 @@ class _RecordedMachine:
         with recursion_limit.deeper(1):
             step = self._inner.step(now, limit, inbox)
         self._clock = step.clock
-        effects = [_with_digests(effect) for effect in step.effects]
+        effects = [_with_digests(effect) for effect in step.effects if type(effect) is not frames.Busy]
         self._records.append(_encode(Stepped(self._incarnation, now, limit, inbox, effects, step.clock, step.wake)))
         return step
 

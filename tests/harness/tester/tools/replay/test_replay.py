@@ -482,6 +482,26 @@ def test_a_file_is_read_and_lived_again(recorded):
     assert all(each.difference is None for each in lived)
 
 
+@pytest.mark.slow
+def test_a_note_on_a_busy_thread_is_not_recorded(lab, monkeypatch):
+    """Version 1 of the format has no such effect."""
+    notes = []
+    monkeypatch.setattr("labrpc.virtual.clock.announce_busy", notes.append)
+    snippet = """
+        class Server:
+            def __init__(self, ends, me, persister):
+                for number in range(500_000 * (me == 1)):
+                    self.last = number
+        """
+    cluster = lab(snippet, start=False)
+    recorder = RecordingMachines(InProcessMachines(cluster.run.options.bundle()), "1")
+    cluster.coordinator.clock.machines = recorder
+    cluster.start_all()
+    cluster.sleep(1)
+    assert notes
+    assert notes[0].site.encode() not in b"".join(recorder.records)
+
+
 def test_of_long_saves_only_a_digest_is_kept(lab, tmp_path):
     snippet = """
         class Server:
