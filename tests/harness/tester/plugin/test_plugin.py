@@ -204,6 +204,20 @@ def test_warnings_of_the_lab_are_pytest_warnings(run_pytest, tmp_path):
     )
 
 
+@pytest.mark.slow
+def test_the_exit_of_one_script_does_not_hide_that_of_another(run_pytest, tmp_path):
+    (tmp_path / "node.py").write_text("import sys\nsys.exit(int(sys.argv[1]))")
+    (tmp_path / "test_exits.py").write_text(
+        "from tester.clusters.own_cluster import Script\n"
+        "def test_exits(own_cluster):\n"
+        f"    scripts = [Script('node.py', status, folder={str(tmp_path)!r}) for status in '03']\n"
+        "    own_cluster(dict(zip(['node1', 'node2'], scripts))).sleep(1)\n"
+    )
+    printed = run_pytest(tests=str(tmp_path / "test_exits.py")).stdout.str()
+    assert "LabWarning: node1: it exits with status 0" in printed
+    assert "LabWarning: node2: it exits with status 3" in printed
+
+
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
