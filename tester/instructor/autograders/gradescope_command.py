@@ -38,7 +38,7 @@ def gradescope_command(
         ),
     ],
     parts: Annotated[
-        str, typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in --course, or all")
+        str, typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in --course, or 2A to 4B")
     ] = "",
     runs: Annotated[int | None, typer.Option(min=1, help="Runs of each test.", show_default="as in --course")] = None,
     minutes: Annotated[
@@ -79,11 +79,9 @@ def gradescope_command(
         write_output(out, content, must_be_whole=True)
         if out != STDOUT:
             out.chmod(0o600)
-    needed = cpu_seconds(rules) / 60
+    needed = cpu_seconds(rules, polls=True) / 60
     if needed / DEFAULT_CPUS > minutes - 1:
-        text = (
-            f"a correct submission needs about {needed:.0f} minutes with a whole CPU and {needed / DEFAULT_CPUS:.0f} "
-        )
+        text = f"a correct submission may need {needed:.0f} minutes with a whole CPU and {needed / DEFAULT_CPUS:.0f} "
         text += f"with half a CPU, Gradescope's default, but the limit is {minutes}: missing runs are unresolved; use "
         text += "fewer --runs or --parts, or more --minutes"
         warn(console, text)
