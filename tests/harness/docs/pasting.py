@@ -27,7 +27,7 @@ def commands_in(page: Path) -> list[str]:
     for block in blocks_of(page):
         if block.kind == "console":
             commands += (command.text for command in commands_of(block))
-        elif block.kind in ("bash", "sh", "shell", "zsh"):
+        elif block.kind in ("bash", "sh", "shell", "zsh") or (block.kind == "text" and re.match(_PROGRAM, block.text)):
             commands += block.text.splitlines()
     prose = re.sub(r"(?ms)^```.*?^```$", "", page.read_text(encoding="utf-8"))
     commands += re.findall(rf"(?m)^    ({_PROGRAM}.*)", prose)

@@ -42,6 +42,8 @@ def test_commands_are_found_in_blocks_of_each_kind_and_in_sentences(tmp_path):
     page = tmp_path / "page.md"
     page.write_text("```console\n$ a\nprinted\n```\n```bash\nb\n```\n\n    make c\n\nRun `pip d`, not `e`.\n")
     assert commands_in(page) == ["a", "b", "make c", "pip d"]
+    page.write_text("```text\nmake f\n```\n```text\nprinted\n```\n")
+    assert commands_in(page) == ["make f"]
 
 
 @pytest.mark.parametrize("page", ["handouts/0.md", "guides/student.md"])
