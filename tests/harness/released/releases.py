@@ -8,6 +8,7 @@ them. HTML pages were then removed to save room, also from the gradings' table o
     0.2.0           a kept failure with a recording, a course's lists, saved plays, histories of transactions, seen.json
     0.3.0           gradings (3), of which one was migrated; cause.json; the release.json of a small lab
     0.4.0           a recording and a cause with values, a grading with scales
+    0.5.0           a kept failure with its blamed event and the times of a race; a grading with a draft from Moodle
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ import pytest
 
 from tests.harness.conftest import ROOT
 
-__all__ = ["COMMITS", "assert_contains", "check_out", "hand_ins_of", "rows_of", "unpack"]
+__all__ = ["COMMITS", "WITH_SAMPLES", "assert_contains", "check_out", "hand_ins_of", "rows_of", "unpack"]
 
 COMMITS = {
     "0.1.0": "acc5f506a490c63f4f5fe3535c1660b6a62bd39f",
@@ -36,6 +37,11 @@ COMMITS = {
     "0.4.0": "5b1aa0b3a2e5aef1210adc189eb3d1b2e8b6f0cd",
 }
 """The commit of each release, the earliest first. The second release had the version number of the first."""
+
+WITH_SAMPLES = sorted(
+    file.name.removeprefix("release-").removesuffix(".tar.xz") for file in Path(__file__).parent.glob("release-*.xz")
+)
+"""The releases that have an archive. A release gets its archive before its commit is known."""
 
 
 def unpack(release: str, folder: Path) -> Path:

@@ -30,6 +30,7 @@ POINTS = {
     "0.3.0/course": WITH_LISTS,
     "0.3.0/term": {"ann": "48", "bo": "45"},
     "0.4.0/term": {"ann": "48", "bo": "45"},
+    "0.5.0/term": {"ann": "48", "bo": "45"},
 }
 """Each stored grading, with the points that its release gave."""
 
@@ -171,6 +172,16 @@ def test_a_term_gives_its_points_and_its_stored_times_meet_a_moved_due_date(ente
         rules.write_text(rules.read_text().replace("2030-10-01T23", due))
         succeed("gradebook --parts 2A --missing-as-zero")
         assert column_of("2A/upload.csv", "2A") == {"ann": points, "bo": "75", "cid": "0"}
+
+
+@pytest.mark.slow
+def test_a_term_on_moodle_keeps_its_draft_and_gives_the_same_upload(enter):
+    with Store(enter("0.5.0/term")) as store:
+        assert [submission.arrival.is_draft for submission in store.submissions()] == [False, True]
+    Path("2A/upload.csv").rename("stored.csv")
+    succeed("gradebook --parts 2A")
+    assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "75"}
+    assert Path("2A/upload.csv").read_bytes() == Path("stored.csv").read_bytes()
 
 
 @pytest.mark.slow

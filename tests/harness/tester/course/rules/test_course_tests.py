@@ -125,8 +125,10 @@ def test_a_test_of_a_part_that_is_left_out_is_named():
 def test_a_copy_of_the_labs_tests_changes_nothing(course, tmp_path, release):
     before = load_course(RULES)
     origin = ROOT if release == "today" else check_out(release, tmp_path / "release", "tests/labs")
-    for file in (origin / "tests" / "labs").glob("*.py"):
-        assert release == "today" or code_hash(file.read_bytes()) in RELEASED_TESTS, "add it to released_tests.py"
+    files = sorted((origin / "tests" / "labs").glob("*.py"))
+    missing = [digest for file in files if (digest := code_hash(file.read_bytes())) not in RELEASED_TESTS]
+    assert release == "today" or not missing, f"add these to released_tests.py: {missing}"
+    for file in files:
         (course / "tests" / "labs" / file.name).write_bytes(b"# ours\r\n" + file.read_bytes().replace(b"\n", b"\r\n"))
     assert check_course_tests(RULES) == []
     assert load_course(RULES) == before
