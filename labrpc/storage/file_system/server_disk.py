@@ -132,7 +132,7 @@ class ServerDisk:
             if later := [write for write in self._writes.pop(inode, ()) if write.sequence > sequence]:
                 self._writes[inode] = later
             return
-        # Creating /tmp/x and renaming it to /data/x are both safe once /data is synced.
+        # Creating a file in /tmp and moving it to /data are both safe once /data is synced.
         needed: set[tuple[Inode, str]] = set()
         directories: set[Inode | None] = {inode}
         new_files = {naming.entries[0][3] for naming in self._namings if _creates_file(naming.change)}

@@ -124,15 +124,16 @@ def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
         sign = "/" if "/" in known else "."
         names -= {known, *(sign.join(known.split(sign)[:end]) for end in range(2, known.count(sign) + 1))}
     root, search = str(manifest.root), _Search(names, whole_words=True)
+    # A folder at the top, such as a container's /lab or /data, reveals nothing, and our own texts use such paths.
+    path = re.compile(rf"(?<![\w.-]){re.escape(root)}(?![\w-])" if len(manifest.root.parts) > 2 else r"(?!)")
     found = []
     for name, content in sorted(tree.items()):
         text = content.decode("utf-8")
         there = search.within(text)
         word = re.compile(r"(?<![\w./-])(?:" + "|".join(map(re.escape, there)) + r")(?![\w-])" if there else r"(?!)")
         for number, line in enumerate(text.splitlines() if there or root in text else (), start=1):
-            match = word.search(line)
-            if match or root in line:
-                found.append(f"{name}:{number} mentions {match[0] if match else root}, which students do not have")
+            if match := word.search(line) or path.search(line):
+                found.append(f"{name}:{number} mentions {match[0]}, which students do not have")
     return found
 
 

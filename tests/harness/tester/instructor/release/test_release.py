@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import dataclasses
 import errno
 import json
 import os
@@ -306,8 +307,8 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     ],
 )  # fmt: skip
 def test_what_students_do_not_have_is_not_named(manifest, text):
-    spoilt = {"labrpc/wire/codec.py": f"x = 1\n# {text.format(root=ROOT.resolve())}\n".encode()}
-    [found] = mentions(manifest, spoilt)
+    spoilt = {"labrpc/wire/codec.py": f"x = 1\n# {text.format(root='/home/ann/lab')}\n".encode()}
+    [found] = mentions(dataclasses.replace(manifest, root=Path("/home/ann/lab")), spoilt)
     assert found.startswith("labrpc/wire/codec.py:2 mentions ")
     assert (
         mentions(
@@ -315,6 +316,12 @@ def test_what_students_do_not_have_is_not_named(manifest, text):
         )
         == []
     )
+
+
+@pytest.mark.parametrize(("root", "count"), [("/lab", 0), ("/data", 0), ("/home/an", 0), ("/home/ann", 1)])
+def test_only_the_whole_path_of_a_private_checkout_is_a_mention(manifest, root, count):
+    tree = {"labrpc/wire/codec.py": b"# tests/labs, /data/log, file:///home/ann/notes\n"}
+    assert len(mentions(dataclasses.replace(manifest, root=Path(root)), tree)) == count
 
 
 @pytest.mark.parametrize(
