@@ -157,7 +157,7 @@ def test_the_help_of_each_command_explains_all_its_options_and_arguments(lowest)
 
 def run_own_tests(lowest: Path, folder: Path, *arguments: str | Path) -> None:
     options = "-p", "tests.harness.suite", "-p", "no:cacheprovider", "--seed", "1", "-n", "0", "--basetemp", folder
-    run(lowest / "python", "-m", "pytest", "--tb=short", *options, *arguments)
+    run(lowest / "python", "-m", "pytest", "--tb=short", "--timeout=900", *options, *arguments)
 
 
 def test_the_smoke_test_of_each_command_passes(lowest, tmp_path):
