@@ -58,10 +58,10 @@ class CheckRequest:
     that repeats the failing run. If your course has secret tests, it says how
     many points they add; it cannot run them.
 
-    In your own lab, most runs are made without the sandbox, as under pytest. Check
-    another person's lab from outside: inside it, its own tests and harness run
-    unconfined. A run that has passed is not made again until something changes
-    that it depends on.
+    In your own lab, most runs are made without the sandbox, as under pytest.
+    Check another person's lab from outside: inside it, its own tests and
+    harness run unconfined. A run that has passed is not made again until
+    something changes that it depends on.
 
     With --hand-in, the files that were graded are packed for you to upload.
 
