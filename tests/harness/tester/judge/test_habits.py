@@ -41,6 +41,7 @@ PROMISES = [
     ("2b", "of which the tests read only `False`", "habits-from-go", "test_rejoin", ""),
     ("2b", "An entry may have more fields", "entries-with-indices", "test_log_storm", ""),
     ("2b", "waits for its next heartbeat passes here", "waits-for-the-heartbeat", "test_rpc_count", ""),
+    ("3b", "the crashes pause while a request has waited", "waits-for-the-heartbeat", "test_rsm_snapshot", ""),
     ("2b", "one entry for each refusal is slow, but passes", "plain-repair", "test_backup", ""),
     ("2b", "Otherwise the test uses two servers", "a-thread-a-call", "test_alone", ""),
     ("2c", "You may hold the lock across `save`", "a-thread-a-call", "test_persist_storm", ""),
