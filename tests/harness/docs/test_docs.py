@@ -118,6 +118,17 @@ def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
     check(ROOT, block, folder=folder, added={} if is_first else {"PYTEST_ADDOPTS": "-n 0"})
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "name", sorted({file.relative_to(DOCS).parts[1] for file in DOCS.glob("examples/*/**/test_*.py")})
+)
+def test_an_example_loads_in_its_own_folder(name):
+    """Other tests run a copy. Inside the checkout, pytest would also find the lab's own settings."""
+    command = "pytest --collect-only -p no:cacheprovider"
+    printed, exit_code = run(ROOT, command, folder=DOCS / "examples" / name, added={"PYTHONDONTWRITEBYTECODE": "1"})
+    assert exit_code == 0, printed
+
+
 def test_few_blocks_are_not_run_and_each_says_why():
     left_out = of_kind("console", "not run") + of_kind("python", "not run")
     assert len(left_out) <= MOST_NOT_RUN, [str(block) for block in left_out]
