@@ -255,6 +255,8 @@ def main() -> None:
     os.sched_setaffinity(0, cores[half:])
     try:
         if arguments.only not in ("failover", "restart"):
+            for node in cluster.peers:  # or the first figure would include the CPU time of their start
+                asyncio.run(status_when(node))
             throughput(cluster, arguments)
         if arguments.only in (None, "failover"):
             failover(cluster, arguments.kills)
