@@ -18,6 +18,7 @@ from tester.course.runs.job_plan import jobs_of
 from tester.course.submission.submission import Submission
 from tester.instructor.cost_of_runs import choices_table, cpu_seconds
 from tester.parts import LAB_PARTS, TABLE
+from tests.harness.conftest import ROOT
 
 TUNED = 'runs = "tuned-1"\n'
 ELECTION = tuned_table("tuned-1")["2A"]
@@ -71,6 +72,13 @@ def test_runs_of_a_slow_test_cost_more():
     assert cpu_seconds(course("runs = 7"), polls=True) == pytest.approx(7 * TABLE["2A"].polling_s)
     quick, slow = (cpu_seconds(course(f"test.test_{it}.runs = 99")) for it in ("initial_election", "many_elections"))
     assert cpu_seconds(course("")) < quick < slow
+
+
+@pytest.mark.parametrize("setting", ["3", "5", '"tuned-1"', "20"])
+def test_the_manual_plans_with_the_hours_of_a_dry_run(setting):
+    rules = course(f"runs = {setting}", parts=[part.name for part in LAB_PARTS if not part.elective])
+    plain, polling = (round(100 * cpu_seconds(rules, polls=polls) / 3600) for polls in (False, True))
+    assert f"| `{setting}` | {plain} hours | {polling} hours |" in (ROOT / "docs" / "course.md").read_text()
 
 
 @pytest.mark.parametrize(
