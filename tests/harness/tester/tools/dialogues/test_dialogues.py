@@ -6,15 +6,21 @@ import itertools
 import random
 import re
 import shlex
+from dataclasses import replace
 
 import pytest
 
+from labrpc.base.code_rules import HANDLERS_RETURN
+from labrpc.base.verdict import Verdict
 from labrpc.wire.codec import Record
 from tester.clusters.run import Options
 from tester.instructor import correct_designs
 from tester.judge.trace.source_lines import SourceLines
 from tester.tools.dialogues.forms import Form
+from tester.tools.dialogues.learning import run_body
+from tester.tools.dialogues.lone_server import LoneServer
 from tester.tools.dialogues.peers import Peers
+from tester.tools.dialogues.script import draw_script
 from tester.tools.dialogues.search import Search
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
@@ -69,6 +75,23 @@ def test_a_mutant_breaks_its_rule_and_the_line_is_named(mutant, part, rule, tmp_
     finding = search.explain(search.find(1, 100))
     assert finding.verdict.rule == rule
     assert bool(finding.code) == (rule != "applied-in-time")
+
+
+@pytest.mark.slow
+def test_a_handler_that_hangs_is_blamed_though_the_peers_owe_answers_too(tmp_path):
+    grant = "granted = self._grant_vote_locked(args)"
+    solution = changed_reference(tmp_path, grant, "granted = self.mu.release() or threading.Event().wait()")
+
+    def body(run):
+        server = LoneServer(run, replace(draw_script(1), me=0))
+        assert server.poll(lambda: server.outputs, 5)
+        request = server.outputs[0]
+        server.call(request.peer, request.method, request.body)
+
+    with run_body(body, Options(solution=solution), 1) as made:
+        verdict = Verdict.of(made.error)
+    assert verdict.breaks(HANDLERS_RETURN)
+    assert verdict.hosts == ("0",)
 
 
 @pytest.mark.slow
