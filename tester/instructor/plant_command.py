@@ -43,7 +43,8 @@ def plant(
             raise UsageError(f"{folder / package} already exists; remove it, or name another folder")
     with on_os_error(f"cannot write into {folder}"):
         mutant.plant(reference_root(), folder)
-    say(console, f"{folder} holds the reference with one mistake: it {mutant.title}")
+    base = f"the design {mutant.of}" if mutant.of else "the reference"
+    say(console, f"{folder} holds {base} with one mistake: it {mutant.title}")
     labs = "" if Path(LABS).is_dir() else f"{quoted(relative(material_root() / LABS))} "
     command = f"pytest {labs}-m {mutant.part} --runs 20 --solution={quoted(folder)}"
     say(console, f"to catch it: {command}")

@@ -144,6 +144,11 @@ def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
     assert "already exists; remove it, or name another folder" in str(again.exception)
 
 
+def test_a_mistake_in_another_design_names_that_design(tmp_path):
+    result = command_line("plant", "loop-waits-for-the-service", str(tmp_path / "planted"))
+    assert "holds the design coroutines with one mistake" in result.output
+
+
 # ------------------------------------------------------------------ the mistakes are caught
 
 
