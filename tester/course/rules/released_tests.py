@@ -18,5 +18,8 @@ RELEASED_TESTS = frozenset({
     # 0.4.0
     "9dd10b941699", "28d0a45ad4d7", "c62df417e59e", "bab116cc22dd", "5a39e56f601a", "671037e75c49", "8cd85bab8e10",
     "191daaeaf44d", "60149e94a2a5",
+    # 0.5.0
+    "53899690fafe", "e05ddd2dbd2c", "4138d71a0a4e", "240cdcab3d49", "32f17271f3a8", "8f5226897060", "60c1b645e6c3",
+    "dbbd98a17bda", "2b7079a6469b", "7fe1ebf5b516", "01934cc23a95", "3045a4995c45", "eff4df7cd0ed", "d5fb561dc063",
 })  # fmt: skip
 """The `code_hash` of each file in tests/labs, under the release that first had it."""

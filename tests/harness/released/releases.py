@@ -35,6 +35,7 @@ COMMITS = {
     "0.2.0": "79f6a2d2e4d4df2eafacad0054239b84ef5229d8",
     "0.3.0": "b5663fab644e47663cce04b470e157a9b42cc06c",
     "0.4.0": "5b1aa0b3a2e5aef1210adc189eb3d1b2e8b6f0cd",
+    "0.5.0": "09193ce7cee35420b89e5806324506f28fddb176",
 }
 """The commit of each release, the earliest first. The second release had the version number of the first."""
 
