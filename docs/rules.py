@@ -22,45 +22,72 @@ SECTIONS = {
     "Raft: committing and applying": ("tester.judge.commitment", "tester.judge.applied_commands"),
     "Raft: persistence": ("tester.judge.saved_first", "tester.judge.recoverable"),
     "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.clusters.storm.calm"),
-    "Raft: only in dialogues, which cost no points": ("tester.tools.dialogues.model",),
-    "Clerks and stores": ("tester.clusters.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
+    "Raft: rules that only dialogues check": ("tester.tools.dialogues.model",),
+    "Clerks and key/value stores": (
+        "tester.clusters.clerks",
+        "tester.judge.clerk_rules",
+        "tester.judge.linearizability",
+    ),
     "Shards": ("tester.judge.shard_rules",),
-    "What single tests check": ("tester.clusters.subjects", "tester.judge.graded_rules"),
+    "Rules that individual tests check": ("tester.clusters.subjects", "tester.judge.graded_rules"),
     "Other failures": ("labrpc.base.verdict", "tester.course.runs.run_jobs", "tester.judge.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""
 
+_INTRODUCTIONS = {
+    "Raft: rules that only dialogues check": (
+        "In a [*dialogue*](guides/hunting.md#dialogues), the tester runs one of your servers and plays the part of all "
+        "the\nothers. Dialogues are not graded, so these rules never cost points."
+    ),
+}
+"""Heading -> a paragraph that precedes the section's table."""
+
 _HEAD = """# The rules
 
-Every verdict is about one of these rules, and a failure's report names it.
-Sections and figures are those of the [extended Raft paper](https://raft.github.io/raft.pdf).
+This page lists every rule that the tests check. Use it when a failure report names a rule and you want to know what the
+rule means or whether it costs points. You do not need to read it from start to finish, because each handout states the
+requirements of its part. [Details of the tests](test-details.md) gives the exact thresholds and exemptions.
+
+The result of a run is called its *verdict*, and the verdict of a failed run always names one of the rules below. In the
+tables, a *host* is a simulated machine that runs your code, such as a server or a client, and a *clerk* is the client
+library of a key/value service. The *source* column refers to a handout, or to a section or figure of the
+[extended Raft paper](https://raft.github.io/raft.pdf).
 
 ## What a broken rule costs
 
-| kind | the rule says | if it is broken |
+There are three kinds of rule:
+
+| kind | what such a rule says | what happens if your code violates it |
 |---|---|---|
-| safety | that something never happens | any test fails |
-| progress | that something happens in time | a test that waits for it fails |
-| advice | how to reach safety and progress | the tests that are about it fail; the others warn, and go on |
+| safety | Something must never happen. | The test fails, whatever it was written to check. |
+| progress | Something must happen within a time limit. | The test fails if it is waiting for that to happen. |
+| advice | A solution should work in a certain way. | Tests that are about this rule fail, and the others only warn. |
 
-A rule costs points from the part in the column *from* on. In earlier parts it gives a warning with the same diagnosis.
-So an unsaved vote is a warning in 2A, and fails 2C. A test without a part is held to the rules of all parts,
-but lets a Raft pass that saves nothing at all.
+The *from* column gives the first part in which a rule can cost points, and is empty if the rule applies to all parts.
+In earlier parts, a violation produces a warning with the same explanation. For example, a vote that is not saved to
+disk is a warning in part 2A, but fails the tests of part 2C. A test that belongs to no part checks the rules of all
+parts, although it accepts a Raft that never saves anything.
 
-Only the test decides which rules count. How much of a solution is written does not matter, so leaving a feature out
-earns no more points than trying it. For the same reason, a test of snapshots fails if your code never takes one. The
-same holds for a test's other *subjects*, such as heartbeats. If the seed or the design has avoided a subject, the test
-takes further steps to bring it about.
-The mark `@about` above a test names its advice and its subjects.
+Which rules count depends only on the test, and not on how much of the solution you have written. Leaving a feature out
+therefore never earns more points than attempting it. For the same reason, a test fails if its *subject*, the situation
+that it was written to check, never occurs. A test of snapshots fails if your code never takes a snapshot, for example,
+and a test of heartbeats fails if your leader sends none. If the subject has not occurred by chance or because of your
+design, the test first takes extra steps to provoke it. In a test's source code, the `@about` decorator lists the test's
+subjects and the advice rules that it enforces.
 """
 
 _EVIDENCE = """## What the safety rules rest on
 
-The judge sees messages, saves, applied entries and the results of calls. It does not read a server's variables. What it
-infers convicts only when the server acts on it, or when a *probe* confirms it: the judge starts a copy of the server
-from its disk, and asks the copy. Otherwise the run gets a warning, which a [hunt](guides/hunting.md) names and aims at.
+This section is for readers who doubt a verdict and want to know what evidence it is based on. The *judge*, the
+component that checks the rules during a run, sees the messages, the data that servers save, the entries that they apply
+and the results of calls. It does not read a server's variables, so it sometimes has to infer the server's state.
 
-| rule | what it observes | what it infers |
+An inferred violation fails the test only if the server's own behaviour or a *probe* confirms it. In a probe, the judge
+starts a copy of the server from that server's disk and sends requests to the copy. A violation that is not confirmed
+produces a warning. A [*hunt*](guides/hunting.md), which is an automatic search for a failing run, reports such warnings
+and tries to turn them into failures.
+
+| rule | what the judge observes | what the judge infers |
 |---|---|---|"""
 
 
@@ -69,7 +96,10 @@ def page() -> str:
     lines = [_HEAD]
     listed: list[Rule] = []
     for title, modules in SECTIONS.items():
-        lines += [f"## {title}", "", "| rule | what holds | kind | from | source |", "|---|---|---|---|---|"]
+        lines += [f"## {title}", ""]
+        if title in _INTRODUCTIONS:
+            lines += [_INTRODUCTIONS[title], ""]
+        lines += ["| rule | what it requires | kind | from | source |", "|---|---|---|---|---|"]
         for module in map(importlib.import_module, modules):
             for name, rule in vars(module).items():
                 if isinstance(rule, Rule) and name in module.__all__ and rule not in listed:

@@ -33,45 +33,75 @@ WARNINGS = frozenset(
 
 STARTS = Rule(
     "starts",
-    "A host's code can be imported, and its constructor raises no exception.",
+    "The code of every host can be imported, and its constructor does not raise an exception.",
     kind="safety",
-    observes="The exception.",
+    observes="The exception that was raised.",
 )
 """Facts: `type` names the exception's class; `is_import_error` is true for a `SyntaxError` or an `ImportError`."""
-IS_IMPLEMENTED = Rule("is-implemented", "No function that a test needs raises `NotImplementedError`.", kind="progress")
-THREADS_SURVIVE = Rule("threads-survive", "No thread ends with an exception.", kind="safety", observes="The exception.")
+IS_IMPLEMENTED = Rule(
+    "is-implemented", "No function that the test needs raises `NotImplementedError`.", kind="progress"
+)
+THREADS_SURVIVE = Rule(
+    "threads-survive",
+    "No thread ends with an uncaught exception.",
+    kind="safety",
+    observes="The exception that was raised.",
+)
 """Facts: `thread` is the thread's name; `type` names the exception's class."""
 NO_DEADLOCK = Rule(
-    "no-deadlock", "No thread waits for a lock in a cycle, or for more than two seconds.", kind="progress"
+    "no-deadlock",
+    "Threads never wait for each other's locks in a cycle, and no thread waits more than two seconds for a lock.",
+    kind="progress",
 )
-NO_SPIN = Rule("no-spin", "No thread computes for long without waiting or sleeping.", kind="progress")
+NO_SPIN = Rule("no-spin", "No thread computes for a long time without waiting or sleeping.", kind="progress")
 """Facts: `thread` is the thread's name; `in_constructor` is true if the thread is constructing the server or clerk."""
 NO_MISUSE = Rule(
-    "no-misuse", "The code uses the lab's interfaces as they are documented.", kind="safety", observes="The call."
+    "no-misuse",
+    "The code uses the lab's interfaces in the way that their documentation describes.",
+    kind="safety",
+    observes="The incorrect call.",
 )
-CALLS_RETURN = Rule("calls-return", "A call from the test returns in time.", kind="progress")
+CALLS_RETURN = Rule(
+    "calls-return",
+    "When the test calls one of your methods, the method returns within the test's time limit.",
+    kind="progress",
+)
 """Facts: `call` is the method's name; `in_constructor` is true if the call waits for a constructor to return."""
-HANDLERS_RETURN = Rule("handlers-return", "Once nothing fails any more, every handler returns.", kind="progress")
+HANDLERS_RETURN = Rule(
+    "handlers-return",
+    "After the faults have stopped, every RPC handler that was called eventually returns.",
+    kind="progress",
+)
 """Facts: `call` is the method's name."""
-NOT_PAUSED = Rule("not-paused", "A test waits for no host that it has paused.", kind="progress")
+NOT_PAUSED = Rule(
+    "not-paused", "A test does not wait for a call to a host that the test itself has paused.", kind="progress"
+)
 """Facts: `call` is the method's name."""
-ENDS_AFTER_KILL = Rule("ends-after-kill", "All threads of a server return after `kill()`.", kind="advice")
+ENDS_AFTER_KILL = Rule(
+    "ends-after-kill", "All the threads of a server finish after `kill()` has been called.", kind="advice"
+)
 PROCESS_WORKS = Rule(
     "process-works",
-    "A host's process stays alive, answers, and keeps the limits of its sandbox.",
+    "The process that runs a host stays alive, responds, and stays within the limits of its sandbox.",
     kind="safety",
-    observes="The process's exit, silence or use of resources.",
+    observes="Whether the process exits or stops responding, and which resources it uses.",
 )
 RUN_BUDGET = Rule(
-    "run-budget", "All hosts together send no more bytes, and take no more wall time, than a run may.", kind="progress"
+    "run-budget",
+    "The hosts together stay within the run's limits on bytes sent and on real time used.",
+    kind="progress",
 )
 """Facts: `resource` is "bytes" or "wall time". The verdict names the host that used the most."""
 FIGURE_2 = Rule(
     "figure-2",
-    "`current_term`, `commit_index` and `last_applied` never fall, and a vote stays until the term changes. "
-    "A breach is a warning: it fails no test.",
+    "The variables `current_term`, `commit_index` and `last_applied` never decrease, and a vote does not change until "
+    "the term changes. A violation is always a warning and never fails a test.",
     "Fig. 2",
     kind="advice",
 )
 """Facts: `variable` (in snake_case) changed from `old` to `new` at time `at_ns`. See `labrpc.virtual.watch`."""
-RUN_LIMIT = Rule("run-limit", "A run ends within its limit of time on its own clock.", kind="progress")
+RUN_LIMIT = Rule(
+    "run-limit",
+    "A run ends within its time limit, measured on the run's own clock, which is normally simulated.",
+    kind="progress",
+)

@@ -164,6 +164,6 @@ def callers_place() -> str:
     return f"{PurePath(frame.f_code.co_filename).name}:{frame.f_lineno}"
 
 
-ASSERTION = Rule("assertion", "A test's own `assert` holds.", kind="progress")
-ERROR = Rule("error", "A test raises no other exception.", kind="progress")
+ASSERTION = Rule("assertion", "Every `assert` statement in the test itself holds.", kind="progress")
+ERROR = Rule("error", "The test does not raise any other exception.", kind="progress")
 """Facts: `type` names the exception's class."""

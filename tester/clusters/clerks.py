@@ -40,10 +40,11 @@ __all__ = ["RIGHT_RESULT", "Clerk", "Clerks", "Lock", "NotLinearizable"]
 
 RIGHT_RESULT = Rule(
     "right-result",
-    "A get or put ends as the operations before it require, and only when it can.",
+    "A `get` or `put` call returns the result that the earlier operations require, and does not return while the "
+    "service cannot answer it.",
     kind="safety",
     part="3A",
-    observes="A clerk's results.",
+    observes="The results that a clerk returns.",
 )
 """The verdict's hosts are the clerk and the servers that answered it. Its events are the call and the return,
 and the reply that gave the result. For a put that ended in MAYBE they have the retry instead of that reply.

@@ -40,7 +40,7 @@ __all__ = [
 STOPPED = 130
 """The exit code of the lab's commands after Ctrl-C. It follows the shell convention of 128 + SIGINT."""
 
-TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.", kind="progress")
+TIME_LIMIT = Rule("time-limit", "A test ends within its limits on real time and on CPU time.", kind="progress")
 """The rule that `TookTooLong` reports. In the verdict, the fact `resource` is "wall time" or "CPU time"."""
 
 

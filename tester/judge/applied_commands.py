@@ -21,45 +21,45 @@ __all__ = ["APPLY_MSG", "IN_ORDER", "SAME_COMMAND", "SNAPSHOT_AHEAD", "SNAPSHOT_
 
 APPLY_MSG = Rule(
     "apply-msg",
-    "A server puts only an `ApplyMsg` into `apply_ch`, with a command that can be encoded.",
+    "A server puts only `ApplyMsg` objects into `apply_ch`, and their commands can be encoded.",
     kind="safety",
     part="2B",
-    observes="What is put into `apply_ch`.",
+    observes="The messages that servers put into `apply_ch`.",
 )
 IN_ORDER = Rule(
     "in-order",
-    "Entries are applied in log order, each once.",
+    "A server applies the entries in the order of the log, and applies each entry once.",
     "Fig. 2, All Servers",
     kind="safety",
     part="2B",
-    observes="What is put into `apply_ch`.",
+    observes="The messages that servers put into `apply_ch`.",
 )
 """Facts: `expected` is the index that should have been applied next."""
 SAME_COMMAND = Rule(
     "same-command",
-    "All servers apply the same command at an index.",
+    "All servers apply the same command at each index.",
     "§5.4.3",
     kind="safety",
     part="2B",
-    observes="What is put into `apply_ch`.",
+    observes="The messages that servers put into `apply_ch`.",
 )
 """Facts: `command` is the applied command, formatted by `short_repr`."""
 SNAPSHOT_AHEAD = Rule(
     "snapshot-ahead",
-    "A snapshot does not take the state back.",
+    "A server never delivers a snapshot that would take its service back to an earlier state.",
     "§7",
     kind="safety",
     part="2B",
     is_local=True,
-    observes="What is put into `apply_ch`.",
+    observes="The messages that servers put into `apply_ch`.",
 )
 SNAPSHOT_STATE = Rule(
     "snapshot-state",
-    "A snapshot is the state at its last included index.",
+    "A snapshot contains the service's state as it was at the snapshot's last included index.",
     "§7",
     kind="safety",
     part="2B",
-    observes="What is put into `apply_ch`.",
+    observes="The messages that servers put into `apply_ch`.",
 )
 
 _SMALL = 256

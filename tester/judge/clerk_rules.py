@@ -44,36 +44,40 @@ __all__ = [
 # whether the operation ended in VERSION.
 KNOWN_RESULT = Rule(
     "known-result",
-    "A get ends in OK or NO_KEY; a put in OK, NO_KEY, VERSION or MAYBE.",
+    "A `get` call returns `OK` or `NO_KEY`, and a `put` call returns `OK`, `NO_KEY`, `VERSION` or `MAYBE`.",
     "handout 3A",
     kind="safety",
     part="3A",
-    observes="A clerk's result.",
+    observes="The result that a clerk returns.",
 )
 TOLD_RESULT = Rule(
     "told-result",
-    "A clerk returns only what a server has answered during the operation.",
+    "A clerk's result is based on a reply that a server sent during that operation.",
     "handout 3A",
     kind="safety",
     part="3A",
-    observes="A clerk's result, and the replies that have reached it.",
+    observes="The result that a clerk returns, and the replies that have reached the clerk.",
 )
 JUSTIFIED_MAYBE = Rule(
-    "justified-maybe", "A put ends in MAYBE only after more than one attempt.", "handout 3A", kind="advice", part="3A"
+    "justified-maybe",
+    "A `put` call returns `MAYBE` only if the clerk has sent the request more than once.",
+    "handout 3A",
+    kind="advice",
+    part="3A",
 )
 CERTAIN_VERSION = Rule(
     "certain-version",
-    "A put ends in VERSION only if no attempt can have taken effect.",
+    "A `put` call returns `VERSION` only if none of its attempts can have taken effect.",
     "handout 3A",
     kind="safety",
     part="3A",
-    observes="A put returns VERSION, though an attempt has no answer.",
-    infers="That the attempt may have taken effect. Not checked if the request has a field by which a server can "
-    "recognize it.",
+    observes="A `put` call that returns `VERSION` although one of its attempts was not answered.",
+    infers="That the unanswered attempt may have taken effect. The judge skips this check if the request has an extra "
+    "field by which a server could recognise a repeated request.",
 )
 CERTAIN_NO_KEY = Rule(
     "certain-no-key",
-    "A put ends in NO_KEY only if no attempt can still take effect.",
+    "A `put` call returns `NO_KEY` only if none of its attempts can still take effect.",
     "handout 3A",
     kind="advice",
     part="3A",
@@ -81,11 +85,11 @@ CERTAIN_NO_KEY = Rule(
 
 ONE_HOLDER = Rule(
     "one-holder",
-    "A lock has one holder at a time, and nobody else writes to its key.",
+    "A lock has at most one holder at a time, and no other client writes to the lock's key while it is held.",
     "handout 3A",
     kind="safety",
     part="3A",
-    observes="The returns of `acquire`, and the answers to puts.",
+    observes="The moments at which `acquire` returns, and the replies to `put` requests.",
 )
 """A verdict's hosts are the clerk that `lock_story` blames, the clerk that took the lock, and the lock's holder.
 

@@ -18,9 +18,9 @@ __all__ = ["RESULT_TYPES", "checked"]
 
 RESULT_TYPES = Rule(
     "result-types",
-    "A method that the test calls returns a value of the documented type.",
+    "When the test calls a method, the method returns a value of the documented type.",
     kind="safety",
-    observes="The returned value.",
+    observes="The value that the method returned.",
 )
 """Facts: `call`, the method's name."""
 

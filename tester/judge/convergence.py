@@ -13,7 +13,7 @@ __all__ = ["CONVERGES", "Convergence"]
 
 CONVERGES = Rule(
     "converges",
-    "Without faults, every server applies what the leader has committed.",
+    "After the faults have stopped, every server applies all the entries that the leader has committed.",
     "§5.3",
     kind="progress",
     part="2A",

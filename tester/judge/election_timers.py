@@ -25,7 +25,7 @@ __all__ = ["AT_ONCE_NS", "NEW_TIMEOUT", "STARTS_AS_FOLLOWER", "TIMER_RESET", "El
 
 NEW_TIMEOUT = Rule(
     "new-timeout",
-    "A candidate waits for a new timeout before its next election.",
+    "A candidate waits for a new election timeout before it starts its next election.",
     "§5.2",
     kind="advice",
     part="2A",
@@ -33,7 +33,7 @@ NEW_TIMEOUT = Rule(
 )
 STARTS_AS_FOLLOWER = Rule(
     "starts-as-follower",
-    "A restarted server waits for a timeout before an election.",
+    "A server that has restarted waits for an election timeout before it starts an election.",
     "§5.2",
     kind="advice",
     part="2C",
@@ -41,7 +41,7 @@ STARTS_AS_FOLLOWER = Rule(
 )
 TIMER_RESET = Rule(
     "timer-reset",
-    "A server resets its election timer when it hears its leader or votes.",
+    "A server resets its election timer when it receives a request from its leader and when it grants a vote.",
     "§5.2",
     kind="advice",
     part="2A",

@@ -13,23 +13,23 @@ __all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES",
 
 WHOLE_FILES = Rule(
     "whole-files",
-    "No output file of a job that is done is half written.",
+    "When a job is done, none of its output files is only partly written.",
     "handout 1A",
     kind="safety",
     part="1A",
-    observes="The storage after `done()` was true.",
+    observes="The stored files after `done()` has returned true.",
 )
 OUTPUT_FILES = Rule(
     "output-files",
-    "A job's output is one file for each reduce task.",
+    "A job produces one output file for each reduce task.",
     "handout 1A",
     kind="safety",
     part="1A",
-    observes="The storage after `done()` was true.",
+    observes="The stored files after `done()` has returned true.",
 )
 KEY_ONCE = Rule(
     "key-once",
-    "A key has one line in a job's output.",
+    "No key has more than one line in a job's output.",
     "handout 1A",
     kind="safety",
     part="1A",
@@ -37,7 +37,7 @@ KEY_ONCE = Rule(
 )
 RIGHT_LINES = Rule(
     "right-lines",
-    "Each line of the output is one that a sequential run gives.",
+    "Every line of the output is a line that a sequential run of the job also produces.",
     "handout 1A",
     kind="safety",
     part="1A",

@@ -31,7 +31,7 @@ LINEARIZABLE = Rule(
     "The history of the clients' operations is linearizable.",
     "§8",
     kind="safety",
-    observes="The calls and results of all operations.",
+    observes="The calls and the results of all operations.",
 )
 """A verdict's hosts and events are those of the operations that the checker names.
 
@@ -42,11 +42,11 @@ The first of these operations is the culprit, which fits into no sequential orde
 
 SERIALIZABLE = Rule(
     "serializable",
-    "The history of transactions is strictly serializable.",
+    "The history of the transactions is strictly serializable.",
     "handout 6A",
     kind="safety",
     part="6A",
-    observes="The calls and results of all operations.",
+    observes="The calls and the results of all operations.",
 )
 """Verdicts are built as for `LINEARIZABLE`, from the operations that make up the anomaly."""
 

@@ -10,16 +10,16 @@ __all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "LogMatching"]
 
 TERMS_RISE = Rule(
     "terms-rise",
-    "Terms never fall along a log.",
+    "The terms of the entries in a log never decrease from one entry to the next.",
     "Fig. 2, AppendEntries receiver 3",
     kind="safety",
     part="2B",
-    observes="The entries that a leader sends; a candidate's last entry.",
-    infers="That a candidate has the entry that it offers. A probe of its disk must confirm that.",
+    observes="The entries that a leader sends, and the last entry that a candidate reports.",
+    infers="That a candidate really has the entry that it reports. A probe of its disk must confirm this.",
 )
 ONE_ENTRY = Rule(
     "one-entry",
-    "A leader makes at most one entry at an index in its term.",
+    "During its term, a leader creates at most one entry at each index.",
     "§5.3",
     kind="safety",
     part="2B",
@@ -27,7 +27,7 @@ ONE_ENTRY = Rule(
 )
 SAME_PREFIX = Rule(
     "same-prefix",
-    "Logs that agree at an entry agree on all entries before it.",
+    "If two logs have an entry with the same index and term, they agree on all the entries before it.",
     "§5.3",
     kind="safety",
     part="2B",

@@ -12,7 +12,11 @@ from labrpc.base.verdict import Fact, Rule, Verdict
 
 __all__ = ["OLD", "read_old_verdict"]
 
-OLD = Rule("old", "Any rule, in a file of an earlier release that does not say which.", kind="progress")
+OLD = Rule(
+    "old",
+    "This name stands for any rule in a file from an earlier release of raftlab, which did not record the rule's name.",
+    kind="progress",
+)
 """The verdict's `place` is the old sentence without its numbers, so that similar failures are grouped together."""
 
 _IMPORT_ERROR = "(Syntax|Indentation|Tab|Import|ModuleNotFound)Error"

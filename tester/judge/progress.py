@@ -7,12 +7,22 @@ from labrpc.base.verdict import Rule
 __all__ = ["APPLIED_IN_TIME", "LEADER_IN_TIME", "SAME_TERM"]
 
 LEADER_IN_TIME = Rule(
-    "leader-in-time", "A connected majority elects a leader within 5 s.", "§5.2", kind="progress", part="2A"
+    "leader-in-time",
+    "If a majority of the servers can communicate, they elect a leader within 5 seconds.",
+    "§5.2",
+    kind="progress",
+    part="2A",
 )
 """Facts: `overdue` is whether the verdict's hosts are the servers that should have started an election."""
-SAME_TERM = Rule("same-term", "Connected servers come to agree on the term.", "§5.1", kind="progress", part="2A")
+SAME_TERM = Rule(
+    "same-term", "Servers that can communicate eventually agree on the term.", "§5.1", kind="progress", part="2A"
+)
 APPLIED_IN_TIME = Rule(
-    "applied-in-time", "Connected servers apply a started command in time.", "§5.3", kind="progress", part="2B"
+    "applied-in-time",
+    "After a command has been passed to `start`, the connected servers apply it within the test's time limit.",
+    "§5.3",
+    kind="progress",
+    part="2B",
 )
 """Facts: `overdue`, as for `LEADER_IN_TIME`.
 

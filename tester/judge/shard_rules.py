@@ -39,60 +39,63 @@ __all__ = [
 # Facts: `shard`, and the `key` of a get or put.
 ONE_OWNER = Rule(
     "one-owner",
-    "Under one number, a shard is frozen at one group and installed at one.",
+    "For each shard and configuration number, at most one group is asked to freeze the shard, and at most one group "
+    "is asked to install it.",
     "handout 5A",
     kind="safety",
     part="5A",
-    observes="The controllers' requests.",
+    observes="The requests that the controllers send.",
 )
 INSTALLS_WHAT_FROZE = Rule(
     "installs-what-froze",
-    "An install carries the state that a freeze returned.",
+    "An `install` request carries the state that a group returned in reply to a `freeze` request.",
     "handout 5A",
     kind="safety",
     part="5A",
-    observes="An install, and the answers to freezes.",
+    observes="An `install` request, and the replies to `freeze` requests.",
 )
 DELETE_AFTER_INSTALL = Rule(
     "delete-after-install",
-    "A shard is deleted only after it is installed.",
+    "A shard is deleted from its old group only after it has been installed at its new group.",
     "handout 5A",
     kind="safety",
     part="5A",
-    observes="A delete, and the answers to installs.",
+    observes="A `delete` request, and the replies to `install` requests.",
 )
 ONLY_OLD_IS_OLD = Rule(
     "only-old-is-old",
-    "A group answers OLD only if it was sent a newer number.",
+    "A group answers `OLD` only if it has been sent a newer configuration number.",
     "handout 5A",
     kind="progress",
     part="5A",
 )
 OLD_IS_REFUSED = Rule(
     "old-is-refused",
-    "A group accepts no number below one that it has accepted.",
+    "After a group has accepted a configuration number for a shard, it does not accept a lower number for that shard.",
     "handout 5A",
     kind="safety",
     part="5A",
-    observes="A group's answers.",
+    observes="A group's replies.",
 )
 FROZEN_REFUSES = Rule(
     "frozen-refuses",
-    "From a freeze to the next install, a group serves no get or put.",
+    "After a group has frozen a shard, it serves no `get` or `put` request for that shard until the shard is "
+    "installed there again.",
     "handout 5A",
     kind="safety",
     part="5A",
-    observes="A group answers a get or put that was first sent after it had answered a freeze.",
-    infers="That the shard is still frozen, since no later install was sent to the group.",
+    observes="A group that serves a `get` or `put` request which was first sent after the group had answered a "
+    "`freeze` request.",
+    infers="That the shard is still frozen, because no later `install` request was sent to the group.",
 )
 NO_LOST_PUT = Rule(
     "no-lost-put",
-    "No answer shows an older version of a key than an earlier answer.",
+    "A reply never shows an older version of a key than an earlier reply has shown.",
     "handout 5A",
     kind="safety",
     part="5A",
     spares_clerks=True,
-    observes="A group's answers to gets and puts.",
+    observes="The groups' replies to `get` and `put` requests.",
 )
 
 _GIVEN_FIELDS = {"key", "value", "version"}

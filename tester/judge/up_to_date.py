@@ -13,17 +13,22 @@ __all__ = ["OFFERS_ITS_LOG", "UP_TO_DATE", "UpToDate"]
 
 UP_TO_DATE = Rule(
     "up-to-date",
-    "A server votes only for a log at least as up to date as its own.",
+    "A server votes only for a candidate whose log is at least as up to date as its own.",
     "§5.4.1",
     kind="safety",
     part="2B",
     is_local=True,
     observes="A granted vote.",
-    infers="The voter's log, from what it has sent or acknowledged since it started, unless a newer leader has "
-    "reached it.",
+    infers="The voter's log, from the entries that it has sent or acknowledged since it last started. The judge skips "
+    "this check if a newer leader has contacted the voter since then.",
 )
 OFFERS_ITS_LOG = Rule(
-    "offers-its-log", "A candidate offers the last entry of its log.", "§5.4.1", kind="advice", part="2B", is_local=True
+    "offers-its-log",
+    "A candidate's vote request contains the index and the term of the last entry in its log.",
+    "§5.4.1",
+    kind="advice",
+    part="2B",
+    is_local=True,
 )
 
 

@@ -15,7 +15,10 @@ __all__ = ["COMES_TO_REST", "converge", "demand_answers", "demand_rest"]
 __tracebackhide__ = True
 
 COMES_TO_REST = Rule(
-    "comes-to-rest", "In a calm, idle cluster no server calls another 200 times a second for good.", kind="advice"
+    "comes-to-rest",
+    "When nothing fails and no client is active, no server keeps sending more than 200 requests per second to another "
+    "server.",
+    kind="advice",
 )
 
 PATIENCE = 30.0

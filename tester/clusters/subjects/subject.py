@@ -18,7 +18,11 @@ from tester.judge.scope import Scope
 __all__ = ["SUBJECT_OCCURS", "Subject", "Topics", "about"]
 __tracebackhide__ = True
 
-SUBJECT_OCCURS = Rule("subject-occurs", "What a test is about occurs in it.", kind="progress")
+SUBJECT_OCCURS = Rule(
+    "subject-occurs",
+    "The situation that a test is meant to check, such as a snapshot being taken, actually occurs during the test.",
+    kind="progress",
+)
 
 
 @dataclass(frozen=True)

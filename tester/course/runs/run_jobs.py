@@ -35,7 +35,9 @@ Otherwise the machine may have been too busy, and the run counts as a harness er
 """
 
 RUN_COMPLETED = Rule(
-    "run-completed", "The harness completes every run of a grading. This says nothing about the code.", kind="progress"
+    "run-completed",
+    "The autograder completes every run. A violation says nothing about the submitted code.",
+    kind="progress",
 )
 NOT_SKIPPED = Rule(
     "not-skipped", "A test earns points only if at least one of its runs passes without being skipped.", kind="progress"

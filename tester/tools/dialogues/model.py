@@ -30,31 +30,31 @@ __all__ = ["GRANTS_VOTE", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"
 
 TERM_STAYS = Rule(
     "term-stays",
-    "A server never acts in a term that it has left.",
+    "A server never acts in an old term after it has moved to a newer one.",
     "Fig. 2, receivers 1",
     kind="safety",
-    observes="The messages of a lone server.",
+    observes="The messages of the server under test.",
 )
 GRANTS_VOTE = Rule(
     "grants-vote",
-    "A server whose vote is free grants it to a candidate whose log is up to date.",
+    "A server that has not yet voted in a term grants its vote to a candidate whose log is up to date.",
     "Fig. 2, RequestVote receiver 2",
     kind="progress",
 )
 SENDS_ITS_LOG = Rule(
     "sends-its-log",
-    "A leader's requests agree with its log, which only grows.",
+    "A leader's requests agree with its log, and a leader never removes or replaces its own entries.",
     "§5.3, Fig. 13",
     kind="safety",
-    observes="The requests of a lone server.",
-    infers="Its log, from the appends and commands that it has accepted.",
+    observes="The requests of the server under test.",
+    infers="The server's log, from the `AppendEntries` requests and the commands that it has accepted.",
 )
 REPLY_FIELDS = Rule(
     "reply-fields",
-    "A handler returns a reply with the paper's fields.",
+    "An RPC handler returns a reply that has the fields given in the paper.",
     "Fig. 2, Fig. 13",
     kind="safety",
-    observes="The reply.",
+    observes="The handler's reply.",
 )
 
 _TOO_SOON = 0.1
