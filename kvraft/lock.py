@@ -17,13 +17,13 @@ LONGEST_PAUSE = 0.08
 
 
 class Lock:
-    """A lock that any number of clients share by its `name`. A `Lock` object is for one thread.
+    """A lock that is shared by all clients that use the same `name`. Only one thread may use each `Lock` object.
 
-    A holder that dies keeps the lock for ever, because the service does not know its clients.
+    If a client crashes while it holds the lock, the lock is never released, because the service does not track clients.
 
     Args:
-        clerk: the client that acts for the holder.
-        name: the key; nothing else may put it.
+        clerk: the clerk through which this object reads and writes the key.
+        name: the key that stores the lock's state. No other code may write to this key.
     """
 
     def __init__(self, clerk: Clerk, name: str) -> None:

@@ -39,5 +39,5 @@ class ReplicatedKVServer:
         return reply if err is Err.OK else PutReply(err)
 
     def kill(self) -> None:
-        """Ends the server; its handlers return."""
+        """Stops the server. Any handlers that are still waiting return."""
         self.rsm.kill()

@@ -33,20 +33,20 @@ QUIET_TIME = 1.0
 
 
 class StateMachine(Protocol):
-    """A service that can be replicated: its results depend only on its state and on the request.
+    """A service that can be replicated, because each result depends only on the service's state and on the request.
 
-    RSM calls its methods from one thread.
+    The RSM calls all these methods from a single thread.
     """
 
     def do_op(self, req: Any) -> Any:
-        """Does one operation and returns its result."""
+        """Executes one operation and returns its result."""
 
     def snapshot(self) -> bytes:
-        """The whole state."""
+        """Returns the whole state of the service, encoded as bytes."""
         ...
 
     def restore(self, data: bytes) -> None:
-        """Replaces the state by that of a `snapshot`."""
+        """Replaces the state of the service with `data`, which is a result of `snapshot`."""
 
 
 @message
@@ -71,13 +71,13 @@ class Waiter:
 
 
 class RSM:
-    """One replica.
+    """One replica of a state machine, which executes requests in the order of Raft's log.
 
     Args:
-        peers: a `ClientEnd` for each replica, this one's own included, in the same order everywhere.
-        me: this replica's place in `peers`.
-        persister: its stable storage, from which it restores its state.
-        max_raft_state: the size of the Raft state, in bytes, at which it takes a snapshot; -1: never.
+        peers: a `ClientEnd` for sending RPCs to each replica, including this one. All replicas get the same order.
+        me: this replica's index in `peers`.
+        persister: this replica's stable storage, from which it restores its state after a restart.
+        max_raft_state: the replica takes a snapshot when the Raft state reaches this many bytes, or never if it is -1.
         state_machine: the service, in its initial state.
     """
 
@@ -105,10 +105,10 @@ class RSM:
         threading.Thread(target=self._reader, name="rsm reader", daemon=True).start()
 
     def submit(self, req: Any) -> tuple[Err, Any]:
-        """Has all replicas do `req`, and returns (OK, its result) once this replica has done it.
+        """Replicates `req`, waits until this replica has executed it, and returns (OK, the result of `do_op`).
 
-        Returns (WRONG_LEADER, None) if this replica does not lead, was deposed meanwhile, or was killed. If it led at
-        first, `req` may still be done later.
+        Returns (WRONG_LEADER, None) if this replica is not the leader, loses its leadership while it waits, or has been
+        killed. If the replica was the leader when the call began, `req` may still be executed later.
         """
         waiter, index = self._start(req)
         if waiter is None:
@@ -120,7 +120,7 @@ class RSM:
         return waiter.err, waiter.result
 
     def kill(self) -> None:
-        """Ends the replica: waiting submits return, and its threads end."""
+        """Stops this replica and its threads. Any `submit` calls that are still waiting return."""
         self.killed = True
         self.raft.kill()
 

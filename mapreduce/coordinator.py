@@ -21,10 +21,10 @@ TASK_TIMEOUT = 10.0
 
 
 class Coordinator:
-    """The coordinator of one job. It never crashes.
+    """The coordinator of one job. You may assume that it never crashes.
 
     Args:
-        files: the names of the input files. Each is one map task.
+        files: the names of the input files. There is one map task for each file.
         reduces: the number of reduce tasks.
     """
 
@@ -63,6 +63,6 @@ class Coordinator:
         return True
 
     def done(self) -> bool:
-        """Whether the whole output is in the storage. It returns at once."""
+        """Returns immediately, with True if the job's complete output is in the storage."""
         with self.mu:
             return not self.unfinished[Kind.REDUCE]

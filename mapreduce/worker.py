@@ -24,8 +24,8 @@ class Worker:
     """One worker. It may crash or stall at any moment.
 
     Args:
-        coordinator: the end through which it calls the coordinator's handlers.
-        map, reduce: the functions of the job.
+        coordinator: a `ClientEnd` for sending RPCs to the coordinator.
+        map, reduce: the job's map function and reduce function.
         storage: the files that all workers share.
     """
 
@@ -36,7 +36,7 @@ class Worker:
         self.storage = storage
 
     def run(self) -> None:
-        """Does one task after the other. It returns when the whole job is done, and not before."""
+        """Runs one task after another, and returns only when the whole job is done."""
         while True:
             task = self.coordinator.call("Coordinator.ask", None)
             if task is None or task.kind is Kind.WAIT:

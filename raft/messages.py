@@ -1,4 +1,4 @@
-"""The messages between Raft servers (Fig. 2, Fig. 13), and from a server to its service. Indices start at 1."""
+"""The messages that Raft servers send to each other and to their service. Log indices start at 1."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ __all__ = [
 @message
 @dataclass
 class LogEntry:
-    """A command for the state machine, and the term in which a leader received it (Fig. 2, log[])."""
+    """A command for the state machine, and the term in which the leader received it (Fig. 2, log[])."""
 
     term: int
     command: Any
@@ -33,7 +33,7 @@ class LogEntry:
 @message
 @dataclass
 class RequestVoteArgs:
-    """A candidate asks for a vote (Fig. 2, RequestVote RPC)."""
+    """A candidate's request for a vote (Fig. 2, RequestVote RPC)."""
 
     term: int
     candidate_id: int
@@ -44,7 +44,7 @@ class RequestVoteArgs:
 @message
 @dataclass
 class RequestVoteReply:
-    """`term` is for the candidate to update itself (Fig. 2)."""
+    """The reply to a vote request. `term` is the voter's term, which may be newer than the candidate's (Fig. 2)."""
 
     term: int
     vote_granted: bool
@@ -53,7 +53,7 @@ class RequestVoteReply:
 @message
 @dataclass
 class AppendEntriesArgs:
-    """A leader replicates entries. Without entries it is a heartbeat (Fig. 2, AppendEntries RPC)."""
+    """A leader's request to append entries, or a heartbeat if `entries` is empty (Fig. 2, AppendEntries RPC)."""
 
     term: int
     leader_id: int
@@ -82,9 +82,9 @@ class AppendEntriesReply:
 @message
 @dataclass
 class InstallSnapshotArgs:
-    """A leader replaces the beginning of a follower's log by a snapshot (Fig. 13).
+    """A leader's request to replace the beginning of a follower's log with a snapshot (Fig. 13).
 
-    Deviation: the snapshot is sent in one piece, so the fields offset and done are missing.
+    Deviation: the snapshot is sent in one piece, so this message does not need the paper's fields `offset` and `done`.
     """
 
     term: int
@@ -97,7 +97,7 @@ class InstallSnapshotArgs:
 @message
 @dataclass
 class InstallSnapshotReply:
-    """`term` is for the leader to update itself (Fig. 13)."""
+    """The reply to a snapshot. `term` is the follower's term, which may be newer than the leader's (Fig. 13)."""
 
     term: int
 
@@ -118,7 +118,11 @@ class PersistentState:
 @message
 @dataclass
 class ApplyMsg:
-    """What a server hands to its service: a committed command, or a snapshot that replaces the service's state."""
+    """A message from a Raft server to its service, sent through `apply_ch`.
+
+    It contains either a committed command (`command_valid` is true) or a snapshot that replaces the service's state
+    (`snapshot_valid` is true).
+    """
 
     command_valid: bool = False
     command: Any = None
@@ -130,8 +134,11 @@ class ApplyMsg:
 
 
 class StartResult(NamedTuple):
-    """The index that the command gets if it is committed; (-1, term, False) from a server that does not lead."""
+    """The result of `Raft.start`. `index` is the log index that the command will have if it is committed.
 
-    index: int  # type: ignore[assignment]  # hides tuple.index, which nobody wants here
+    A server that is not the leader returns (-1, term, False).
+    """
+
+    index: int  # type: ignore[assignment]  # this field hides tuple.index, which is not needed
     term: int
     is_leader: bool

@@ -170,17 +170,17 @@ class Raft:
         return result
 
     def get_state(self) -> tuple[int, bool]:
-        """Returns the current term, and whether this server believes that it leads in it."""
+        """Returns the current term, and whether this server believes that it is the leader of that term."""
         with self.mu:
             return self.current_term, self.role is Role.LEADER
 
     def snapshot(self, index: int, snapshot: bytes) -> None:
-        """Replaces the log up to `index` by `snapshot`, the service's state at that index (§7).
+        """Replaces the log up to and including `index` with `snapshot`, the service's state at that index (§7).
 
-        A snapshot that is older than the latest one is ignored.
+        If the server already has a newer snapshot, the call does nothing.
 
         Raises:
-            ValueError: this server has not handed `index` to the service yet.
+            ValueError: this server has not yet sent the entry at `index` to the service.
         """
         with self.mu:
             if index > self.last_applied:
@@ -192,11 +192,11 @@ class Raft:
             self._save_locked(snapshot)
 
     def persist_bytes(self) -> int:
-        """Size of the Raft state on stable storage, in bytes. When it is large, the service takes a snapshot."""
+        """Returns the size of the saved Raft state in bytes, so that the service knows when to take a snapshot."""
         return self.persister.raft_state_size()
 
     def kill(self) -> None:
-        """Ends this server's threads. Calls under way may still finish."""
+        """Stops this server's threads. RPCs that are already in progress may still finish."""
         with self.mu:
             self.killed = True
             self.work_ready.notify_all()

@@ -19,31 +19,31 @@ __all__ = ["Controller"]
 
 
 class Controller:
-    """Moves shards. It has no disk, and may die or be cut off at any moment.
+    """Moves shards between groups. A controller has no disk, and it may crash or be disconnected at any moment.
 
     Args:
-        configurations: a clerk of the store of configurations.
-        connect: returns the end to the server with a name.
+        configurations: a clerk for the key/value server that stores the configurations.
+        connect: a function that takes a server's name and returns a `ClientEnd` for sending RPCs to that server.
     """
 
     def __init__(self, configurations: Clerk, connect: Callable[[str], ClientEnd]) -> None:
         self.directory = Directory(configurations, connect)
 
     def start(self, first: Configuration) -> None:
-        """Stores configuration 1. It is called once in a run, before all else."""
+        """Stores configuration 1. The tests call this method only once in a run, before any other method."""
         for key in (NEXT, CURRENT):
             self.directory.write(key, first, 0)
 
     def current(self) -> Configuration:
-        """The configuration that is published."""
+        """Returns the most recently published configuration."""
         return self.directory.current().configuration
 
     def change_to(self, new: Configuration) -> bool:
-        """Moves shards to where `new` has them, and publishes it.
+        """Moves each shard to the group that owns it in `new`, and then publishes `new` as the current configuration.
 
         Returns:
-            True if `new` was published, by any controller. False if another configuration has its number, if it does
-            not follow the current one, or if this controller cannot know.
+            True if this or another controller published `new`. False if a different configuration has the same number,
+            if `new` is not the successor of the current configuration, or if this controller cannot tell who won.
         """
         begun, current = self._read_both()
         if new.number != current.configuration.number + 1:
@@ -55,7 +55,7 @@ class Controller:
         return is_decided
 
     def recover(self) -> None:
-        """Finishes the change that another controller has begun, if there is one."""
+        """Finishes any configuration change that another controller has started but not completed."""
         begun, current = self._read_both()
         if begun.configuration.number > current.configuration.number:
             self._finish(current, begun.configuration)

@@ -1,4 +1,4 @@
-"""A client of one group: finds its leader, for a `ShardClerk` or a `Controller`. Tests never call it."""
+"""A helper that finds a group's leader for a `ShardClerk` or a `Controller`. The tests never call it directly."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ RETRY_INTERVAL = 0.1
 
 
 class GroupClerk:
-    """Sends one request at a time to one group.
+    """Sends one request at a time to the leader of one group.
 
     Args:
-        servers: a `ClientEnd` for each server of the group.
+        servers: a `ClientEnd` for sending RPCs to each server of the group.
     """
 
     def __init__(self, servers: Sequence[ClientEnd]) -> None:
@@ -31,20 +31,20 @@ class GroupClerk:
         self.leader = 0
 
     def get(self, key: str) -> GetReply | None:
-        """The leader's answer; None if no leader has answered for a while, since the group may have left."""
+        """Returns the leader's reply, or None if no leader replies for a while (the group may have been removed)."""
         reply: GetReply | None = self.ask_each("KV.get", GetArgs(key))[0]
         return reply
 
     def put(self, key: str, value: str, version: int) -> tuple[Err | None, bool]:
-        """The leader's answer, or None as for `get`; and whether a request before it may have taken effect.
+        """Returns the leader's result (None if no leader replies), and whether an earlier attempt may have succeeded.
 
-        The caller needs the second part after Err.WRONG_GROUP too: the effect moves with the shard.
+        The caller needs the second value even after Err.WRONG_GROUP, because a stored value moves with its shard.
         """
         reply, failures = self.ask_each("KV.put", PutArgs(key, value, version))
         return None if reply is None else reply.err, failures > 0
 
     def insist(self, method: str, args: Any) -> Any:
-        """The leader's answer to a freeze, an install or a delete, however long that takes."""
+        """Repeats a `freeze`, `install` or `delete` request until the leader replies, and returns the reply."""
         while (reply := self.ask_each(method, args)[0]) is None:
             time.sleep(RETRY_INTERVAL)
         return reply

@@ -1,4 +1,4 @@
-"""Part 5A: one server of a group."""
+"""Part 5A: one server of a Raft group, which stores some of the shards."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ __all__ = ["ShardServer"]
 
 
 class ShardServer:
-    """A replica of one group's shards. Each handler answers Err.WRONG_LEADER if it could not commit its request.
+    """One replica of a group's shards. Every handler replies with Err.WRONG_LEADER if it cannot commit its request.
 
     Args:
-        peers, me, persister, max_raft_state: as for `RSM`.
-        group: the id of its group. Group 1 starts with all shards, every other group with none.
+        peers, me, persister, max_raft_state: see `RSM` in kvraft/rsm.py.
+        group: the id of this server's group. Group 1 starts with all the shards, and the other groups start with none.
     """
 
     service_name = "KV"
@@ -29,19 +29,19 @@ class ShardServer:
 
     @rpc
     def get(self, args: GetArgs) -> GetReply:
-        """As in part 4A. Err.WRONG_GROUP: the group does not serve the key's shard."""
+        """Reads a key as in part 4A, or replies with Err.WRONG_GROUP if the group does not serve the key's shard."""
         err, reply = self.rsm.submit(args)
         return reply if err is Err.OK else GetReply("", 0, err)
 
     @rpc
     def put(self, args: PutArgs) -> PutReply:
-        """As in part 4A. Err.WRONG_GROUP: the group does not serve the key's shard, and this request did nothing."""
+        """Writes a key as in part 4A, or replies with Err.WRONG_GROUP if the group does not serve the key's shard."""
         err, reply = self.rsm.submit(args)
         return reply if err is Err.OK else PutReply(err)
 
     @rpc
     def freeze(self, args: FreezeArgs) -> FreezeReply:
-        """Stops serving a shard, and returns its state. Err.WRONG_GROUP: it is deleted already."""
+        """Stops serving a shard and replies with its state, or with Err.WRONG_GROUP if it is already deleted."""
         err, reply = self.rsm.submit(args)
         return reply if err is Err.OK else FreezeReply(None, err)
 
@@ -53,10 +53,10 @@ class ShardServer:
 
     @rpc
     def delete(self, args: DeleteArgs) -> ShardReply:
-        """Forgets the keys of a frozen shard."""
+        """Deletes the keys of a frozen shard."""
         err, reply = self.rsm.submit(args)
         return reply if err is Err.OK else ShardReply(err)
 
     def kill(self) -> None:
-        """Ends the server; its handlers return."""
+        """Stops the server. Any handlers that are still waiting return."""
         self.rsm.kill()

@@ -1,4 +1,4 @@
-"""Parts 6A and 6B: one server of a group, with transactions."""
+"""Parts 6A and 6B: one server of a Raft group, with support for transactions."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["TxnServer"]
 
 
 class TxnServer(ShardServer):
-    """A `ShardServer` whose shards also have locks and decisions. It takes the same arguments."""
+    """A `ShardServer` that also stores the locks and decisions of transactions. It takes the same arguments."""
 
     def __init__(
         self, peers: Sequence[ClientEnd], me: int, persister: Persister, max_raft_state: int, group: int
