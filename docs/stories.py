@@ -277,10 +277,12 @@ def lines_of(part: str, table: Mapping[str, Mapping[str, Sequence[str]]]) -> str
             if name not in functions:
                 raise UsageError(f"stories.toml, lines of {part}: {file} has no {name} any more")
         counts[file] = sum(functions[name] for name in names)
-    each = ", ".join(f"{count} in `{file}`" for file, count in counts.items())
-    where = f" in `{file}`" if len(counts) == 1 else f": {each}"
-    total = sum(counts.values())
-    return f"Without comments, docstrings and blank lines, the reference takes {total} lines for this part{where}.\n"
+    *others, last = (f"{count} in `{file}`" for file, count in counts.items())
+    where = f"({', '.join(others)} and {last})" if others else f"in `{file}`"
+    return (
+        f"For this part, the reference solution has {sum(counts.values())} lines of code {where}. "
+        "Comments, docstrings and blank lines are not counted.\n"
+    )
 
 
 @functools.cache
