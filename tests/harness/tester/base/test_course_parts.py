@@ -177,7 +177,7 @@ def test_students_get_the_skeleton_the_tests_and_the_handout(course):
         (CODE, "return self.entry\n        # END SOLUTION", "return self.entry", "the next mark must be # END"),
         (CODE, "values())\n\n    # END SOLUTION", "values())", "this solution has no end"),
         (CODE, " 7A: return the newest value, once a majority has it", "", "is not Python without its solution"),
-        (HANDOUT, "Complete", "return max(replies.values())", r"7a\.md:3 contains a line of the solution"),
+        (HANDOUT, "Complete", "return max(replies.values())", r"7a\.md:8 contains a line of the solution"),
         (HANDOUT, "", None, "part 7A has no handout"),
         (CODE, "", None, "put the reference solution there"),
     ],
