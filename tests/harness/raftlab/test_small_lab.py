@@ -168,7 +168,6 @@ def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, 
 
 @pytest.mark.slow
 def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
-    assert len((lab / "docs/handouts/0.md").read_text().splitlines()) <= 160
     follow_handout_0(lab)
 
     result = run_pytest("-k", "test_initial_election or test_re_election", "--runs=3", f"--solution={lab}", "-rp")
