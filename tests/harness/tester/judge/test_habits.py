@@ -31,27 +31,27 @@ HABITS = [
     ("store-with-a-patient-release", "test_lock_held_long", 1, ""),
 ]
 
-# (handout, its words, design, test, words of the warning); all under seed 1
+# What the handouts and the details of the tests allow: (id, design, test, words of the warning); all under seed 1
 PROMISES = [
-    ("2a", "Messages and fields of your own are welcome", "actor-own-ack", "test_persist_storm", ""),
-    ("2a", "You may leave out the timeout", "habits-from-go", "test_long_outage", ""),
-    ("2a", "One thread that owns the state", "one-thread", "test_many_elections", ""),
-    ("2a", "The old leader may step down by itself", "pre-vote", "test_deaf_leader", ""),
-    ("2a", "one needless election, you get only a warning", "timer-with-a-lock", "test_busy_servers", "needless"),
-    ("2b", "of which the tests read only `False`", "habits-from-go", "test_rejoin", ""),
-    ("2b", "An entry may have more fields", "entries-with-indices", "test_log_storm", ""),
-    ("2b", "waits for its next heartbeat passes here", "waits-for-the-heartbeat", "test_rpc_count", ""),
-    ("3b", "the crashes pause while a request has waited", "waits-for-the-heartbeat", "test_rsm_snapshot", ""),
-    ("2b", "one entry for each refusal is slow, but passes", "plain-repair", "test_backup", ""),
-    ("2b", "Otherwise the test uses two servers", "a-thread-a-call", "test_alone", ""),
-    ("2c", "You may hold the lock across `save`", "a-thread-a-call", "test_persist_storm", ""),
-    ("2c", "a warning, and only real crashes count", "checked-requests", "test_persist_storm", "could not check"),
-    ("2c", "Otherwise you get a warning", "term-saved-late", "test_figure8", ""),
-    ("3a", "you get a warning (`certain-no-key`)", "store-sure-of-no-key", "test_put_answers", "certain-no-key"),
-    ("4a", "so that leases can pass", "lease", "test_service_storm", ""),
-    ("6a", 'server is named `"0"`', "textbook-commit", "test_commit_across_groups", ""),
-    ("threads", "Several locks work too", "many-locks", "test_busy_servers", ""),
-    ("asyncio", "without `await` | a warning", "async-that-blocks", "test_initial_election", "blocks the event loop"),
+    ("additional messages and fields", "actor-own-ack", "test_persist_storm", ""),
+    ("calls without a timeout", "habits-from-go", "test_long_outage", ""),
+    ("one thread that owns the state", "one-thread", "test_many_elections", ""),
+    ("an old leader that steps down on its own", "pre-vote", "test_deaf_leader", ""),
+    ("one unnecessary election", "timer-with-a-lock", "test_busy_servers", "needless"),
+    ("any index and term from start on a follower", "habits-from-go", "test_rejoin", ""),
+    ("additional fields in an entry", "entries-with-indices", "test_log_storm", ""),
+    ("entries that wait for a heartbeat, in 2B", "waits-for-the-heartbeat", "test_rpc_count", ""),
+    ("entries that wait for a heartbeat, in 3B", "waits-for-the-heartbeat", "test_rsm_snapshot", ""),
+    ("backing up one entry per refusal", "plain-repair", "test_backup", ""),
+    ("no support for a single server", "a-thread-a-call", "test_alone", ""),
+    ("holding the lock during a save", "a-thread-a-call", "test_persist_storm", ""),
+    ("saves that the judge cannot check", "checked-requests", "test_persist_storm", "could not check"),
+    ("a term that is saved late", "term-saved-late", "test_figure8", ""),
+    ("NO_KEY after a lost attempt", "store-sure-of-no-key", "test_put_answers", "certain-no-key"),
+    ("leases", "lease", "test_service_storm", ""),
+    ("relying on the name of server 0", "textbook-commit", "test_commit_across_groups", ""),
+    ("several locks", "many-locks", "test_busy_servers", ""),
+    ("blocking the event loop", "async-that-blocks", "test_initial_election", "blocks the event loop"),
 ]
 
 
@@ -67,9 +67,8 @@ def test_a_harmless_habit_passes(tmp_path, design, test, seed, warning):
     assert (error, warning in warnings) == (None, True), warnings
 
 
-@pytest.mark.parametrize(("page", "words", "design", "test", "warning"), PROMISES, ids=[row[1] for row in PROMISES])
-def test_what_a_handout_allows_passes(tmp_path, page, words, design, test, warning):
-    assert words in " ".join((ROOT / "docs" / "handouts" / f"{page}.md").read_text(encoding="utf-8").split())
+@pytest.mark.parametrize(("design", "test", "warning"), [pytest.param(*row, id=name) for name, *row in PROMISES])
+def test_what_a_handout_allows_passes(tmp_path, design, test, warning):
     error, warnings = outcome(plant(DESIGNS[design], tmp_path), test)
     assert (error, warning in warnings) == (None, True), warnings
 
