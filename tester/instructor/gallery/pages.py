@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Sequence
 
 from tester.instructor.gallery.exhibit import WIDTH, Exhibit
 from tester.instructor.markdown import escaped
-from tester.report.timeline import terminal
+from tester.instructor.mutants import Mutant
 from tester.report.timeline.terminal_svg import svg
 
 __all__ = ["INDEX", "index", "pages"]
@@ -18,42 +19,72 @@ _PLANTED = ".raftlab/planted"
 _FOLDER = "docs/gallery"
 
 _LEGEND = (
-    f"Time runs downwards; the columns show {terminal.LEGEND}. An arrow is a message, drawn when it is sent, "
-    "and * marks what the verdict is about."
+    "In the timeline, time runs downwards, and each server has a column. A label such as F2 gives the role of a Raft "
+    "server (F for follower, C for candidate, L for leader) and its term, as far as its messages reveal them, and `-` "
+    "means that the server is down. An arrow shows a message at the time when it is sent, and `*` marks the events "
+    "that the verdict refers to."
 )
 
 _INDEX = """\
-# {count} mistakes
+# A gallery of {count} common mistakes
 
-These mistakes are easy to make in a Raft or in a store on it. Each page has a mutant: the reference with one such
-mistake. It shows a failing run of a graded test, shrunk to the few faults and decisions that the failure needs. First
-read the verdict and look for the cause in the timeline; then read on.
+This gallery shows mistakes that are easy to make in Raft and in the services that are built on it. Use it to learn how
+each mistake looks in a failing test, or to find examples for a lecture. The pages quote the reference solution, so the
+students' copy of the lab does not include them.
+
+Each page shows a *mutant*, which here is the reference solution with one deliberate mistake, and a run of a graded test
+in which the mutant fails. The run has been *shrunk*, which means that the faults and delays that the failure does not
+need have been removed. To practise debugging, read the *verdict* (the tester's description of the failure) and look for
+the cause in the timeline before you read the explanation.
 
 {table}
 
-The pages are made from the runs in the `.json` files. `tester gallery` updates the pages, `tester gallery --search`
-searches for new runs, and `tester gallery --check` reports pages that are out of date. Our explanations are in
-[entries.toml](entries.toml), and the mistakes in the folder `tests/mutants`.
+## Updating the gallery
+
+The pages are generated from the runs that are saved in this folder's `.json` files. The explanations are in
+[entries.toml](entries.toml), and the mutants are in `tests/mutants`. Run `tester gallery` to regenerate the pages,
+`tester gallery --search` to search for new failing runs, or `tester gallery --check` to list the pages that are out of
+date.
 """
+
+_INTRODUCTION = (
+    "This page shows a common mistake in part {part}, how a test reports it, and how to fix it. The mistake comes from "
+    "the following misunderstanding:"
+)
+
+_MISTAKE = "After the change below, the reference solution {title}. For background, see {section}."
+
+_CAUGHT = (
+    "The test `{test}` fails with seed {seed}. (The *seed* is the number that decides all the random choices in a "
+    "run.) The *verdict*, which is the first line of the report, says what went wrong:"
+)
+
+_SHRUNK = (
+    "The tester has *shrunk* the run by removing the faults, commands and random decisions (such as delays) that the "
+    "failure does not need. The following summary says how many of the original run's faults, commands and "
+    "decisions remain:"
+)
 
 _PAGE = """\
 # {name}
 
+{introduction}
+
 > “{misconception}”
 
-This code {title}. Part {part}; see {section}.
+{mistake}
 
 ```diff
 {difference}
 ```
 
-## What the tester says
+## What the tester reports
 
-`{test}` catches it under seed {seed}:
+{caught}
 
 > **{verdict}**
 {more}
-## What the failure needs
+## How the failure happens
 
 {story}
 
@@ -65,7 +96,7 @@ This code {title}. Part {part}; see {section}.
 
 **How to fix it.** {mend}
 
-## See it yourself
+## Try it yourself
 
 ```console
 $ tester plant {mutant} {solution}
@@ -73,7 +104,8 @@ $ pytest {nodeid} --solution {solution} --seed {seed}
 $ pytest {nodeid} --solution {solution} --shrunk {kept}
 ```
 
-The first pytest command repeats the whole failing run. The second repeats the shrunk run that this page shows.
+The first command writes a copy of the reference solution that contains the mistake. The second command repeats the
+whole failing run, and the third repeats the shrunk run that this page shows.
 
 [All mistakes](README.md)
 """
@@ -89,11 +121,10 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
     page = _PAGE.format(
         name=entry.name,
         misconception=mutant.misconception,
-        title=mutant.title,
-        part=mutant.part,
-        section=mutant.section.removeprefix(f"part {mutant.part}, "),
+        introduction=_wrapped(_INTRODUCTION.format(part=mutant.part)),
+        mistake=_wrapped(_MISTAKE.format(title=mutant.title, section=_source(mutant))),
         difference=difference,
-        test=kept.test,
+        caught=_wrapped(_CAUGHT.format(test=kept.test, seed=kept.seed)),
         seed=kept.seed,
         verdict=escaped(exhibit.verdict),
         more=_details(exhibit),
@@ -111,7 +142,7 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
 
 
 def index(exhibits: Sequence[Exhibit]) -> str:
-    rows = ["| | mistake | part | what the tester says |", "|--:|---|---|---|"]
+    rows = ["| | Mistake | Part | Verdict |", "|--:|---|---|---|"]
     for number, exhibit in enumerate(exhibits, start=1):
         link = f"[{exhibit.entry.name}]({exhibit.mutant.name}.md)"
         rows.append(f"| {number} | {link} | {exhibit.mutant.part} | {escaped(exhibit.verdict)} |")
@@ -123,24 +154,31 @@ def _details(exhibit: Exhibit) -> str:
     """Returns the Markdown that follows the verdict: later symptoms, warnings and the server's threads, if any."""
     parts = []
     if exhibit.symptoms:
-        parts.append("Consequences in the same run:")
+        parts.append("If the run is allowed to continue, the mistake also has these consequences:")
         parts.append("\n".join(f"- {escaped(symptom)}" for symptom in exhibit.symptoms))
     if exhibit.warnings:
-        parts.append("The lab also warns:")
+        parts.append("The report also contains a warning:")
         parts.append("\n".join(f"- {escaped(warning)}" for warning in exhibit.warnings))
     if exhibit.detail:
-        parts.append("The server's threads at that instant:")
+        parts.append("At the moment of the failure, the server's threads were in the following states:")
         parts.append(f"```text\n{exhibit.detail.rstrip()}\n```")
     return "".join(f"\n{part}\n" for part in parts)
 
 
+def _source(mutant: Mutant) -> str:
+    """Says what to read about the mistake: the sections and figures of the paper, or else the part's handout."""
+    if places := re.findall(r"§[\d.]*\d|Fig\. \d+", mutant.section):
+        return f"{' and '.join(places)} of the extended Raft paper"
+    return f"the [handout of part {mutant.part}](../handouts/{mutant.part.lower()}.md)"
+
+
 def _story(exhibit: Exhibit) -> str:
-    if not exhibit.story:
-        return f"{exhibit.left[0].upper()}{exhibit.left[1:]}."
-    sentences = "\n".join(f"{sentence.at / 1e9:9.4f} s  {sentence.text}" for sentence in exhibit.story)
-    return f"{exhibit.left}:\n\n```text\n{sentences}\n```"
+    """Returns the Markdown that says what remains of the run after shrinking."""
+    lines = [exhibit.left, *(f"{sentence.at / 1e9:9.4f} s  {sentence.text}" for sentence in exhibit.story)]
+    return "\n".join([_wrapped(_SHRUNK), "", "```text", *lines, "```"])
 
 
 def _wrapped(text: str, heading: str = "") -> str:
     """Wraps `text` to 120 columns, leaving room for `heading` on the first line."""
-    return textwrap.fill(" ".join(text.split()), 120, initial_indent=heading).removeprefix(heading)
+    words = " ".join(text.split())
+    return textwrap.fill(words, 120, initial_indent=heading, break_on_hyphens=False).removeprefix(heading)
