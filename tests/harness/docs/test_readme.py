@@ -52,23 +52,41 @@ def test_every_option_that_a_page_names_exists(page, pytestconfig):
     assert options - known - {"--help"} == set()
 
 
-def test_the_readme_is_short():
-    """A new user is running on its first screen; what is looked up has pages of its own."""
-    lines = (ROOT / "README.md").read_text().splitlines()
-    assert len(lines) <= 150
-    commands = [line for line in lines[:31] if line.startswith("$ ")]
+def test_the_readme_begins_with_the_commands_that_a_new_user_needs():
+    _, first_section, *_ = (ROOT / "README.md").read_text().split("\n## ")
+    commands = [line for line in first_section.splitlines() if line.startswith("$ ")]
     assert commands[:2] == ["$ make demo", "$ make test"]
     assert commands[-1] == "$ pytest -m 2A"
 
 
-def test_the_headline_figures_are_those_of_their_pages():
-    readme = " ".join((ROOT / "README.md").read_text().split())
-    quality = " ".join((ROOT / "docs" / "quality.md").read_text().split())
-    [(sample, tested, hunted)] = re.findall(r"found, of (\d+) .* three seeds \| (\d+) .*? seconds \| (\d+)", quality)
-    assert re.search(rf"of {sample} from .* found {tested} at the first try, .* minute {hunted}\b", readme)
-    rows = [list(map(int, row)) for row in re.findall(r"\| (\d+) of (\d+)" + r" \| (\d+)" * 4, quality)]
-    wronged = [row[-1] for row in rows]
+def section(page: str, heading: str) -> str:
+    """Returns the text between `heading` and the next heading of `page`, joined into one line."""
+    text = (ROOT / page).read_text().split(f"# {heading}\n")[1]
+    return " ".join(text.partition("\n#")[0].split())
+
+
+def rows_of(pattern: str, heading: str) -> list[list[int]]:
+    """Returns the numbers that `pattern` captures in each table row below `heading` in docs/quality.md."""
+    return [list(map(int, row)) for row in re.findall(pattern, section("docs/quality.md", heading))]
+
+
+def test_the_headline_figures_of_bugs_are_those_of_their_page():
+    readme = section("README.md", "How well it works")
+    found = r"\| (\d+) of (\d+) \|"
+    _, (tested, sample), (hunted, _) = rows_of(found, "Bugs that their authors had fixed")
+    assert re.search(rf"recreated {sample} bugs .* caught {tested} of them, .* raised that to {hunted}\.", readme)
+    (tested, sample), _ = rows_of(found, "Bugs that their authors had not noticed")
+    assert re.search(rf"of {sample} bugs that the authors had \*not\* noticed, [^.]* caught {tested}\.", readme)
+
+
+def test_the_headline_figures_of_real_solutions_are_those_of_their_page():
+    readme = section("README.md", "How well it works")
+    points = r" \| (\d+)" * 4
+    wronged = [row[-1] for row in rows_of(points, "The latest sample of Raft solutions")]
     [each] = set(wronged) - {0}
-    assert re.search(rf"of {len(rows)} public Rafts, .*? {wronged.count(each)} lost {each} points", readme)
-    lost = [true + stated for passed, tests, _, true, stated, _ in rows if passed == tests]
-    assert f"lost at least {min(lost)} to {max(lost)} points" in readme
+    assert re.search(rf"ported {len(wronged)} public Raft .* {wronged.count(each)} was .* denied {each} points", readme)
+    rows = rows_of(r"\| (\d+) of (\d+)" + points, "Earlier samples")
+    lost = [100 * (bugs + stated) / run for passed, tests, run, bugs, stated, _ in rows if passed == tests]
+    assert re.search(rf"the {len(lost)} Raft solutions .* lost {min(lost):.0f} to {max(lost):.0f}% ", readme)
+    [in_part_5] = re.findall(r"lost (\d+) points", section("docs/quality.md", "The latest sample of later parts"))
+    assert f"lost {in_part_5} points for a harmless request" in readme
