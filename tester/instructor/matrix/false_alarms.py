@@ -46,30 +46,39 @@ __all__ = ["FalseAlarmsRequest", "false_alarms", "register"]
 class FalseAlarmsRequest:
     """Check that the graded tests pass on correct solutions.
 
-    The solutions are the reference and the designs in tests/correct. If a run
-    fails, either that solution has a mistake, or a test or rule demands too much.
+    The command tests the reference solution and the other designs in
+    tests/correct. If a run fails, then either that solution has a bug, or a test
+    or rule is too strict.
 
-    Results are kept in .raftlab/false-alarms, and count until the code changes:
-    stop with Ctrl-C, and the same command continues from there. The table and the
-    page show all kept results.
+    Results are cached in .raftlab/false-alarms until the code changes, so you can
+    stop with Ctrl-C and continue later with the same command. The printed table
+    and the page that --out writes include all cached results.
 
-    --record FILE also keeps the results in a small file that you can commit, or
-    take to another machine. Changing the simulator or the judge voids all
-    recorded runs. Changing a solution or one part's tests voids only the runs
-    that used them. Before void runs are removed, the file is copied to
-    .raftlab/false-alarms.
+    With --record, the results are also saved in a small file that you can commit
+    or copy to another machine. A change to the simulator or to the judge (the
+    component that checks the rules) invalidates all recorded runs. A change to a
+    solution, or to the tests of one part, invalidates only the runs that used
+    that code. Before the command removes invalid runs from the file, it saves a
+    copy of the file in .raftlab/false-alarms.
 
-    For example: tester false-alarms batching --part 2B --runs 100
+    For example, to test the design called batching on part 2B:
+
+      tester false-alarms batching --part 2B --runs 100
     """
 
     names: Annotated[
         list[str] | None,
         typer.Argument(
-            metavar="NAME", help="The designs to test: reference, or folders in tests/correct.", show_default="all"
+            metavar="NAME",
+            help='The solutions to test. Give "reference", or the names of folders in tests/correct.',
+            show_default="all",
         ),
     ] = None
     part: Annotated[
-        list[str] | None, typer.Option(help="Only the tests of this part. May be repeated.", show_default=False)
+        list[str] | None,
+        typer.Option(
+            help="Run only the tests of this part. You can repeat this option.", metavar="PART", show_default=False
+        ),
     ] = None
     runs: Runs = 20
     workers: Workers = 2
@@ -77,15 +86,18 @@ class FalseAlarmsRequest:
     out: Page = None
     record: Annotated[
         Path | None,
-        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
+        typer.Option(
+            help="Skip the runs that are recorded in this file, and add the new runs to it.", show_default=False
+        ),
     ] = None
     schedule: Schedule = Options.schedule
     carry_over: Annotated[
         bool,
         typer.Option(
             "--carry-over",
-            help="Keep the record's passed runs although the judge has changed. Only for a change that makes "
-            "the judge more lenient and does nothing else. The page says how many runs were kept.",
+            help="Keep the passing runs in the --record file even though the judge has changed. Use this only after "
+            "a change that does nothing but make the judge more lenient. The page reports how many runs were "
+            "kept.",
         ),
     ] = False
 
@@ -93,8 +105,8 @@ class FalseAlarmsRequest:
 def register(app: typer.Typer) -> None:
     app.command(
         "false-alarms",
-        epilog="Exit codes: 0 no false positive, 1 a test fails a correct solution, 2 a usage error, "
-        "3 a harness error, 130 stopped by Ctrl-C.",
+        epilog="Exit codes: 0 if all runs passed, 1 if a correct solution failed a test, 2 for a usage error, 3 "
+        "for an internal error of raftlab, and 130 after Ctrl-C.",
     )(as_command(FalseAlarmsRequest, false_alarms))
 
 
@@ -109,19 +121,24 @@ With small jobs, all designs progress evenly, and all workers finish at about th
 _PAGE = """\
 # False positives: the graded tests on correct solutions
 
-{verdict}
+A graded test must never fail a correct solution. This page shows instructors and contributors how we check that: we run
+the graded tests on the reference solution and on the other correct solutions in `tests/correct`, which cover a wide
+range of designs. Each run of a test has a *seed*, a number that determines all the random choices in that run.
+
+{seeds} {verdict}
 
 {measurement}
 
-A graded test must not fail a correct solution. So the tests also run on correct solutions, whose designs have little in
-common: the reference, and the folders of `tests/correct`. A solution with its own Raft uses the reference's store, and
-a solution with its own store uses the reference's Raft. {seeds}
+Whenever a test failed one of these solutions, we corrected the test, so this result is better than you should expect
+for new code. [How good the tests are](quality.md) gives the results for solutions that we did not use to develop the
+tests. To write this page for your own version of the tests, run the command above with `--out FILE`.
+
+A solution that has only its own Raft runs with the reference solution's key/value store, and a solution that has only
+its own store runs with the reference solution's Raft. A description that begins with “as” and the name of another
+solution lists only the differences from that solution.
 
 {solutions}
-
-{lacks}The tests were corrected whenever they failed one of these. [How good the tests are](quality.md) has the rate on
-solutions that they had not seen. `tester false-alarms --help` says how to write this page for your code.
-"""
+{lacks}"""
 
 
 @dataclass(frozen=True)
@@ -282,17 +299,15 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
     verdict = _verdict(tallies)
     for name, trial in _failed(tallies):
         verdict += f"\n\n- {name}, `{trial.test}` under seed {trial.seed}: {trial.verdict}"
-    lacks = "".join(
-        f"`{test}` is not run on {name}: it demands something that a correct solution need not have.\n\n"
-        for name, variant in designs.items()
-        for test in variant.lacks
-    )
+    lacks = "".join(f"- `{test}` is not run on `{name}`.\n" for name, each in designs.items() for test in each.lacks)
+    if lacks:
+        lacks = f"\nA few tests require more than correctness, so they are left out for some designs:\n\n{lacks}"
     rows = [
         [f"`{name}`", designs[name].title, " ".join(part for part in parts if parts[part].seeds), f"{_count(parts):,}"]
         for name, parts in tallies.items()
     ]
     counts = [count for parts in tallies.values() for tally in parts.values() for count in tally.seeds] or [0]
-    seeds = f"Each test ran under {_span(counts)} {'seed' if max(counts) == 1 else 'seeds'}."
+    seeds = f"Each test ran with {_span(counts)} {'seed' if max(counts) == 1 else 'seeds'}."
     solutions = markdown_table(["solution", "design", "parts", "runs"], rows)
     return _PAGE.format(
         verdict=verdict, seeds=seeds, solutions=solutions, lacks=lacks, measurement=measurement.markdown()

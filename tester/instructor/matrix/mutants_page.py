@@ -26,50 +26,59 @@ _MOST_TESTS = 3
 _PAGE = """\
 # {count} mutants, and how many the tests catch
 
-A mutant is a correct solution with one small mistake. The tests of its part must catch it:
+This page helps instructors and contributors to judge how thorough the graded tests are. A *mutant* is a correct
+solution (the reference or another design) in which one small bug has been planted. The mutant is *caught* if a test of
+its part fails on it. Each run of a test has a *seed*, a number that determines all the random choices in that run.
+
 {how}
 
 {rates}
 
 {measurement}
 
-With `--out FILE`, the command writes these figures for your code, and lists each mutant with the tests that catch it.
-Each mutant is a file in `tests/mutants`, and `tester plant NAME DIR` writes a solution with its mistake.
+Whenever the tests missed a mutant, we tried to improve them, so this rate overstates what they catch in new code.
+[How good the tests are](quality.md) gives the rate for bugs that we did not use to develop the tests.
 
-The tests were improved whenever they missed a mutant, so this rate overstates what they catch in new code.
-[How good the tests are](quality.md) has the rate on mistakes that they had not seen.
+To measure your own version of the tests, run the command above with `--out FILE`. The file will also list every mutant
+and the tests that catch it. Each mutant is defined by a file in `tests/mutants`, and `tester plant NAME DIR` writes a
+solution that contains its bug.
 {reports}"""
 
 _REPORTS = """
 ## Whether reports cite the faulty line
 
-Each caught mutant's first failure is repeated under pytest, and the default report is measured. It cites the faulty
-line if it has `file:line` of a statement that the mutant changes; for removed code, if it cites the function. Lines are
-counted at {columns} columns, without pytest's summary. A function counts wherever the text has one of its lines, or its
-name with its class.
+For each mutant that was caught, the first failing run was repeated under pytest to measure its default report. A report
+cites the faulty line if it gives the `file:line` of a statement that the mutant changes. If the mutant removes code,
+the report must cite the function from which the code is missing.
+
+The length of a report is measured in a terminal with {columns} columns, without pytest's summary. A function counts as
+mentioned if the report contains one of its lines, or its name together with the name of its class.
 
 {rows}
 """
 
 _REPORT_COLUMNS = "cites", "lines", "functions"
 
-_FIRST_ONLY = (
-    "they ran on it, all under seed 1, then all under seed 2, and so on up to {seeds}, until one of them failed."
-)
+_FIRST_ONLY = """\
+On each mutant, the tests of its part ran until one of them failed. All of them ran with seed 1 first, then with seed 2,
+and so on up to seed {seeds}."""
 
 _FULL = """\
-each ran on it under {seeds} seeds. “Seeds” counts the seeds under which a test fails. “Caught by” names the tests that
-fail most often, with their numbers of failures. “First” is the first failure if all tests run under seed 1, then all
-under seed 2, and so on."""
+On each mutant, every test of its part ran with {seeds} seeds. In the lists of mutants, “seeds” is the number of seeds
+with which at least one test failed. “Caught by” names the tests that failed most often, and how often each of them
+failed. “First” is the earliest failure when all the tests run with seed 1, then with seed 2, and so on."""
 
 
 _COMPARED = """\
 ## The schedules compared
 
-The tests ran on the same mutants under the same seeds with each `--schedule`, until the first failure. For a mutant
-that survives, all runs count. “Much sooner” means that every other schedule needs a seed at least {sooner} times as
-high, or does not catch the mutant; mix is left out, since it combines the others. The sample is small, one number for
-each mutant and schedule, so a difference of a few runs means little.
+A *schedule* is a strategy for disturbing the servers, for example by delaying their threads. With each value of
+`--schedule`, the tests ran on the same mutants with the same seeds until the first failure. If a mutant was not caught,
+all its runs are counted.
+
+“Much sooner” means that every other schedule either needs at least {sooner} times as many seeds or does not catch the
+mutant at all. The schedule `mix` is left out of this comparison, because it combines the others. There is only one
+measurement for each mutant and schedule, so a difference of a few runs means little.
 """
 
 
@@ -124,7 +133,7 @@ def page(findings: Sequence[MutantResult], measurement: Measurement, comparison:
     text = _PAGE.format(
         count=len(findings),
         how=how,
-        rates=markdown_table(["part", "mutants", "caught", "under seed 1 already"], rows),
+        rates=markdown_table(["part", "mutants", "caught", "caught with seed 1"], rows),
         measurement=measurement.markdown(),
         reports=_reports(findings),
     )
@@ -145,7 +154,7 @@ def _has_reports(findings: Sequence[MutantResult]) -> bool:
 
 def _reports(findings: Sequence[MutantResult]) -> str:
     """Returns the page's section on failure reports, or "" if no report was measured."""
-    titles = ["reports of", "cite the faulty line", "median lines", "median functions"]
+    titles = ["part: reports", "cite the faulty line", "median lines", "median functions"]
     rows = [
         (f"{name}: {it.reports}", _share(it.citing, it.reports), f"{it.median_lines:g}", f"{it.median_functions:g}")
         for name, it in report_summaries(findings).items()

@@ -238,7 +238,7 @@ def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path
     assert again.exit_code == 1
     assert page.read_text() == text, "the same runs make the same page"
     assert command_line("--folder", str(mistakes), "--runs", "2", "--out", str(page)).exit_code == 1
-    assert "all under seed 1, then all under seed 2, and so on up to 2, until one" in page.read_text()
+    assert "and so on up to seed 2." in page.read_text()
     assert "(§5) | “None.” | **survives** |  |" in page.read_text()
 
 
