@@ -248,7 +248,7 @@ def test_a_picture_is_printed_in_its_light_colours(printing):
 
 def test_what_is_not_printed_is_named(printing):
     page = printing.handout_html("2a")
-    assert 'The double vote <span class="where">(docs/gallery/double-vote.md)</span>' in page
+    assert 'Voting twice <span class="where">(docs/gallery/double-vote.md)</span>' in page
     assert "gallery/double-vote.md" not in "".join(Links(page).targets)
 
 
