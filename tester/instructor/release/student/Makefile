@@ -1,7 +1,4 @@
-# make setup   the lab and what it needs, into .venv
-# make 2A      the tests of part 2A; other parts likewise, each with RUNS seeds of each test (make 2A RUNS=20)
-# make all     the tests of all parts
-# make clean   remove what was installed and generated here
+# Run `make help` to list the targets. It prints the description on each target's line, under the headings in this file.
 
 PYTHON ?= python3
 VENV := .venv
@@ -13,17 +10,25 @@ RUNS := 1
 
 .PHONY: help setup all clean $(PARTS)
 
-help:
-	@grep -E '^# make' Makefile | sed 's/^# //'
+.DEFAULT_GOAL := help
 
-setup:
-	@$(PYTHON) install.py $(if $(filter setup,$(MAKECMDGOALS)),,--quiet) $(WHICH_PYTHON)
+##@ Running the tests (add RUNS=20 to run each test with 20 different seeds)
 
-$(PARTS): setup
+$(PARTS): setup ## Run the tests of one part, for example: make 2A
 	$(BIN)/pytest -m $@ --runs $(RUNS) -n auto
 
-all: setup
+all: setup ## Run the tests of all parts.
 	$(BIN)/pytest --runs $(RUNS) -n auto
 
-clean:
+##@ Managing the lab
+
+setup: ## Install what the lab needs in .venv, or repair that folder.
+	@$(PYTHON) install.py $(if $(filter setup,$(MAKECMDGOALS)),,--quiet) $(WHICH_PYTHON)
+
+clean: ## Remove .venv, the caches and the saved runs. Your code stays.
 	rm -rf .venv *.egg-info .raftlab .pytest_cache build dist
+
+help: ## List these targets.
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } \
+	    /^[^\t ]+:.*## / { printf "  %-6s %s\n", ($$1 ~ /PARTS/ ? "PART" : $$1), $$2 }' Makefile
+	@printf '\nThe parts are %s.\n' '$(PARTS)'
