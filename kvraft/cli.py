@@ -12,6 +12,7 @@ from typing import Annotated
 import typer
 
 from kvraft.grpc_environment import grpc_environment
+from labrpc.base.command_help import PlainFlagsGroup
 from labrpc.base.lab_version import version_line
 
 __all__ = ["main", "make_app"]
@@ -28,14 +29,20 @@ def _show_version(is_asked: bool) -> None:
 
 def kvraft(
     version: Annotated[
-        bool, typer.Option("--version", callback=_show_version, is_eager=True, help="Show the version and end.")
+        bool, typer.Option("--version", callback=_show_version, is_eager=True, help="Show the version and exit.")
     ] = False,
 ) -> None:
-    """The fault-tolerant key/value store of the lab, as a service."""
+    """Run and use a fault-tolerant key/value store that is replicated with Raft.
+
+    To try the store on this machine, start with kvraft cluster. To learn more
+    about one of the commands below, run kvraft COMMAND --help.
+    """
 
 
 def _app_without_commands() -> typer.Typer:
-    app = typer.Typer(name="kvraft", add_completion=False, pretty_exceptions_enable=False, no_args_is_help=True)
+    app = typer.Typer(
+        name="kvraft", cls=PlainFlagsGroup, add_completion=False, pretty_exceptions_enable=False, no_args_is_help=True
+    )
     app.callback()(kvraft)
     return app
 

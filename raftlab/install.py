@@ -27,9 +27,13 @@ FIRST_TEST = "pytest -m 2A"
 
 def main(folder: Path) -> None:
     """Sets up the environment in `folder`, unless it is ready. Exits with code 2 if that fails."""
-    parser = argparse.ArgumentParser(prog=SET_UP, description="Set up this folder's environment, .venv, or repair it.")
+    parser = argparse.ArgumentParser(
+        prog=SET_UP,
+        description="Create the virtual environment .venv in this folder, and install the packages that the folder "
+        "needs. If the environment already exists, check it and repair it if necessary.",
+    )
     add_python_option(parser)
-    parser.add_argument("--quiet", action="store_true", help="do not say what to type next")
+    parser.add_argument("--quiet", action="store_true", help="do not print the commands to run next")
     options = parser.parse_args()
     is_project = (folder / "tester" / "instructor").is_dir()
     environment = Environment(folder, only_this_python=options.this_python)
@@ -60,7 +64,11 @@ def _uv_installs(environment: Environment, arguments: list[str]) -> bool:
 
 
 def add_python_option(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--this-python", action="store_true", help="use the running Python, and look for no other")
+    parser.add_argument(
+        "--this-python",
+        action="store_true",
+        help="use the Python that runs this script, instead of searching for a suitable version",
+    )
 
 
 @contextlib.contextmanager

@@ -34,8 +34,17 @@ def is_free(folder: Path) -> bool:
 
 def main() -> None:
     """Creates or updates the lab. Exits with code 2 if that fails."""
-    parser = argparse.ArgumentParser(prog="python -m raftlab.new", description="Make a lab and its environment.")
-    parser.add_argument("folder", metavar="DIR", type=Path, help="a new folder, or a lab to update")
+    parser = argparse.ArgumentParser(
+        prog="python -m raftlab.new",
+        description="Create a lab folder with starter code, tests, handouts and its own virtual environment. If the "
+        "folder is already a lab, update it.",
+    )
+    parser.add_argument(
+        "folder",
+        metavar="DIR",
+        type=Path,
+        help="a folder that is empty or does not exist yet, or an existing lab to update",
+    )
     add_python_option(parser)
     options = parser.parse_args()
     named = options.folder.expanduser()

@@ -11,5 +11,13 @@ HAS_OWN_SERVERS_ONLY = pytest.StashKey[bool]()
 
 
 def add_settings(parser: pytest.Parser) -> None:
-    parser.addini("raftlab_imports", "further modules that servers may import; they are not simulated", type="args")
-    parser.addini("raftlab_packages", "further packages to simulate, like the servers' own code", type="args")
+    parser.addini(
+        "raftlab_imports",
+        "Additional modules that your servers may import. These modules run outside the simulation.",
+        type="args",
+    )
+    parser.addini(
+        "raftlab_packages",
+        "Additional packages that run inside the simulation, like your servers' own code.",
+        type="args",
+    )

@@ -1,6 +1,9 @@
-"""Generates traffic for the dashboards: clients get and put, sometimes the same keys, and export their metrics.
+"""Generates traffic so that the dashboards have something to show.
 
-python deploy/monitoring/traffic.py --nodes $KVRAFT_NODES
+The clients read and write keys, sometimes the same ones, and export their
+metrics for Prometheus. For example:
+
+  python deploy/monitoring/traffic.py --nodes $KVRAFT_NODES
 """
 
 from __future__ import annotations
@@ -40,12 +43,23 @@ def work(client: Client, number: int, rate: float, end: float) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument(
-        "--nodes", default=os.environ.get("KVRAFT_NODES"), help="host:port,host:port,…; default: KVRAFT_NODES"
+        "--nodes",
+        default=os.environ.get("KVRAFT_NODES"),
+        help="the nodes' addresses as host:port, separated by commas (default: $KVRAFT_NODES)",
     )
-    parser.add_argument("--metrics-port", type=int, default=9199)
-    parser.add_argument("--clients", type=int, default=20)
-    parser.add_argument("--rate", type=float, default=20.0, help="most operations a second of each client")
-    parser.add_argument("--seconds", type=float, default=float("inf"))
+    parser.add_argument(
+        "--metrics-port", type=int, default=9199, help="the port for the clients' metrics (default: 9199)"
+    )
+    parser.add_argument("--clients", type=int, default=20, help="the number of clients (default: 20)")
+    parser.add_argument(
+        "--rate",
+        type=float,
+        default=20.0,
+        help="the maximum average number of operations per second for each client (default: 20)",
+    )
+    parser.add_argument(
+        "--seconds", type=float, default=float("inf"), help="stop after this many seconds (default: never)"
+    )
     arguments = parser.parse_args()
     if not arguments.nodes:
         parser.error("name the nodes: --nodes, or KVRAFT_NODES")

@@ -31,14 +31,16 @@ __all__ = ["register"]
 
 LOCAL_NODES = 5
 
-Plain = Annotated[bool, typer.Option("--plain", help="No colours and no progress bar; NO_COLOR does the same.")]
+Plain = Annotated[
+    bool,
+    typer.Option("--plain", help="Do not use colours or show a progress bar. Setting NO_COLOR has the same effect."),
+]
 
 
 def register(app: typer.Typer) -> None:
     bench = typer.Typer(
         name="bench",
         invoke_without_command=True,
-        help="Measures how many operations a second a cluster does, and how long they take.",
     )
     bench.callback()(measure)
     bench.command()(compare)
@@ -49,55 +51,84 @@ def register(app: typer.Typer) -> None:
 @with_fields(
     "load",
     Load,
-    clients="Number of clients. Each has one operation under way at a time.",
-    connections="Number of connections that the clients share; default: one each.",
-    read_share="Share of gets, 0 to 1.",
-    reads="How gets are answered: index, lease or log; default: as the nodes were started.",
-    rate="Open loop: begin so many operations a second, whether answers come or not.",
-    seconds="Seconds to measure.",
-    warm_up="Seconds before that, which are not counted.",
-    value_bytes="Length of each value.",
-    keys="Number of keys; 0: one for each client.",
-    contended=typer.Option("--contended", help="Clients write each other's keys."),
-    timeout="Seconds that an operation may take, retries included.",
-    processes="Number of processes for the clients.",
-    seed="Seed of the clients' choices.",
+    clients="The number of clients. Each client sends one operation at a time.",
+    connections="The number of connections that the clients share. By default, each client has its own.",
+    read_share="The fraction of operations that are get requests, from 0 to 1.",
+    reads="How get requests are served: index, lease or log (see kvraft serve --help). By default, the nodes' "
+    "own setting applies.",
+    rate="Start this many operations per second, without waiting for earlier replies (an open loop). By "
+    "default, each client sends its next operation as soon as it has a reply.",
+    seconds="How many seconds to measure.",
+    warm_up="How many seconds to run the load before the measurement starts.",
+    value_bytes="The size of each value, in bytes.",
+    keys="The number of keys. With 0, there is one key for each client.",
+    contended=typer.Option("--contended", help="Let every client write to any key, instead of only to its own keys."),
+    timeout="How many seconds an operation may take, including retries.",
+    processes="The number of processes in which the clients run.",
+    seed="The seed for the clients' random choices.",
 )
 def measure(
     access: Access,
     context: typer.Context,
     nodes: Annotated[
         int | None,
-        typer.Option(min=1, max=15, help=f"Start a cluster of so many nodes; default: {LOCAL_NODES}."),
+        typer.Option(
+            min=1, max=15, help=f"Start a local cluster of N nodes. The default is {LOCAL_NODES}.", metavar="N"
+        ),
     ] = None,
     nodes_at: Annotated[
         str | None,
-        typer.Option(envvar=NODES_VARIABLE, help="Use a running cluster: host:port,host:port,…", metavar="ADDRESSES"),
+        typer.Option(
+            envvar=NODES_VARIABLE,
+            help="Measure a running cluster instead. Give its nodes' addresses, each as host:port, separated by "
+            "commas.",
+            metavar="ADDRESSES",
+        ),
     ] = None,
     *,
     load: Load,
     data: Annotated[
         Path | None,
-        typer.Option(help="Directory for the data of the cluster that it starts; default: one that is removed."),
+        typer.Option(
+            help="The directory for the local cluster's data. By default, the command uses a temporary directory and "
+            "removes it at the end."
+        ),
     ] = None,
     node_option: Annotated[
-        list[str] | None, typer.Option(help="Option for the nodes of the cluster that it starts, such as --batches=2.")
+        list[str] | None,
+        typer.Option(
+            help="Pass an option of kvraft serve, such as --batches=2, to the nodes of the local cluster. You can "
+            "repeat this option.",
+            metavar="OPTION",
+        ),
     ] = None,
     json_file: Annotated[
-        Path | None, typer.Option("--json", parser=output_path, help=f"Also write the result to this file. {DASH_HELP}")
+        Path | None,
+        typer.Option("--json", parser=output_path, help=f"Also write the result to this file as JSON. {DASH_HELP}"),
     ] = None,
     plain: Plain = False,
 ) -> None:
-    """Measures how many operations a second a cluster does, and how long they take.
+    """Measure the throughput and latency of a cluster.
 
-        kvraft bench                                     50 clients write to 5 nodes that it starts here
-        kvraft bench --read-share 0.9 --reads lease
-        kvraft bench --rate 2000 --seconds 60            operations are due at fixed instants
-        kvraft bench --nodes-at a:7000,b:7000,c:7000     a running cluster, which keeps the keys load-SEED-N
-        kvraft bench --json old.json; kvraft bench compare old.json new.json
+    By default, the command starts 5 nodes on this machine, and 50 clients write
+    to them as fast as they can. If KVRAFT_NODES is set and you do not pass
+    --nodes, it measures that running cluster instead.
 
-    Exit codes: 0 done; 1 failed: no cluster, a bad token, no answer at all, a node that it started has ended;
-    2 misuse; 130 Ctrl-C or SIGTERM, with the result until then.
+    The following examples measure a load that consists mostly of reads, and a
+    fixed rate of operations:
+
+      kvraft bench --read-share 0.9 --reads lease
+      kvraft bench --rate 2000 --seconds 60
+
+    If you measure a cluster that is already running, as in the next example, the
+    keys that the clients write (load-SEED-N) remain in that cluster afterwards:
+
+      kvraft bench --nodes-at a:7000,b:7000,c:7000
+
+    The exit code is 0 on success and 2 for a usage error. It is 1 if the cluster
+    cannot be reached, rejects the token or answers no operation, or if a node of
+    the local cluster exits. After Ctrl-C or SIGTERM, the command shows the result
+    so far and exits with 130.
     """
     if context.invoked_subcommand is not None:
         return
@@ -120,11 +151,24 @@ def measure(
 
 
 def compare(
-    old: Annotated[Path, typer.Argument(help="A file that kvraft bench --json has written.", show_default=False)],
-    new: Annotated[Path, typer.Argument(help="A later one.", show_default=False)],
+    old: Annotated[
+        Path, typer.Argument(help="The earlier result, which kvraft bench --json wrote.", show_default=False)
+    ],
+    new: Annotated[Path, typer.Argument(help="The later result.", show_default=False)],
     plain: Plain = False,
 ) -> None:
-    """Shows two results side by side, with ratios (new over old) and the differences in settings and machine."""
+    """Compare the results of two benchmarks.
+
+    The command shows the results side by side, with the ratio of each new figure
+    to the old one. It also lists the differences in the settings and the
+    machines.
+
+    For example:
+
+      kvraft bench --json old.json
+      kvraft bench --json new.json --node-option=--batches=2
+      kvraft bench compare old.json new.json
+    """
     with one_line_errors():
         first, second = report.read_result(old), report.read_result(new)
         report.compare(first, second, (old.name, new.name), report.console(is_plain=plain))

@@ -35,52 +35,67 @@ def register(app: typer.Typer) -> None:
 @with_fields(
     "options",
     Options,
-    seconds="Seconds of load, during which the faults come.",
-    nodes="Number of nodes, 3 to 9.",
-    clients="Number of clients. Each has one operation under way at a time.",
-    seed="Seed of the plan, the network and the clients.",
-    reads="How gets are answered: index, lease or log.",
-    rate="Operations a second; default: as many as the clients can.",
-    keys="Number of keys; 0: four for each client, at least 100.",
-    read_share="Share of gets among the operations, 0 to 1.",
-    upgrade_from=typer.Option(help="For rolling-upgrade: a checkout of the earlier release.", metavar="DIR"),
-    recover_within="Time for the cluster to answer again, in longest election timeouts.",
+    seconds="How many seconds the clients run while faults are injected.",
+    nodes="The number of nodes, from 3 to 9.",
+    clients="The number of clients. Each client sends one operation at a time.",
+    seed="The seed for the random choices of the faults, the network and the clients.",
+    reads="How get requests are served: index, lease or log (see kvraft serve --help).",
+    rate="The number of operations per second. By default, the clients work as fast as they can.",
+    keys="The number of keys. With 0, there are four keys for each client, but at least 100.",
+    read_share="The fraction of operations that are get requests, from 0 to 1.",
+    upgrade_from=typer.Option(
+        help="For the scenario rolling-upgrade, the folder with a checkout of the earlier release.", metavar="DIR"
+    ),
+    recover_within="How long the cluster may take to answer again after a fault, as a multiple of the longest election "
+    "timeout.",
 )
 def scenario(
-    name: Annotated[str | None, typer.Argument(help="The scenario; see --list.", show_default=False)] = None,
-    list_them: Annotated[bool, typer.Option("--list", help="List the scenarios, and what each shows.")] = False,
+    name: Annotated[
+        str | None, typer.Argument(help="The scenario to run. Use --list to see all scenarios.", show_default=False)
+    ] = None,
+    list_them: Annotated[
+        bool, typer.Option("--list", help="List the scenarios and what each one demonstrates.")
+    ] = False,
     *,
     options: Options,
     election: Annotated[
-        str, typer.Option(help="Shortest and longest election timeout, in seconds.")
+        str, typer.Option(help="The shortest and the longest election timeout, in seconds.")
     ] = "{:g}-{:g}".format(*Options.election),
     report: Annotated[
         Path | None,
         typer.Option(
-            parser=output_path, help=f"Write a report of the run to this HTML page. {DASH_HELP}", metavar="FILE.html"
+            parser=output_path,
+            help=f"Write a report of the run to this file as an HTML page. {DASH_HELP}",
+            metavar="FILE.html",
         ),
     ] = None,
     as_json: Annotated[
         Path | None,
-        typer.Option("--json", parser=output_path, help=f"Write the result to this file, for programs. {DASH_HELP}"),
+        typer.Option("--json", parser=output_path, help=f"Write the result to this file as JSON. {DASH_HELP}"),
     ] = None,
     keep: Annotated[
         Path | None,
         typer.Option(
-            help="Keep data, logs and the history in this directory. Default: kept only if a property was violated."
+            help="Keep the nodes' data, their logs and the history of operations in this directory. By default, "
+            "these files are kept only if a property was violated or could not be decided."
         ),
     ] = None,
 ) -> None:
-    """Runs a cluster under faults, and says whether its properties held.
+    """Test a real cluster on this machine by injecting faults.
 
-        kvraft scenario leader-churn --seconds 30
+    The command starts a cluster and its clients, and injects faults according to
+    a plan that it generates from the seed. It records every operation of the
+    clients, and then checks that the history is linearizable and that the
+    scenario's other properties held. If you press Ctrl-C, it checks the part that
+    has run so far.
 
-    The plan of faults is drawn from the seed. All operations of the clients are
-    recorded, and checked for linearizability. Ctrl-C ends the run early, and the
-    verdict then covers the part that ran.
+    For example:
 
-    Exit codes: 0 every property held; 1 one was violated; 2 misuse; 3 the run
-    itself failed, or a property could not be decided.
+      kvraft scenario leader-churn --seconds 30
+
+    Exit codes: 0 if every property held, 1 if a property was violated, 2 for a
+    usage error, and 3 if the run itself failed or a property could not be
+    decided.
     """
     if list_them:
         width = max(map(len, SCENARIOS))

@@ -27,7 +27,7 @@ __all__ = [
 STDOUT = Path("-")
 """Stands for standard output. A file of that name has an absolute path; see `as_file`."""
 
-DASH_HELP = "Give - for standard output."
+DASH_HELP = "Use - to write to standard output."
 """Ends the help of each option that `output_path` parses."""
 
 

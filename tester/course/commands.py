@@ -15,12 +15,22 @@ from labrpc.errors import UsageError
 
 __all__ = ["ALL_RUNS", "FRESH", "PARTS", "WALL_LIMIT", "WORKERS", "as_command", "names", "on_os_error", "say", "warn"]
 
-PARTS = typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in course.toml, or 2A to 4B")
-ALL_RUNS = typer.Option("--all-runs", help="Go on when the points of a test are certain, to see how often it passes.")
-FRESH = typer.Option("--fresh", help="Make all runs anew, also those whose results are known.")
-WALL_LIMIT = typer.Option(min=1, help="The most seconds of real time for a run.")
+PARTS = typer.Option(
+    help="The parts to grade, separated by commas, such as 2A,2B.",
+    show_default="the parts in course.toml, or else 2A to 4B",
+)
+ALL_RUNS = typer.Option(
+    "--all-runs", help="Keep running a test even after its points are certain, to see how often it passes."
+)
+FRESH = typer.Option("--fresh", help="Ignore cached results and run every test again.")
+WALL_LIMIT = typer.Option(min=1, help="Stop a test run after this many seconds of real time.", metavar="SECONDS")
 WORKERS = typer.Option(
-    "--workers", "-n", min=1, help="How many runs at the same time.", show_default="one per CPU, as memory allows"
+    "--workers",
+    "-n",
+    min=1,
+    help="How many test runs to execute in parallel.",
+    metavar="N",
+    show_default="one per CPU, or fewer if memory is short",
 )
 
 

@@ -231,59 +231,100 @@ def _count(number: int, thing: str) -> str:
 def register(app: typer.Typer) -> None:
     app.command(
         "check-history",
-        epilog="Exit codes: 0 linearizable, 1 not linearizable, 2 no verdict or a usage error, 3 a harness error.",
+        epilog="Exit codes: 0 if the history is linearizable, 1 if it is not, 2 for a usage error or if the check "
+        "was undecided, and 3 for an internal error of raftlab.",
     )(check_history_command)
 
 
 def _for_jepsen(names: str, text: str) -> Any:
-    return typer.Option(names, help=text, show_default=False, rich_help_panel="What Jepsen's histories leave open")
+    return typer.Option(names, help=text, show_default=False, rich_help_panel="How to interpret a Jepsen history")
 
 
 def check_history_command(
-    file: Annotated[str, typer.Argument(help="The file with the history; - reads stdin.", show_default=False)] = "",
+    file: Annotated[
+        str,
+        typer.Argument(help="The file that contains the history. Use - to read standard input.", show_default=False),
+    ] = "",
     model: Annotated[
         str | None,
         typer.Option(
-            help="The model to check against; --model list shows all, with an example each.",
-            show_default="the one that the history names",
+            help="The data type that the history should behave like, such as a register. Use --model list to see all "
+            "models, each with an example.",
+            show_default="the model that the history names",
         ),
     ] = None,
     file_format: Annotated[
         str,
-        typer.Option("--format", help="jsonl: any JSON; edn: EDN and Jepsen's logs; auto: detect it."),
+        typer.Option(
+            "--format",
+            help="The format of the input: jsonl for any kind of JSON, edn for EDN and Jepsen's log files, or auto "
+            "to detect the format.",
+        ),
     ] = "auto",
-    timeout: Annotated[float, typer.Option(help="Give up after this many seconds; 0: never.")] = 60.0,
+    timeout: Annotated[float, typer.Option(help="Give up after this many seconds. Use 0 for no limit.")] = 60.0,
     html: Annotated[
         Path | None,
         typer.Option(
-            parser=output_path, help=f"Draw the history as an HTML page in this file. {DASH_HELP}", show_default=False
+            parser=output_path,
+            help=f"Draw the history as an HTML page, and write the page to this file. {DASH_HELP}",
+            show_default=False,
         ),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="Print the verdict as one line of JSON.")] = False,
+    as_json: Annotated[bool, typer.Option("--json", help="Print the result as one line of JSON.")] = False,
     initial: Annotated[
         str | None,
-        typer.Option(help="Where registers or counters begin, in EDN.", show_default="nil, or 0 if only that fits"),
+        typer.Option(
+            help="The initial value of each register or counter, in EDN notation.",
+            show_default="nil, or 0 if only 0 fits the history",
+        ),
     ] = None,
-    keys: Annotated[bool | None, _for_jepsen("--keys/--no-keys", "Whether each value is a key and its value.")] = None,
-    by_time: Annotated[bool | None, _for_jepsen("--by-time/--by-line", "What orders the events.")] = None,
+    keys: Annotated[
+        bool | None,
+        _for_jepsen(
+            "--keys/--no-keys",
+            "Whether each value is a pair of a key and a value. By default, this is inferred from the history.",
+        ),
+    ] = None,
+    by_time: Annotated[
+        bool | None,
+        _for_jepsen(
+            "--by-time/--by-line",
+            "Whether to order the events by their :time field, or by their :index or line. By default, this is "
+            "inferred from the history.",
+        ),
+    ] = None,
     failed_cas_compared: Annotated[
-        bool, _for_jepsen("--failed-cas-compared", "A cas that fails without an error found another value.")
+        bool,
+        _for_jepsen(
+            "--failed-cas-compared",
+            "Assume that a compare-and-set operation that failed without an error found a different value. By "
+            "default, such operations are ignored.",
+        ),
     ] = False,
-    skip_nil_reads: Annotated[bool, _for_jepsen("--skip-nil-reads", "A read of nil says nothing.")] = False,
+    skip_nil_reads: Annotated[
+        bool, _for_jepsen("--skip-nil-reads", "Ignore reads that returned nil, as Knossos does.")
+    ] = False,
 ) -> None:
-    """Check whether a recorded history is linearizable.
+    """Check whether a history of operations is linearizable.
 
-    A history lists the clients' operations: who called what, when, and what was
-    returned. Those of Jepsen, Knossos and Maelstrom are read as EDN, JSON or log.
-    The lab's own begin with a header, and each operation is a line:
+    A history records the operations that clients called, when each one started
+    and ended, and what it returned. It is linearizable if the results can be
+    explained by each operation taking effect at one instant between its start and
+    its end.
+
+    The command reads histories from Jepsen, Knossos and Maelstrom, as EDN, JSON
+    or log files.
+
+    For example:
+
+      tester check-history jepsen.log --model cas-register --html history.html
+
+    It also reads raftlab's own format, in which a header line is followed by one
+    line for each operation:
 
     {"format": "raftlab-history", "version": 1, "model": "register"}
-
-    {"client": 0, "call": 100, "return": 250, "input": {"op": "write", "value": 3}, "output": {}}
-
-    {"client": 1, "call": 300, "return": null, "input": {"op": "read"}, "output": null}
-
-    For example: tester check-history jepsen.log --model cas-register --html history.html
+    {"client":0,"call":1,"return":5,"input":{"op":"write","value":3},"output":{}}
+    {"client":1,"call":8,"return":null,"input":{"op":"read"},"output":null}
     """
     if model == "list":
         list_models(Console(highlight=False))

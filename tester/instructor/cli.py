@@ -9,30 +9,39 @@ COMMANDS = {
         "demo": ("tester.instructor.demo_command", "Test a correct Raft, then catch and explain a broken one."),
         "release": (
             "tester.instructor.release.write_release",
-            "Write the lab that students get, without the solution.",
+            "Create the students' version of the lab, without solutions.",
         ),
-        "grade": ("tester.instructor.grade", "Grade submissions under many seeds, and write reports."),
-        "gradebook": ("tester.instructor.results.gradebook", "Fill in the points in a course system's exported list."),
+        "grade": ("tester.instructor.grade", "Grade the students' submissions, and write reports."),
+        "gradebook": ("tester.instructor.results.gradebook", "Enter the points in a gradebook from Moodle or Canvas."),
         "similar": ("tester.instructor.similar.command", "List submissions that may contain copied code."),
-        "gradescope": ("tester.instructor.autograders.gradescope_command", "Make the autograder zip for Gradescope."),
+        "gradescope": (
+            "tester.instructor.autograders.gradescope_command",
+            "Create the autograder zip file for Gradescope.",
+        ),
         "github": (
             "tester.instructor.autograders.classroom_command",
             "Write a GitHub Actions workflow that grades each push.",
         ),
-        "classroom50": ("tester.instructor.autograders.classroom_command", "Write the autograder.py for Classroom 50."),
+        "classroom50": (
+            "tester.instructor.autograders.classroom_command",
+            "Write the file autograder.py for Classroom 50.",
+        ),
         "classroom": ("tester.instructor.autograders.classroom_command", ""),
-        "plant": ("tester.instructor.plant_command", "Write a mutant: a solution with one known mistake."),
+        "plant": ("tester.instructor.plant_command", "Create a mutant, a solution with one deliberate bug."),
     },
     "For maintainers of the lab": {
-        "mutants": ("tester.instructor.matrix.kill_matrix", "Measure which graded tests catch which mutants."),
+        "mutants": ("tester.instructor.matrix.kill_matrix", "Measure which graded tests detect which deliberate bugs."),
         "false-alarms": (
             "tester.instructor.matrix.false_alarms",
             "Check that the graded tests pass on correct solutions.",
         ),
-        "tune-runs": ("tester.instructor.matrix.tune_runs", "Compute from the mutants how often to run each test."),
+        "tune-runs": (
+            "tester.instructor.matrix.tune_runs",
+            "Work out how many times the autograder should run each test.",
+        ),
         "gallery": (
             "tester.instructor.gallery.make_gallery",
-            "Write the pages of docs/gallery, which explain mutants.",
+            "Generate the gallery of common mistakes in docs/gallery.",
         ),
     },
 }

@@ -46,16 +46,34 @@ def register(app: typer.Typer) -> None:
 
 
 def demo(
-    runs: Annotated[int, typer.Option(min=1, help="Runs of each test on the reference.")] = 3,
+    runs: Annotated[
+        int, typer.Option(min=1, help="How many times to run each test on the correct Raft.", metavar="N")
+    ] = 3,
     mutant: Annotated[
-        str, typer.Option(help="The broken Raft to catch: a file's name in tests/mutants.")
+        str,
+        typer.Option(
+            help="The broken Raft to use. Give the name of a file of part 2A in tests/mutants, without .toml."
+        ),
     ] = "double-vote",
     workers: Annotated[
         int | None,
-        typer.Option("--workers", "-n", min=0, help="Worker processes.", show_default="one for each core"),
+        typer.Option(
+            "--workers",
+            "-n",
+            min=0,
+            help="The number of worker processes.",
+            metavar="N",
+            show_default="one per core, up to 8",
+        ),
     ] = None,
 ) -> None:
-    """Test a correct Raft, then catch and explain a broken one."""
+    """Test a correct Raft, then catch and explain a broken one.
+
+    The demo first runs the tests of part 2A on the reference solution. It then
+    runs them on a Raft with a deliberate bug, and shows the report of the
+    failure. Finally, it repeats the failing run to show that the same seed
+    produces the same failure.
+    """
     chosen = min(worker_count(), _MOST_WORKERS) if workers is None else workers
     raise typer.Exit(_demonstrate(Console(highlight=False), runs, mutant, chosen))
 

@@ -57,84 +57,111 @@ __all__ = ["GradeRequest", "grade", "register"]
 
 @dataclass(frozen=True)
 class GradeRequest:
-    """Grade submissions under many seeds, and write reports.
+    """Grade the students' submissions, and write reports.
 
-    Only the Python files in the packages of parts, such as raft/, are graded.
-    Each server runs in its own process, on the virtual clock.
-    To repeat a failing run: tester replay TEST --seed N
+    Each test runs many times on each submission, every time with a different
+    random seed. Only the Python files in the parts' packages (such as raft/), and
+    the modules that they import, are graded. The runs use simulated time, and
+    each server runs in its own process. To repeat a failing run, use tester
+    replay TEST --seed N.
 
-    Each result is saved in OUT/grades.sqlite at once. If the command is stopped,
-    by Ctrl-C or a crash, the same command continues from there.
+    Each result is saved immediately in grades.sqlite in the --out folder, so if
+    the command is interrupted by Ctrl-C or a crash, the same command continues
+    from there. Earlier results in that folder are kept, which lets you grade each
+    part when it is due and add late submissions afterwards. Deadline extensions
+    and points that you set by hand are read from exceptions.csv, in the folder of
+    the --course file.
 
-    Earlier results in OUT are kept, so you can grade each part when it is due,
-    and late submissions by themselves.
+    For example, create a secret once, keep it, and then grade a class:
 
-    Extensions and points by hand are read from exceptions.csv beside --course.
+      python3 -c 'import secrets; print(secrets.token_hex())' > secret
+      tester grade hand-ins/ --parts 2A,2B --runs 20 \\
+          --hidden-seed-file secret --out grades
 
-    For example, with a secret that is made once and kept:
+    You can store the options in course.toml, as docs/guides/instructor.md
+    explains. In the folder of that file, the command is then just:
 
-    python3 -c 'import secrets; print(secrets.token_hex())' > secret
-
-    tester grade hand-ins/ --parts 2A,2B --runs 20 --hidden-seed-file secret --out grades
-
-    course.toml can hold the options; see docs/guides/instructor.md.
-    Then, in its folder: tester grade --parts 2A
+      tester grade --parts 2A
     """
 
     submissions: Annotated[
         list[str],
         typer.Argument(
-            metavar="SUBMISSION…",
-            help="A folder, .zip, .tar(.gz, .xz, .bz2) or git repository, or a folder or archive of many. PATH@REV "
-            "names a commit or tag of the repositories.",
+            metavar="SUBMISSION",
+            help="A submission is a folder, a git repository or an archive (.zip, .tar, .tar.gz, .tar.xz or "
+            ".tar.bz2). You can also give a folder or an archive that contains many submissions. To grade "
+            "repositories at a commit or tag, write PATH@REV.",
             show_default=False,
         ),
     ]
-    out: Annotated[Path, typer.Option(help="The folder for the results.", show_default=False)]
+    out: Annotated[Path, typer.Option(help="The folder in which to save the results and reports.", show_default=False)]
     parts: Annotated[str, PARTS] = ""
     runs: Annotated[
         int | None,
-        typer.Option(min=1, help="Runs of each test, each under its own seed.", show_default="as in --course, or 20"),
+        typer.Option(
+            min=1,
+            help="How many times to run each test, each time with a different seed.",
+            metavar="N",
+            show_default="as in the --course file, or else 20",
+        ),
     ] = None
     seeds: Annotated[
-        Path | None, typer.Option(help="A file with public seeds, one on each line.", show_default=False)
+        Path | None,
+        typer.Option(help="Use the public seeds in this file, which has one seed on each line.", show_default=False),
     ] = None
     hidden_seed_file: Annotated[
         Path | None,
         typer.Option(
-            help="A file with a secret of 16 characters or more, from which hidden seeds are made.", show_default=False
+            help="A file that contains a secret of at least 16 characters. The seeds are derived from this secret, "
+            "so students cannot predict them.",
+            show_default=False,
         ),
     ] = None
     hidden_seed: Annotated[
-        str | None, typer.Option(help="The secret itself. Others on this machine can see it.", show_default=False)
+        str | None,
+        typer.Option(
+            help="The secret itself. Prefer --hidden-seed-file, because other users of this machine can see your "
+            "command line.",
+            show_default=False,
+        ),
     ] = None
     course: Annotated[
         Path | None,
-        typer.Option(help="The course's rules; docs/course.toml shows every rule.", show_default="every run must pass"),
+        typer.Option(
+            help="The file with the course's grading rules. docs/course.toml shows all the settings.",
+            show_default="a test earns points only if all its runs pass",
+        ),
     ] = None
     submitted: Annotated[
         Path | None,
         typer.Option(
-            help="A list of who is late: name,days_late or name,timestamp, or the course system's own list.",
+            help="A table that says which submissions were late. It has the columns name,days_late or "
+            "name,timestamp. You can also use the list that your course system exports.",
             show_default=False,
         ),
     ] = None
     names_file: Annotated[
         Path | None,
         typer.Option(
-            "--names", help="A list that gives submissions the names of students: name,student.", show_default=False
+            "--names",
+            help="A table that says which student each submission belongs to. It has the columns name,student.",
+            show_default=False,
         ),
     ] = None
     teams: Annotated[
         Path | None,
         typer.Option(
-            help="Count a team's work for each of its members: name,team, or Moodle's worksheet.", show_default=False
+            help="A table of teams, so that a team's submission counts for all its members. Give a table with the "
+            "columns name,team, or Moodle's grading worksheet.",
+            show_default=False,
         ),
     ] = None
     late_by_commit: Annotated[
         bool,
         typer.Option(
-            "--late-by-commit", help="Take lateness from the last commit to a graded file. Students can set its date."
+            "--late-by-commit",
+            help="Use the date of the last commit that changed a graded file as the time of submission. Note that "
+            "students can forge this date.",
         ),
     ] = False
     at_deadline: Annotated[
@@ -143,27 +170,47 @@ class GradeRequest:
     ] = False
     dry_run: Annotated[
         bool,
-        typer.Option("--dry-run", help="Only list who handed in what and how late, and what the runs cost and catch."),
+        typer.Option(
+            "--dry-run",
+            help="Do not run any tests. List the submissions and their lateness, and estimate how much CPU time "
+            "grading would take and how many known bugs it would detect.",
+        ),
     ] = False
     workers: Annotated[int | None, WORKERS] = None
     scheduler: Annotated[
         str | None,
         typer.Option(
-            help="Run on the Dask cluster at tcp://HOST:PORT; see docs/grading-at-scale.md.", show_default=False
+            help="Run the tests on the Dask cluster at this address, tcp://HOST:PORT. See docs/grading-at-scale.md.",
+            show_default=False,
         ),
     ] = None
     wall_limit: Annotated[float, WALL_LIMIT] = 600.0
     allow_unsandboxed: Annotated[
-        bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
+        bool,
+        typer.Option(
+            "--allow-unsandboxed",
+            help="Grade even if the sandbox is not available. The students' code then runs with your permissions.",
+        ),
     ] = False
-    as_json: Annotated[bool, typer.Option("--json", help="Print class.json on one line instead of the table.")] = False
+    as_json: Annotated[
+        bool,
+        typer.Option("--json", help="Instead of the table of points, print the contents of class.json on one line."),
+    ] = False
     only: Annotated[
-        bool, typer.Option("--only", help="Drop the other submissions that were graded for these parts before.")
+        bool,
+        typer.Option(
+            "--only",
+            help="Keep only the submissions given now, and discard the earlier results of all other submissions for "
+            "these parts.",
+        ),
     ] = False
     all_runs: Annotated[bool, ALL_RUNS] = False
     class_list: Annotated[
         Path | None,
-        typer.Option(help="A list of all students, so that those without a submission are named.", show_default=False),
+        typer.Option(
+            help="A list of all your students. The command then names those who have submitted nothing.",
+            show_default=False,
+        ),
     ] = None
     fresh: Annotated[bool, FRESH] = False
 
@@ -177,8 +224,9 @@ _FROM_COURSE = (
 def register(app: typer.Typer) -> None:
     app.command(
         "grade",
-        epilog="Exit codes: 0 graded; 1 some submissions were refused, or some runs are unresolved; 2 a usage error, "
-        "or it is unclear who a student is; 3 a harness error; 130 stopped by Ctrl-C.",
+        epilog="Exit codes: 0 if everything was graded, 1 if a submission was refused or a run could not be "
+        "completed, 2 for a usage error or if a student cannot be identified, 3 for an internal error of "
+        "raftlab, and 130 after Ctrl-C.",
     )(with_course_defaults(as_command(GradeRequest, grade), *_FROM_COURSE, out="results", names_file="names"))
 
 

@@ -1,4 +1,4 @@
-"""`tester plant`: writes a mutant, which is a copy of the reference with one mistake."""
+"""`tester plant`: writes a mutant, which is a correct solution with one deliberate bug added."""
 
 from __future__ import annotations
 
@@ -20,21 +20,37 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    app.command("plant", epilog="Exit codes: 0 written, 2 a usage error, 3 a harness error.")(plant)
+    app.command(
+        "plant",
+        epilog="Exit codes: 0 if the mutant was written, 2 for a usage error, and 3 for an internal error of raftlab.",
+    )(plant)
 
 
 def plant(
-    name: Annotated[str, typer.Argument(help="The mutant: a file's name in tests/mutants.", show_default=False)],
+    name: Annotated[
+        str,
+        typer.Argument(
+            help="The name of the mutant, which is the name of a file in tests/mutants without .toml.",
+            show_default=False,
+        ),
+    ],
     folder: Annotated[
-        Path, typer.Argument(help="The folder in which to write the changed packages.", show_default=False)
+        Path, typer.Argument(help="The folder in which to write the mutant's packages.", show_default=False)
     ],
 ) -> None:
-    """Write a mutant: a solution with one known mistake.
+    """Create a mutant, a solution with one deliberate bug.
 
-    Pass the folder to pytest --solution to see the tests catch the mistake.
-    tests/mutants has all mistakes; docs/gallery shows common ones at work.
+    The command copies a correct solution into the folder, and plants the bug in
+    the copy. Depending on the mutant, that solution is the reference solution or
+    one of the other designs in tests/correct. To see the tests detect the bug,
+    pass the folder to pytest with --solution.
 
-    For example: tester plant double-vote .raftlab/planted/double-vote
+    tests/mutants describes all the bugs, and docs/gallery shows failing runs of
+    common ones.
+
+    For example:
+
+      tester plant double-vote .raftlab/planted/double-vote
     """
     console = Console(highlight=False)
     mutant = mutants.find(material_root() / mutants.FOLDER, name)

@@ -53,7 +53,9 @@ _LIMITS = Limits(wall_s=math.inf, silence_s=600, memory=sys.maxsize)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.getgroup("raftlab").addoption("--hunt", metavar="JSON", help="what tester hunt asks for")
+    parser.getgroup("raftlab").addoption(
+        "--hunt", metavar="JSON", help="The settings of the search, which tester hunt passes to pytest."
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -21,7 +21,11 @@ __all__: list[str] = []
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--play", help="seconds, number of the cluster, port, and whether to open a browser")
+    parser.addoption(
+        "--play",
+        help="The settings that tester play passes to pytest: the time at which to open the run, the number of "
+        "the cluster, the port, and whether to open a browser.",
+    )
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -1,4 +1,4 @@
-"""Solutions for tests: the reference with a mistake in it; and one run of a graded test on a solution."""
+"""Creates solutions that have a mistake in them, and runs a graded test on a solution."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def plant(planted: Planted, folder: Path) -> Path:
 
 
 def plant_mutant(name: str, folder: Path) -> Path:
-    """Makes `folder` the reference with the mistake `name` of tests/mutants; returns it."""
+    """Writes the mutant `name` of tests/mutants into `folder`, and returns the folder."""
     return plant(mutants.load(ROOT / mutants.FOLDER / f"{name}.toml"), folder)
 
 

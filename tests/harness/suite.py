@@ -41,7 +41,9 @@ LONGEST = (
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--shuffle", type=int, metavar="SEED", help="shuffle the test files, and the tests of each file")
+    parser.addoption(
+        "--shuffle", type=int, metavar="SEED", help="Run the test files, and the tests in each file, in a random order."
+    )
 
 
 @pytest.hookimpl(tryfirst=True)

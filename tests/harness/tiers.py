@@ -32,7 +32,9 @@ def _matching(mark: pytest.Mark, item: pytest.Item) -> list[str]:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--tier", action="append", choices=TIERS, help="run only the tests of this tier; may be repeated")
+    parser.addoption(
+        "--tier", action="append", choices=TIERS, help="Run only the tests of this tier. You can repeat this option."
+    )
 
 
 @pytest.hookimpl(tryfirst=True)

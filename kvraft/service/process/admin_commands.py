@@ -33,15 +33,13 @@ from labrpc.errors import UsageError
 
 __all__ = ["register"]
 
-Address = Annotated[str, typer.Argument(help="Where the new node will be reached: host:port.", show_default=False)]
-Id = Annotated[
-    int, typer.Argument(min=0, help="The node's number, as kvraft member list shows it.", show_default=False)
-]
-File = Annotated[Path, typer.Argument(help="The file of the backup.", show_default=False)]
+Address = Annotated[str, typer.Argument(help="The address of the new node, as host:port.", show_default=False)]
+Id = Annotated[int, typer.Argument(min=0, help="The node's ID, as shown by kvraft member list.", show_default=False)]
+File = Annotated[Path, typer.Argument(help="The backup file to restore.", show_default=False)]
 
 
 def register(app: typer.Typer) -> None:
-    member = typer.Typer(help="Lists, adds, removes and replaces nodes while clients go on.", no_args_is_help=True)
+    member = typer.Typer(help="List, add, remove or replace the nodes of a running cluster.", no_args_is_help=True)
     member.command("list")(list_members)
     for change in (add, remove, replace):
         member.command()(change)
@@ -52,21 +50,33 @@ def register(app: typer.Typer) -> None:
 
 @with_access
 def list_members(access: Access, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
-    """Lists the members, as the leader knows them. Without a leader, use kvraft status."""
+    """List the members of the cluster.
+
+    The list comes from the leader. If the cluster has no leader, use kvraft
+    status instead.
+    """
     with one_line_errors(), access.connect(nodes, timeout) as client:
         _show(client.change_members(), as_json)
 
 
 @with_access
 def add(access: Access, address: Address, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
-    """Adds a node, and says how to start it. It votes once it has caught up."""
+    """Add a node to the cluster.
+
+    The command prints how to start the new node. The node begins to vote once it
+    is running and has caught up with the leader's log.
+    """
     with one_line_errors(), access.connect(nodes, timeout) as client:
         _add(client, None, address, as_json)
 
 
 @with_access
 def remove(access: Access, id: Id, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
-    """Removes a node for good. If it runs, it hands over if it leads, and ends."""
+    """Remove a node from the cluster permanently.
+
+    If the node is still running, it exits. If it is the leader, it first
+    transfers leadership to another node.
+    """
     with one_line_errors(), access.connect(nodes, timeout) as client:
         _show(client.change_members(remove=id), as_json)
 
@@ -75,12 +85,13 @@ def remove(access: Access, id: Id, nodes: Nodes, timeout: Timeout = 10.0, as_jso
 def replace(
     access: Access, id: Id, address: Address, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False
 ) -> None:
-    """Removes a node that is lost, adds a new one, and says how to start that.
+    """Replace a lost node with a new one.
 
-    The new node gets a new number, and needs an empty directory. It may have the
-    address of the lost one.
+    The command removes the lost node, adds a new node, and prints how to start
+    the new one. The new node gets a new ID and needs an empty data directory, but
+    it may use the address of the lost node. For example, to replace node 2:
 
-        kvraft member replace 2 c:7000
+      kvraft member replace 2 c:7000
     """
     with one_line_errors(), access.connect(nodes, timeout) as client:
         _add(client, id, address, as_json)
@@ -90,22 +101,28 @@ def replace(
 def backup(
     access: Access,
     file: Annotated[
-        Path, typer.Argument(parser=output_path, help=f"The file of the backup. {DASH_HELP}", show_default=False)
+        Path, typer.Argument(parser=output_path, help=f"The backup file to write. {DASH_HELP}", show_default=False)
     ],
     nodes: Nodes = "",
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
     data: Annotated[
-        Path | None, typer.Option(help="Read this directory of a stopped node instead of asking the cluster.")
+        Path | None, typer.Option(help="Read the data directory of a stopped node, instead of asking the cluster.")
     ] = None,
 ) -> None:
-    """Writes all keys with their values and versions, as of one moment, to a file. Clients go on.
+    """Save all keys, values and versions to a file.
 
-    An earlier backup is replaced only if the new one has all of its writes.
+    The backup shows the store as it was at a single moment, and the cluster keeps
+    serving clients while it is written. If the file already holds a backup, the
+    command replaces it only if the new backup includes all the writes of the old
+    one.
 
-    Without a majority, stop a surviving node and read its directory, which may be stale:
+    If a majority of the nodes is lost, stop one of the surviving nodes and read
+    its data directory with --data. Such a backup may lack recent writes.
 
-        kvraft backup saved --data /var/lib/kvraft
+    For example:
+
+      kvraft backup saved --data /var/lib/kvraft
     """
     with one_line_errors():
         check_one_stdout({"backup": file, "--json": as_json})
@@ -125,7 +142,10 @@ def backup(
 
 @with_access
 def restore(access: Access, file: File, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
-    """Puts a backup into a running cluster that is empty. Clients wait until all of it is there."""
+    """Load a backup into a running cluster that is empty.
+
+    Requests from clients wait until the whole backup has been loaded.
+    """
     with one_line_errors(), access.connect(nodes, timeout) as client:
         keys = client.restore(file)
     print(json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys restored from {file}: {keys:,}")

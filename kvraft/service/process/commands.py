@@ -78,86 +78,136 @@ def serve(
         int,
         typer.Option(
             "--id",
-            help="This node's number: its place in --peers, from 0, or what kvraft member add has said.",
+            help="This node's ID. For one of the cluster's initial nodes, the ID is its position in --peers, "
+            "counting from 0. For a node that is added later, use the ID that kvraft member add printed.",
             show_default=False,
         ),
     ],
     data: Annotated[
         Path,
         typer.Option(
-            help="This node's own directory, on a disk that does not lose what was synced.", show_default=False
+            help="The directory for this node's data. Its disk must not lose data that has been synced.",
+            show_default=False,
         ),
     ],
     peers: Annotated[
         str | None,
-        typer.Option(help="Addresses of the nodes that the cluster begins with, in the same order on each of them."),
+        typer.Option(
+            help="The addresses of the cluster's initial nodes, separated by commas. Use the same order on every node."
+        ),
     ] = None,
     join: Annotated[
-        str | None, typer.Option(help="Instead of --peers, for a node that was added: addresses of some members.")
+        str | None,
+        typer.Option(
+            help="The addresses of some current members. Use this instead of --peers for a node that was added with "
+            "kvraft member add."
+        ),
     ] = None,
     cluster_name: Annotated[
-        str, typer.Option("--cluster", help="The cluster's name. Nodes of other clusters are refused.")
+        str,
+        typer.Option(
+            "--cluster", help="The name of the cluster. The node refuses peers whose cluster has a different name."
+        ),
     ] = "kvraft",
-    listen: Annotated[str | None, typer.Option(help="Address to listen on, if not the one in --peers.")] = None,
+    listen: Annotated[
+        str | None, typer.Option(help="The address to listen on, if it differs from this node's address in --peers.")
+    ] = None,
     client_listen: Annotated[
         str | None,
-        typer.Option(help="Second address, for clients, with a limit of its own. They need no certificate there."),
+        typer.Option(
+            help="A second address to listen on, for clients. It has its own limit on connections, and does not ask "
+            "clients for a TLS certificate."
+        ),
     ] = None,
     dial: Annotated[
         list[str] | None,
-        typer.Option(help="PEER=host:port: connect there instead of to the peer with this number or address."),
+        typer.Option(
+            help="Reach a peer through a different address, such as that of a proxy. The format is PEER=host:port, "
+            "where PEER is the ID or the usual address of the peer. You can repeat this option.",
+            metavar="ROUTE",
+        ),
     ] = None,
     reads: Annotated[
         str,
         typer.Option(
-            help="How gets are answered: index asks a majority, lease relies on the clocks' speed, log adds an entry."
+            help="How the leader serves get requests. With index, it first asks a majority whether it is still the "
+            "leader. With lease, it skips that step and relies on clocks that run at similar speeds. With log, "
+            "it adds each request to the log."
         ),
     ] = "index",
-    max_key: Annotated[int, typer.Option(help="Most bytes of a key.")] = Limits.key_bytes,
-    max_value: Annotated[int, typer.Option(help="Most bytes of a value.")] = Limits.value_bytes,
-    max_message: Annotated[int, typer.Option(help="Most bytes of a client's message.")] = Limits.message_bytes,
-    max_operations: Annotated[int, typer.Option(help="Most operations under way at once.")] = Limits.operations,
+    max_key: Annotated[int, typer.Option(help="The maximum size of a key, in bytes.")] = Limits.key_bytes,
+    max_value: Annotated[int, typer.Option(help="The maximum size of a value, in bytes.")] = Limits.value_bytes,
+    max_message: Annotated[
+        int, typer.Option(help="The maximum size of a message from a client, in bytes.")
+    ] = Limits.message_bytes,
+    max_operations: Annotated[
+        int, typer.Option(help="The maximum number of operations in progress, for all clients together.")
+    ] = Limits.operations,
     max_waiting: Annotated[
-        int, typer.Option(help="Most bytes that wait: requests, replies, watches, backups, messages to peers.")
+        int,
+        typer.Option(
+            help="The maximum memory, in bytes, for queued requests, replies, watch events, backups and messages to "
+            "peers."
+        ),
     ] = Limits.waiting_bytes,
     max_clients: Annotated[
-        int, typer.Option(help="Most clients' streams open at once, and most watches.")
+        int,
+        typer.Option(help="The maximum number of open client streams. The same limit applies separately to watches."),
     ] = Limits.streams,
     max_connections: Annotated[
-        int, typer.Option(help="Most connections open at once, on each address.")
+        int, typer.Option(help="The maximum number of open connections on each address that the node listens on.")
     ] = Limits.connections,
     max_idle: Annotated[
-        float, typer.Option(help="Seconds after which an idle connection is closed.")
+        float, typer.Option(help="Close a connection after it has been idle for this many seconds.")
     ] = Limits.idle_seconds,
-    heartbeat: Annotated[float, typer.Option(help="Seconds between heartbeats.")] = Timing.heartbeat,
+    heartbeat: Annotated[float, typer.Option(help="The time between heartbeats, in seconds.")] = Timing.heartbeat,
     election: Annotated[
-        str, typer.Option(help="Shortest and longest election timeout in seconds, the same on all nodes.")
+        str,
+        typer.Option(
+            help="The shortest and the longest election timeout, in seconds. Use the same values on every node."
+        ),
     ] = "0.15-0.3",
     disk_timeout: Annotated[
-        float, typer.Option(help="Seconds that a call of the disk, or a commit, may take before the node is sick.")
+        float,
+        typer.Option(
+            help="If a disk operation or a commit takes longer than this many seconds, the node reports that it is "
+            "sick (unhealthy)."
+        ),
     ] = Timing.disk_timeout,
     snapshot_bytes: Annotated[
-        int, typer.Option(help="Size of the log at which a snapshot replaces it.")
+        int, typer.Option(help="Replace the log with a snapshot when the log reaches this size, in bytes.")
     ] = Settings.snapshot_bytes,
-    batches: Annotated[int, typer.Option(help="Most batches of writes under way at once.")] = Settings.batches,
+    batches: Annotated[
+        int, typer.Option(help="The maximum number of batches of writes that the leader replicates at the same time.")
+    ] = Settings.batches,
     metrics_port: Annotated[
-        int, typer.Option(help="Port for Prometheus: metrics at http://HOST:PORT/metrics. 0: no metrics.")
+        int,
+        typer.Option(
+            help="Serve metrics for Prometheus on this port, at the path /metrics. With 0, no metrics are served."
+        ),
     ] = Settings.metrics_port,
-    metrics_host: Annotated[str, typer.Option(help="HOST for --metrics-port.")] = Settings.metrics_host,
+    metrics_host: Annotated[
+        str, typer.Option(help="The address on which to serve the metrics.")
+    ] = Settings.metrics_host,
     attached: Annotated[
-        bool, typer.Option("--attached", help="End when the standard input ends.", hidden=True)
+        bool, typer.Option("--attached", help="Exit when standard input is closed.", hidden=True)
     ] = False,
-    verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Log more.")] = False,
+    verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Log more details.")] = False,
 ) -> None:
-    """Runs one node of a cluster, in the foreground.
+    """Run one node of a cluster, in the foreground.
 
-    On SIGTERM or Ctrl-C it finishes its operations, transfers leadership if it leads, and exits.
+    When the node receives SIGTERM or you press Ctrl-C, it finishes the operations
+    in progress, transfers leadership if it is the leader, and exits.
 
-        kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft
+    For example:
 
-    Exit codes: 0 stopped by a signal, or removed from the cluster; 1 failed,
-    or cannot start yet (a full disk, a name that does not resolve); 2 a wrong
-    setting, which a restart will not fix (a port in use, another node's data).
+      kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft
+
+    The exit code is 0 if the node was stopped by a signal or was removed from the
+    cluster. It is 1 if the node failed or cannot start yet, for example because
+    the disk is full or a host name does not resolve. It is 2 for a wrong setting
+    that a restart will not fix, such as a port that is already in use or a
+    directory that holds another node's data.
     """
     log_to_stderr(verbose=verbose)
     if attached:
@@ -202,23 +252,41 @@ def serve(
 
 
 def cluster(
-    nodes: Annotated[int, typer.Option(help="Number of nodes.", min=1, max=15)] = 3,
+    nodes: Annotated[int, typer.Option(help="The number of nodes.", metavar="N", min=1, max=15)] = 3,
     data: Annotated[
-        Path | None, typer.Option(help="Directory for their data; default: one that is removed at the end.")
+        Path | None,
+        typer.Option(
+            help="The directory for the nodes' data. By default, the command uses a temporary directory and removes "
+            "it at the end."
+        ),
     ] = None,
-    reads: Annotated[str, typer.Option(help="How gets are answered: index, lease or log.")] = "index",
-    seconds: Annotated[float | None, typer.Option(help="End after so many seconds, but not before it serves.")] = None,
+    reads: Annotated[
+        str, typer.Option(help="How get requests are served: index, lease or log (see kvraft serve --help).")
+    ] = "index",
+    seconds: Annotated[
+        float | None,
+        typer.Option(help="Stop after this many seconds, but not before the cluster is ready to serve clients."),
+    ] = None,
     metrics_port: Annotated[
-        int, typer.Option(help="Port of node 0 for Prometheus; node i has this + i. 0: no metrics.")
+        int,
+        typer.Option(
+            help="Serve metrics for Prometheus. Node 0 uses this port, node 1 the next port, and so on. With 0, no "
+            "metrics are served."
+        ),
     ] = 0,
 ) -> None:
-    """Runs a whole cluster on this machine, and shows the state of its nodes. Ctrl-C ends it.
+    """Run a whole cluster on this machine.
 
-        kvraft cluster --nodes 5
+    The command shows the state of the nodes until you press Ctrl-C.
 
-    In another terminal, run the export KVRAFT_NODES=… that it prints, then kvraft put, get, watch, status.
+    For example:
 
-    Exit code 1: a node has failed, or all have ended.
+      kvraft cluster --nodes 5
+
+    To use the cluster, copy the line "export KVRAFT_NODES=…" from the output into
+    another terminal. There you can then run kvraft put, get, watch and status.
+
+    The exit code is 1 if a node fails or if all nodes have exited.
     """
     from kvraft.service.process.cluster import run_cluster  # imports rich, which nodes do not need
 
@@ -232,12 +300,22 @@ def get(
     access: Access,
     key: Annotated[str, typer.Argument(help="The key.", show_default=False)],
     nodes: Nodes,
-    reads: Annotated[str | None, typer.Option(help="index, lease or log; default: as the nodes were started.")] = None,
-    raw: Annotated[bool, typer.Option("--raw", help="Print no line end after the value.")] = False,
+    reads: Annotated[
+        str | None,
+        typer.Option(
+            help="How get requests are served: index, lease or log (see kvraft serve --help). By default, the nodes' "
+            "own setting applies."
+        ),
+    ] = None,
+    raw: Annotated[bool, typer.Option("--raw", help="Do not print a newline after the value.")] = False,
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
 ) -> None:
-    """Prints the value of a key, and on stderr its version. Exit code 3: there is no such key."""
+    """Print the value of a key.
+
+    The value goes to standard output, and the key's version goes to standard
+    error. The exit code is 3 if the key does not exist.
+    """
     with _errors(), access.connect(nodes, timeout) as client:
         value, version, err = client.get(key, reads=reads)
         if as_json:
@@ -256,21 +334,31 @@ def put(
     key: Annotated[str, typer.Argument(help="The key.", show_default=False)],
     nodes: Nodes,
     value: Annotated[
-        str | None, typer.Argument(help="Its new value, unless --file has it.", show_default=False)
+        str | None, typer.Argument(help="The new value. Leave it out if you use --file.", show_default=False)
     ] = None,
-    file: Annotated[Path | None, typer.Option(help="A file with the value, in UTF-8; -: the standard input.")] = None,
+    file: Annotated[
+        Path | None, typer.Option(help="Read the value from this UTF-8 file. Use - to read standard input.")
+    ] = None,
     version: Annotated[
         int | None,
-        typer.Option(min=0, help="Version that the key must have, 0: it must not exist; default: any."),
+        typer.Option(
+            min=0,
+            help="Write the value only if the key has this version. Use 0 to require that the key does not exist "
+            "yet. By default, any version is overwritten.",
+            metavar="N",
+        ),
     ] = None,
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
 ) -> None:
-    """Sets a key, if it has the expected version.
+    """Set the value of a key.
 
-    Exit code 3: the key has another version (VERSION), there is no such key
-    (NO_KEY), or an answer was lost, so the put may or may not have taken effect
-    (MAYBE).
+    On success, the command prints OK and the key's new version. In the following
+    cases, it prints one of these words instead and exits with code 3:
+
+      VERSION  The key's version differs from --version, so nothing was written.
+      NO_KEY   You gave a --version above 0, but the key does not exist.
+      MAYBE    A reply was lost, so the value may or may not have been written.
     """
     with _errors(), access.connect(nodes, timeout) as client:
         err, new_version = _put(client, key, _value(value, file), version)
@@ -312,19 +400,28 @@ def _put(client: Client, key: str, value: str, version: int | None) -> tuple[Err
 def watch(
     access: Access,
     key: Annotated[
-        str, typer.Argument(help="The key, or with --prefix the beginning of the keys.", show_default=False)
+        str,
+        typer.Argument(help="The key to watch. With --prefix, the text that the keys begin with.", show_default=False),
     ],
     nodes: Nodes,
-    prefix: Annotated[bool, typer.Option(help="Watch all keys that begin with KEY.")] = False,
-    count: Annotated[int | None, typer.Option(min=1, help="End after so many lines.")] = None,
+    prefix: Annotated[bool, typer.Option(help="Watch all keys that begin with the given text.")] = False,
+    count: Annotated[int | None, typer.Option(min=1, help="Exit after printing this many lines.", metavar="N")] = None,
     timeout: Annotated[
-        float | None, typer.Option(min=0, help="Fail once no node has served the watch for so many seconds.")
+        float | None,
+        typer.Option(
+            min=0,
+            help="Exit with an error if no node has been able to serve the watch for this many seconds.",
+            metavar="SECONDS",
+        ),
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Prints the value of a key, and each new one, until Ctrl-C.
+    """Print the value of a key whenever it changes.
 
-    If its node is cut off or lags behind, it moves to another. If it finds none, it warns on stderr and keeps trying.
+    The command prints the current value first, and then continues until you press
+    Ctrl-C. If the node that it is connected to becomes unreachable or falls
+    behind, the command switches to another node. If no node is available, it
+    prints a warning to standard error and keeps trying.
     """
     logging.basicConfig(format="kvraft: %(message)s")
     with _errors(), access.connect(nodes, 10.0) as client:
@@ -340,10 +437,12 @@ def watch(
 
 @with_access
 def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
-    """Shows the role, term, log and counts of every member.
+    """Show the role, term, log and counters of every node.
 
-    Exit code 1: clients are not served, because no node leads, the leader has
-    no majority or is sick, or a restore has not ended.
+    The exit code is 1 if the cluster cannot serve clients. This happens if there
+    is no leader, if the leader cannot reach a majority, if the leader is sick
+    (its writes do not reach the disk or are not committed), or if a backup has
+    been only partly restored.
     """
     from google.protobuf.json_format import MessageToDict
 
@@ -369,11 +468,17 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
 @with_access
 def transfer(
     access: Access,
-    to: Annotated[int, typer.Argument(min=0, help="Number of the node that is to lead.", show_default=False)],
+    to: Annotated[
+        int, typer.Argument(min=0, help="The ID of the node that should become the leader.", show_default=False)
+    ],
     nodes: Nodes,
     timeout: Timeout = 10.0,
 ) -> None:
-    """Has the leader hand over to another node, and waits until that node leads. Exit code 1: it does not."""
+    """Transfer leadership to another node.
+
+    The command waits until that node is the leader. The exit code is 1 if this
+    does not happen within --timeout.
+    """
     with _errors(), access.connect(nodes, timeout) as client:
         deadline, ask_at, done = time.monotonic() + timeout, 0.0, f"node {to} leads already"
         while not (survey := Survey(client, parse_peers(nodes), STATUS_SECONDS)).leads(to):

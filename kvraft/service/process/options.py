@@ -37,12 +37,12 @@ Nodes = Annotated[
         "--nodes",
         "-n",
         envvar=NODES_VARIABLE,
-        help="Addresses of the nodes: host:port,host:port,…",
+        help="The nodes' addresses, each as host:port, separated by commas.",
         metavar="ADDRESSES",
     ),
 ]
-Timeout = Annotated[float, typer.Option(help="Seconds that the operation may take, retries included.")]
-AsJson = Annotated[bool, typer.Option("--json", help="Print one JSON object a line, for programs.")]
+Timeout = Annotated[float, typer.Option(help="How many seconds the operation may take, including retries.")]
+AsJson = Annotated[bool, typer.Option("--json", help="Print the output as JSON, with one object on each line.")]
 
 
 @dataclass(frozen=True)
@@ -110,10 +110,15 @@ with_access = with_fields(
     "access",
     Access,
     listed_last=True,
-    token_file=typer.Option(envvar="KVRAFT_TOKEN_FILE", help="A file with the token that clients must show."),
-    tls_ca=typer.Option(envvar="KVRAFT_TLS_CA", help="PEM file of the authority that signed the certificates."),
-    tls_cert=typer.Option(envvar="KVRAFT_TLS_CERT", help="PEM file of this program's own certificate."),
-    tls_key=typer.Option(envvar="KVRAFT_TLS_KEY", help="PEM file of the key of --tls-cert."),
+    token_file=typer.Option(
+        envvar="KVRAFT_TOKEN_FILE",
+        help="The file that contains the cluster's secret token, which clients and nodes must present.",
+    ),
+    tls_ca=typer.Option(
+        envvar="KVRAFT_TLS_CA", help="The PEM file of the certificate authority that signed the TLS certificates."
+    ),
+    tls_cert=typer.Option(envvar="KVRAFT_TLS_CERT", help="The PEM file of this program's own TLS certificate."),
+    tls_key=typer.Option(envvar="KVRAFT_TLS_KEY", help="The PEM file of the private key for --tls-cert."),
 )
 
 

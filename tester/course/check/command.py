@@ -51,42 +51,52 @@ _UNCONFINED = (
 
 @dataclass(frozen=True)
 class CheckRequest:
-    """Grade your work as your course will, under public seeds.
+    """Grade your own work by the rules of your course.
 
-    The files, the rules and the tester are the same. For each test the command
-    shows how many runs passed, the points, the first failure, and the command
-    that repeats the failing run. If your course has secret tests, it says how
-    many points they add; it cannot run them.
+    This command uses the same files, rules and tests as your instructor's
+    autograder, but it runs the tests with public seeds. (A seed is the number
+    that decides all random events of a run.) For each test, it shows your points,
+    how many runs passed, and the first failure with a command that replays it. It
+    cannot run your course's secret tests, so it only says how many points they
+    are worth.
 
-    In your own lab, most runs are made without the sandbox, as under pytest.
-    Check another person's lab from outside: inside it, its own tests and
-    harness run unconfined. A run that has passed is not made again until
-    something changes that it depends on.
+    A run that passed is cached, and is not repeated until you change something
+    that it depends on.
 
-    With --hand-in, the files that were graded are packed for you to upload.
+    In your own lab, most runs take place outside the sandbox, as they do under
+    pytest. To check someone else's lab, stay outside that folder and pass it as
+    DIR. If you run this command inside that folder, the folder's own tests and
+    test harness run without a sandbox.
 
-    For example: tester check --parts 2A --hand-in hand-in.zip
+    For example, to grade part 2A and pack the graded files for uploading:
+
+      tester check --parts 2A --hand-in hand-in.zip
     """
 
     folder: Annotated[
         Path,
         typer.Argument(
             metavar="DIR",
-            help="The folder that holds your packages, such as raft/, or the file that you hand in.",
+            help="The folder that contains your packages (such as raft/), or the file that you plan to submit.",
             show_default="the current folder",
         ),
     ] = Path()
     parts: Annotated[str, PARTS] = ""
     runs: Annotated[
-        int | None, typer.Option(min=1, help="Runs of each test.", show_default="as in course.toml, or 20")
+        int | None,
+        typer.Option(
+            min=1, help="How many times to run each test.", metavar="N", show_default="as in course.toml, or else 20"
+        ),
     ] = None
     seeds: Annotated[
-        Path | None, typer.Option(help="A file with one seed on each line.", show_default="1, 2, 3, …")
+        Path | None,
+        typer.Option(help="Read the seeds from this file, which has one seed on each line.", show_default="1, 2, 3, …"),
     ] = None
     course: Annotated[
         Path | None,
         typer.Option(
-            help="The course's rules.", show_default="course.toml beside the lab; without it, every run must pass"
+            help="The file with the course's grading rules.",
+            show_default="the lab's course.toml; without that file, a test earns points only if all its runs pass",
         ),
     ] = None
     workers: Annotated[int | None, WORKERS] = None
@@ -98,19 +108,22 @@ class CheckRequest:
         typer.Option(
             metavar="ZIP",
             parser=output_path,
-            help=f"Also pack the graded files into this zip. {DASH_HELP}",
+            help=f"Also pack the graded files into this zip file, ready for you to submit. {DASH_HELP}",
             show_default=False,
         ),
     ] = None
     sandbox_all: Annotated[
-        bool, typer.Option("--sandbox-all", help="Make every run in the sandbox, as a grading does.")
+        bool, typer.Option("--sandbox-all", help="Use the sandbox for every run, as your instructor's autograder does.")
     ] = False
     fresh: Annotated[bool, FRESH] = False
 
 
 def register(app: typer.Typer) -> None:
-    app.command("check", epilog="Exit codes: 0 all points, 1 some points lost, 2 a usage error, "
-                "3 a harness error, 130 stopped by Ctrl-C.")(as_command(CheckRequest, check))  # fmt: skip
+    app.command(
+        "check",
+        epilog="Exit codes: 0 if you earned all the points, 1 if you lost some, 2 for a usage error, 3 for an "
+        "internal error of raftlab, and 130 after Ctrl-C.",
+    )(as_command(CheckRequest, check))
 
 
 def check(out: Console, err: Console, request: CheckRequest) -> int:

@@ -24,21 +24,28 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    app.command("new", epilog="Exit codes: 0 made, 2 a usage error, 3 a harness error.")(new)
+    app.command(
+        "new",
+        epilog="Exit codes: 0 if the lab was created, 2 for a usage error, and 3 for an internal error of raftlab.",
+    )(new)
 
 
 def new(
     folder: Annotated[
         Path,
-        typer.Argument(metavar="DIR", help="The folder to make: not there yet, or empty.", show_default=False),
+        typer.Argument(
+            metavar="DIR", help="The folder for the lab. It must be empty, or not exist yet.", show_default=False
+        ),
     ],
 ) -> None:
-    """Make a lab with tests, handouts and code to complete.
+    """Create a lab folder with starter code, tests and handouts.
 
-    The command prints how to set the lab up and run pytest -m 2A. Each test
-    fails at first, and says what to write.
+    The command then prints how to set up the lab and run the first tests. The
+    tests fail at first, and their messages tell you which method to write.
 
-    For example: tester new lab
+    For example:
+
+      tester new lab
     """
     tree = tree_to_start_from(folder)
     if folder.exists() and not folder.is_dir():

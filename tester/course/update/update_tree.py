@@ -110,32 +110,47 @@ def _course_warnings(folder: Path, changes: TreeChanges) -> Iterator[str]:
 
 
 def register(app: typer.Typer) -> None:
-    app.command("update", epilog="Exit codes: 0 up to date, 2 a usage error, 3 a harness error.")(update_command)
+    app.command(
+        "update", epilog="Exit codes: 0 on success, 2 for a usage error, and 3 for an internal error of raftlab."
+    )(update_command)
 
 
 def update_command(
     folder: Annotated[
-        Path, typer.Argument(metavar="DIR", help="The tree that you work in.", show_default="the current folder")
+        Path, typer.Argument(metavar="DIR", help="The lab folder to update.", show_default="the current folder")
     ] = Path(),
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Only show what would change.")] = False,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help="Show what would change, but do not change anything.")
+    ] = False,
     restore: Annotated[
-        bool, typer.Option("--restore", help="Add also parts that your course left out, and files that you deleted.")
+        bool,
+        typer.Option(
+            "--restore", help="Also restore the files that you deleted, and add the parts that your course left out."
+        ),
     ] = False,
     course: Annotated[
         Path | None,
-        typer.Option(help="For instructors: also renew the course's rules, parts and tests.", show_default=False),
+        typer.Option(
+            help="For instructors: also update the course's own rules, parts and tests from this course.toml file.",
+            show_default=False,
+        ),
     ] = None,
 ) -> None:
-    """Update the lab's tests and handouts, and keep your code.
+    """Update a lab's tests and handouts, keeping your code.
 
-    The lab, the graded tests and the handouts become those of the lab that runs
-    this command. So install a newer package first; or go to the folder of a newer
-    lab, and run: python -m tester update DIR
+    The test harness, the graded tests and the handouts in DIR are replaced with
+    those of the raftlab version that runs this command. You therefore need a
+    newer version first. Either install a newer raftlab package, or go to the
+    folder of a newer lab and run this command there:
 
-    Your solution, your own files and the settings that you changed stay
-    as they are. If you edited a file of the lab that has changed, your version is
-    kept in kept-edits/, and named.
+      python -m tester update DIR
 
-    For example: tester update --dry-run
+    Your solution, your own files and the settings that you changed stay as they
+    are. If the update replaces a file that you have edited, it saves your version
+    in kept-edits/ and tells you so.
+
+    To see what an update would do:
+
+      tester update --dry-run
     """
     update_tree(Console(highlight=False), folder=folder, dry_run=dry_run, restore=restore, course=course)

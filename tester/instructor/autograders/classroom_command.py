@@ -13,15 +13,17 @@ from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW, write_w
 
 __all__ = ["register"]
 
-_TREE = typer.Argument(metavar="DIR", help="The students' tree that tester release wrote.", show_default=False)
-_RUNS = typer.Option(min=1, help="Runs of each test for each push.")
-_SO_FAR = "After this time, the points so far are reported."
-_MINUTES = typer.Option(min=1, max=355, help=_SO_FAR)
-_FORCE = typer.Option("--force", help="Replace a file that is there.")
+_TREE = typer.Argument(
+    metavar="DIR", help="The students' lab folder, which tester release created.", show_default=False
+)
+_RUNS = typer.Option(min=1, help="How many times to run each test after each push.", metavar="N")
+_SO_FAR = "Stop after this many minutes, and report the points earned so far."
+_MINUTES = typer.Option(min=1, max=355, help=_SO_FAR, metavar="N")
+_FORCE = typer.Option("--force", help="Overwrite the file if it already exists.")
 
 
 def register(app: typer.Typer) -> None:
-    epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
+    epilog = "Exit codes: 0 if the file was written, 2 for a usage error, and 3 for an internal error of raftlab."
     app.command("github", epilog=epilog)(github_command)
     app.command("classroom50", epilog=epilog)(classroom50_command)
     app.command("classroom", epilog=epilog, hidden=True)(classroom_command)
@@ -36,10 +38,13 @@ def github_command(
 ) -> None:
     """Write a GitHub Actions workflow that grades each push.
 
-    Commit it to the repository that students copy. It grades under public
-    seeds, and students can change it: for grades that count, use tester grade.
+    Commit the workflow to the repository that your students copy. It is meant
+    only as feedback, because it uses public seeds and students can edit it. For
+    grades that count, use tester grade.
 
-    For example: tester github ../lab-2027 --parts 2A
+    For example:
+
+      tester github ../lab-2027 --parts 2A
     """
     path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the repository that students copy")
@@ -52,21 +57,29 @@ def classroom50_command(
     out: Annotated[
         Path,
         typer.Option(
-            help="The folder CLASSROOM/autograders/ASSIGNMENT in your clone of the repository classroom50.",
+            help="The folder to write to, which is CLASSROOM/autograders/ASSIGNMENT in your clone of the classroom50 "
+            "repository.",
             show_default=False,
         ),
     ],
     parts: Annotated[str, PARTS] = "",
     runs: Annotated[int, _RUNS] = 3,
-    minutes: Annotated[int, typer.Option(min=1, max=12, help=f"{_SO_FAR} Classroom 50 ends the job after 15.")] = 12,
+    minutes: Annotated[
+        int,
+        typer.Option(min=1, max=12, help=f"{_SO_FAR} Classroom 50 itself ends the job after 15 minutes.", metavar="N"),
+    ] = 12,
     force: Annotated[bool, _FORCE] = False,
 ) -> None:
-    """Write the autograder.py for Classroom 50.
+    """Write the file autograder.py for Classroom 50.
 
-    It grades under public seeds, with the tests in the student's repository:
-    for grades that count, use tester grade.
+    This autograder is meant only as feedback, because it uses public seeds and
+    runs the tests in the student's own repository. For grades that count, use
+    tester grade.
 
-    For example: tester classroom50 ../lab-2027 --parts 2A --out ../classroom50/ds/autograders/lab2a
+    For example:
+
+      tester classroom50 ../lab-2027 --parts 2A \\
+          --out ../classroom50/ds/autograders/lab2a
     """
     path = write_autograder(tree, out, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to your organization's repository classroom50")
@@ -80,11 +93,12 @@ def classroom_command(
     minutes: Annotated[int, _MINUTES] = 15,
     force: Annotated[bool, _FORCE] = False,
 ) -> None:
-    """Write the workflow for GitHub Classroom, which is retired.
+    """Write the workflow for GitHub Classroom, which has been retired.
 
-    Use tester github or tester classroom50 for a new course.
+    For a new course, use tester github or tester classroom50 instead. If you
+    still need this workflow, create it like this:
 
-    For example: tester classroom ../lab-2027 --parts 2A
+      tester classroom ../lab-2027 --parts 2A
     """
     path = write_workflow(tree, WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the assignment's template repository")

@@ -23,44 +23,68 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
+    epilog = "Exit codes: 0 if the zip file was written, 2 for a usage error, and 3 for an internal error of raftlab."
     app.command("gradescope", epilog=epilog)(with_course_defaults(gradescope_command, "hidden_seed_file"))
 
 
 def gradescope_command(
     course: Annotated[
-        Path, typer.Option(help="The course's rules; docs/course.toml shows every rule.", show_default=False)
+        Path,
+        typer.Option(
+            help="The file with the course's grading rules. docs/course.toml shows all the settings.",
+            show_default=False,
+        ),
     ],
     hidden_seed_file: Annotated[
         Path,
         typer.Option(
-            help="A file with a secret of 16 characters or more, from which hidden seeds are made.", show_default=False
+            help="A file that contains a secret of at least 16 characters. The seeds are derived from this secret, "
+            "so students cannot predict them.",
+            show_default=False,
         ),
     ],
     parts: Annotated[
-        str, typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in --course, or 2A to 4B")
+        str,
+        typer.Option(
+            help="The parts to grade, separated by commas, such as 2A,2B.",
+            show_default="the parts in the --course file, or else 2A to 4B",
+        ),
     ] = "",
-    runs: Annotated[int | None, typer.Option(min=1, help="Runs of each test.", show_default="as in --course")] = None,
+    runs: Annotated[
+        int | None,
+        typer.Option(
+            min=1, help="How many times to run each test.", metavar="N", show_default="as in the --course file"
+        ),
+    ] = None,
     minutes: Annotated[
-        int, typer.Option(help="Gradescope's time limit for a submission, as in its settings: 3 to 40.")
+        int,
+        typer.Option(help="The time limit for one submission that you have set on Gradescope, from 3 to 40 minutes."),
     ] = 10,
     workers: Annotated[int | None, WORKERS] = None,
     allow_unsandboxed: Annotated[
-        bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
+        bool,
+        typer.Option(
+            "--allow-unsandboxed",
+            help="Grade even if the sandbox is not available. A submission can then read the secret and write its "
+            "own result.",
+        ),
     ] = False,
-    out: Annotated[Path, typer.Option(parser=output_path, help=f"The zip to write. {DASH_HELP}")] = Path(
+    out: Annotated[Path, typer.Option(parser=output_path, help=f"The zip file to write. {DASH_HELP}")] = Path(
         "autograder.zip"
     ),
 ) -> None:
-    """Make the autograder zip for Gradescope.
+    """Create the autograder zip file for Gradescope.
 
-    Upload it under Configure Autograder.
+    Upload the zip file on Gradescope's page "Configure Autograder".
+    docs/course-systems.md describes the other settings on Gradescope.
 
-    The zip contains this program, the graded tests, the course's rules and the
-    secret, but no solution. Keep it as safe as the secret. For the settings
-    on Gradescope, see docs/course-systems.md.
+    The zip file contains raftlab, the graded tests and the course's rules, but no
+    solution. It also contains the secret from which the seeds are derived, so do
+    not share it.
 
-    For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
+    For example:
+
+      tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
     """
     check_no_terminal(out, "a zip")
     console = Console(stderr=True, highlight=False)

@@ -41,8 +41,7 @@ def make_gallery(
         check: whether to write nothing, and return 1 if the existing pages are out of date.
 
     Raises:
-        UsageError: a saved run is damaged, or a mutant does not exist, cannot be applied to the reference, or passes
-            its test.
+        UsageError: a saved run is damaged, or a mutant does not exist, cannot be planted, or passes its test.
     """
     if search and check:
         raise UsageError("--search writes new pages, but --check only compares them; use only one of the two")
@@ -127,36 +126,46 @@ def _progress(err: Console, name: str) -> Iterator[Progress]:
 def register(app: typer.Typer) -> None:
     app.command(
         "gallery",
-        epilog="Exit codes: 0 the pages are written, or up to date (--check); 1 pages are out of date (--check); "
-        "2 a usage error; 3 a harness error.",
+        epilog="Exit codes: 0 on success, 1 if --check found pages that are out of date, 2 for a usage error, and "
+        "3 for an internal error of raftlab.",
     )(gallery_command)
 
 
 def gallery_command(
     names: Annotated[
-        list[str] | None, typer.Argument(metavar="NAME", help="The mutants to show.", show_default="all")
+        list[str] | None,
+        typer.Argument(metavar="NAME", help="The mutants whose pages to generate.", show_default="all"),
     ] = None,
     out: Annotated[
-        Path | None, typer.Option(help="The folder for the pages and their saved runs.", show_default="docs/gallery")
+        Path | None,
+        typer.Option(help="The folder that holds the pages and their saved runs.", show_default="docs/gallery"),
     ] = None,
     search: Annotated[
         bool,
-        typer.Option("--search", help="Search for new failing runs even where a saved run still fails; takes minutes."),
+        typer.Option(
+            "--search",
+            help="Search for a new failing run even if the saved run still fails. This takes several minutes.",
+        ),
     ] = False,
-    check: Annotated[bool, typer.Option("--check", help="Write nothing; report which pages differ.")] = False,
+    check: Annotated[
+        bool, typer.Option("--check", help="Only report which pages are out of date, without writing anything.")
+    ] = False,
 ) -> None:
-    """Write the pages of docs/gallery, which explain mutants.
+    """Generate the gallery of common mistakes in docs/gallery.
 
-    Each page shows a failing run of one mistake: shrunk, explained and drawn.
-    docs/gallery/entries.toml lists the mistakes, and the test that catches each.
+    Each page explains a failing run of one mutant, which is a solution with one
+    deliberate bug. docs/gallery/entries.toml lists these mutants, each with the
+    test that detects its bug.
 
-    A page is made from a saved run, NAME.json, so it is the same on every
-    machine. If the saved run no longer fails, the command searches for the first
-    seed that does, shrinks that run (300 runs at most), and saves it.
+    A page is generated from a saved run, NAME.json, so that it is the same on
+    every machine. If the saved run no longer fails, the command finds the first
+    seed that does fail, reduces that run to the faults that it needs (in at most
+    300 attempts), and saves it.
 
-    After a change to the reference, run tester gallery and review the changes.
+    After you change the reference solution, run this command and review the
+    changed pages. To add a page, add an entry to entries.toml and run:
 
-    To show another mistake: add its entry, then run tester gallery NAME.
+      tester gallery NAME
     """
     out_console, err_console = Console(highlight=False), Console(stderr=True, highlight=False)
     raise typer.Exit(make_gallery(out_console, err_console, names=names or [], folder=out, search=search, check=check))

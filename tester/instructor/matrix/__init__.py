@@ -4,8 +4,9 @@
                                                                  |
                               table, JSON, docs/mutants.md <-----+
 
-A mutant is a copy of the reference with one mistake, and belongs to one part of the lab. It counts as caught if a test
-of that part fails under some seed. Results are cached under a hash of the code, so an interrupted command can resume.
+A mutant is a correct solution (the reference, or a design in tests/correct) with one deliberate mistake. It belongs to
+one part of the lab, and counts as caught if a test of that part fails under some seed. Results are cached under a hash
+of the code, so an interrupted command can resume.
 
 Two more commands use the same workers and cache:
 

@@ -49,69 +49,102 @@ __all__ = [
 ]
 
 # Options that other commands have, too.
-Runs = Annotated[int, typer.Option(min=1, help="Runs of each test, under the seeds 1, 2, 3, …")]
-Workers = Annotated[int, typer.Option("--workers", "-n", min=1, help="Worker processes.")]
-Fresh = Annotated[bool, typer.Option("--fresh", help="Repeat runs whose results are known.")]
+Runs = Annotated[
+    int,
+    typer.Option(min=1, help="How many times to run each test. The runs use the seeds 1, 2, 3 and so on.", metavar="N"),
+]
+Workers = Annotated[int, typer.Option("--workers", "-n", min=1, help="The number of worker processes.", metavar="N")]
+Fresh = Annotated[bool, typer.Option("--fresh", help="Ignore cached results and run every test again.")]
 Page = Annotated[
     Path | None,
-    typer.Option(parser=output_path, help=f"Write a page (Markdown) into this file. {DASH_HELP}", show_default=False),
+    typer.Option(
+        parser=output_path, help=f"Write the results to this file as a Markdown page. {DASH_HELP}", show_default=False
+    ),
 ]
 Folder = Annotated[Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")]
-Schedule = Annotated[str, typer.Option(help=f"{', '.join(SCHEDULES)}.")]
+Schedule = Annotated[
+    str,
+    typer.Option(
+        help="How the simulator switches threads and chooses random faults (see pytest --help). The choices are "
+        f"{', '.join(SCHEDULES)}."
+    ),
+]
 
 
 @dataclass(frozen=True)
 class MutantsRequest:
-    """Measure which graded tests catch which mutants.
+    """Measure which graded tests detect which deliberate bugs.
 
-    A mutant is a copy of the reference with one mistake. The tests of its part
-    run on it: all under seed 1, then all under seed 2, and so on, until one
-    fails. A mutant that survives shows a gap in the tests. The command also
-    measures the report of the first failure: whether it cites a changed line, how
-    many lines it has, and how many functions it cites.
+    A mutant is a correct solution into which one bug has been planted. That
+    solution is either the reference solution or one of the other designs in
+    tests/correct. Each mutant belongs to one part of the lab. The command runs
+    all tests of that part on the mutant with seed 1, then with seed 2, and so on,
+    until a test fails. If no test fails, the mutant survives, which reveals a gap
+    in the tests.
 
-    Results are kept in .raftlab/mutants, and count until the mutant or the code
-    changes: stop with Ctrl-C, and the same command continues from there.
+    The command also measures the report of the first failure. It records the
+    report's length, how many functions the report mentions, and whether it points
+    to a line that the mutant changed.
 
-    For example: tester mutants double-vote --runs 40 --full
-    shows which tests of part 2A catch a Raft that votes twice in a term, and
-    under how many of 40 seeds.
+    Results are cached in .raftlab/mutants until the mutant or the code changes,
+    so you can stop with Ctrl-C and continue later with the same command.
+
+    For example, to see which tests of part 2A detect a Raft that votes twice in a
+    term, and with how many of 40 seeds:
+
+      tester mutants double-vote --runs 40 --full
     """
 
     names: Annotated[
         list[str] | None,
-        typer.Argument(metavar="NAME", help="The mutants to test: files in tests/mutants.", show_default="all"),
+        typer.Argument(
+            metavar="NAME",
+            help="The mutants to test. Give the names of files in tests/mutants, without .toml.",
+            show_default="all",
+        ),
     ] = None
     part: Annotated[
-        list[str] | None, typer.Option(help="Only the mutants of this part. May be repeated.", show_default=False)
+        list[str] | None,
+        typer.Option(
+            help="Test only the mutants of this part. You can repeat this option.", metavar="PART", show_default=False
+        ),
     ] = None
     runs: Runs = 20
     workers: Workers = 2
     full: Annotated[
-        bool, typer.Option("--full", help="Continue after the first failure, to count failing seeds and tests.")
+        bool,
+        typer.Option(
+            "--full", help="Continue after the first failure, to count how many tests and seeds detect each mutant."
+        ),
     ] = False
     all_parts: Annotated[bool, typer.Option("--all-parts", help="Also run the tests of the other parts.")] = False
     fresh: Fresh = False
     as_json: Annotated[
         Path | None,
         typer.Option(
-            "--json", parser=output_path, help=f"Write all results into this file. {DASH_HELP}", show_default=False
+            "--json",
+            parser=output_path,
+            help=f"Write all results to this file as JSON. {DASH_HELP}",
+            show_default=False,
         ),
     ] = None
     out: Page = None
     folder: Folder = None
     schedule: Schedule = Options.schedule
     schedules: Annotated[
-        bool, typer.Option("--schedules", help="Repeat everything under the other schedules, and compare them.")
+        bool,
+        typer.Option(
+            "--schedules", help="Repeat the measurement with every other value of --schedule, and compare the results."
+        ),
     ] = False
-    no_reports: Annotated[bool, typer.Option("--no-reports", help="Do not measure the reports.")] = False
+    no_reports: Annotated[bool, typer.Option("--no-reports", help="Do not measure the failure reports.")] = False
 
 
 def register(app: typer.Typer) -> None:
     app.command(
         "mutants",
-        epilog="Exit codes: 0 every mutant is caught, 1 some survive, 2 a usage error, 3 a harness error, "
-        "130 stopped by Ctrl-C.",
+        epilog="Exit codes: 0 if every mutant was detected or is marked as expected to survive, 1 if any other "
+        "mutant survived, 2 for a usage error, 3 for an internal error of raftlab, and 130 after Ctrl-C.",
     )(as_command(MutantsRequest, kill_matrix))
 
 
@@ -126,7 +159,7 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
         The exit code: 1 if a mutant survives without being marked `survives`, 130 if Ctrl-C was pressed, else 0.
 
     Raises:
-        UsageError: a mutant, part or schedule does not exist, or a mutant cannot be applied to the reference.
+        UsageError: a mutant, part or schedule does not exist, or a mutant's change cannot be applied.
         HarnessError: a run ended in an error that is not a verdict.
     """
     names, parts, schedule, folder = request.names or [], request.part or [], request.schedule, request.folder

@@ -138,7 +138,7 @@ def _methods(names: set[str], sources: Mapping[str, str]) -> set[tuple[str, str]
 
 
 class FaultyLines(NamedTuple):
-    """Where a mutant's code differs from the reference.
+    """Where a mutant's code differs from the correct solution in which it was planted.
 
     Attributes:
         changed: `file:line` of every line of the statements that the mutant adds or changes.

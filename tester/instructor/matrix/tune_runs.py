@@ -42,34 +42,55 @@ __all__ = ["TuneRunsRequest", "is_held_out", "register", "tune_runs"]
 
 @dataclass(frozen=True)
 class TuneRunsRequest:
-    """Compute from the mutants how often to run each test.
+    """Work out how many times the autograder should run each test.
 
-    The mutants are split in two halves by a hash of their names. The first half
-    shows how often each test fails. The reference, run in the sandbox, shows what
-    a run costs. Each further run goes to the test that catches the most for its
-    CPU time. The resulting table is then tried on the second half, with new
+    The aim is to detect as many bugs as possible in a limited CPU time. The
+    command uses the mutants (solutions with one deliberate bug each), which it
+    splits into two halves by a hash of their names. It measures how often each
+    test fails on the first half, and how much CPU time each test takes on the
+    reference solution in the sandbox.
+
+    Every test starts with 3 runs, or with 5 runs in parts 1, 5 and 6. Each
+    further run goes to the test that detects the most bugs for its CPU time.
+    Because few of the mutants are hard to detect, the calculation assumes that
+    every test also detects some bugs that no mutant has. Finally, the resulting
+    numbers of runs are evaluated on the second half of the mutants, with new
     seeds.
 
-    Every test starts with 3 runs, or 5 in parts 1, 5 and 6. Few mutants are hard
-    to catch, so every test is also credited with unseen mistakes. CPU times
-    vary, so two tunings differ a little. The command needs a clone.
+    The command needs a clone of raftlab's repository, and takes about 40 minutes
+    of CPU time for all parts. Its result varies a little, because measured CPU
+    times vary. Runs are cached in .raftlab/mutants, so you can stop with Ctrl-C
+    and continue later with the same command.
 
-    All parts take about 40 CPU minutes. Results are kept in .raftlab/mutants:
-    stop with Ctrl-C, and the same command continues from there.
+    For example, the following command writes a table that you can select with
+    runs = "tuned-ours" in course.toml:
 
-    For example: tester tune-runs --out tester/course/rules/tuned-ours.toml
-    writes the table for runs = "tuned-ours" in course.toml.
+      tester tune-runs --out tester/course/rules/tuned-ours.toml
     """
 
-    part: Annotated[list[str] | None, typer.Option(help="Only this part. May be repeated.", show_default=False)] = None
+    part: Annotated[
+        list[str] | None,
+        typer.Option(
+            help="Consider only the tests of this part. You can repeat this option.", metavar="PART", show_default=False
+        ),
+    ] = None
     share: Annotated[
         float,
-        typer.Option(min=0.15, max=1, help="The CPU time to spend, as a share of that of 20 runs of each test."),
+        typer.Option(
+            min=0.15,
+            max=1,
+            help="The CPU time that grading may take, as a fraction of the time that 20 runs of each test would take.",
+            metavar="X",
+        ),
     ] = 0.26
     workers: Workers = 2
     out: Annotated[
         Path | None,
-        typer.Option(parser=output_path, help=f"Write the table into this new file. {DASH_HELP}", show_default=False),
+        typer.Option(
+            parser=output_path,
+            help=f"Write the table to this file, which must not exist yet. {DASH_HELP}",
+            show_default=False,
+        ),
     ] = None
     folder: Folder = None
 
@@ -77,7 +98,8 @@ class TuneRunsRequest:
 def register(app: typer.Typer) -> None:
     app.command(
         "tune-runs",
-        epilog="Exit codes: 0 done, 2 a usage error, 3 a harness error, 130 stopped by Ctrl-C.",
+        epilog="Exit codes: 0 on success, 2 for a usage error, 3 for an internal error of raftlab, and 130 after "
+        "Ctrl-C.",
     )(as_command(TuneRunsRequest, tune_runs))
 
 

@@ -222,58 +222,74 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
 def register(app: typer.Typer) -> None:
     app.command(
         "release",
-        epilog="Exit codes: 0 released; 2 a usage error, or release.toml does not fit the project; 3 a harness error.",
+        epilog="Exit codes: 0 if the lab was written, 2 for a usage error or if release.toml does not match the "
+        "project's files, and 3 for an internal error of raftlab.",
     )(with_course_defaults(release_command, "git", "wheel", out="lab"))
 
 
 def release_command(
     out: Annotated[
-        Path, typer.Argument(help="The folder to write the tree into: empty, or not there yet.", show_default=False)
+        Path,
+        typer.Argument(
+            help="The folder for the students' lab. It must be empty, or not exist yet.", show_default=False
+        ),
     ],
     course: Annotated[
         Path | None,
         typer.Option(
-            help="The course's rules, to be given to students; docs/course.toml shows every rule.", show_default=False
+            help="The file with the course's grading rules, which students will receive. docs/course.toml shows all "
+            "the settings.",
+            show_default=False,
         ),
     ] = None,
     force: Annotated[
-        bool, typer.Option("--force", help="Replace an earlier release in OUT, if its files are unchanged.")
+        bool,
+        typer.Option(
+            "--force", help="Replace an earlier release in the folder, provided that none of its files has been edited."
+        ),
     ] = False,
-    git: Annotated[bool, typer.Option(help="Make OUT a git repository, and commit the release there.")] = False,
+    git: Annotated[bool, typer.Option(help="Make the folder a git repository, and commit the release to it.")] = False,
     wheel: Annotated[
         Path | None,
-        typer.Option(metavar="FOLDER", help="Also write the tree as a package for students.", show_default=False),
+        typer.Option(
+            metavar="FOLDER",
+            help="Also build the students' lab as a Python package (a wheel) in this folder.",
+            show_default=False,
+        ),
     ] = None,
 ) -> None:
-    """Write the lab that students get, without the solution.
+    """Create the students' version of the lab, without solutions.
 
-    Students get the lab, the graded tests and their docs, and skeletons of the
-    packages that they write. A skeleton keeps signatures, messages and the code
-    that is given. The remaining methods raise NotImplementedError and name their
-    part. The reference, the mutants and the gallery are left out.
+    Students get the test harness, the graded tests, their documentation and the
+    starter code. The starter code keeps the signatures, the message types and the
+    code that students are given. Every other method raises NotImplementedError
+    with the name of its part. The reference solution, the mutants (deliberately
+    broken solutions) and the gallery are left out.
 
-    tester/instructor/release/release.toml decides about every file and every
-    public name. The release stops at anything that it does not mention, so
-    nothing is released by accident. Before the tree is written it is checked: it
-    must not contain a line of the solution, nor name what students do not have.
+    To prevent accidental leaks, every file and every public name must be listed
+    in tester/instructor/release/release.toml, and the command stops if one is
+    missing. Before it writes anything, it also checks that the lab contains no
+    line of the solution and refers to nothing that students do not have.
 
-    With --course, students get the course's rules as course.toml, and tester
-    check applies them. They also get the parts that it declares, and the tests in
-    tests/labs beside it; see docs/extending.md.
-
-    A test marked @pytest.mark.secret is graded but not released. Students learn
+    With --course, students get your grading rules as course.toml, which tester
+    check then applies. They also get the parts that this file declares, and the
+    tests in the folder tests/labs beside it (see docs/extending.md). A test that
+    is marked @pytest.mark.secret is graded but not released, so students learn
     only its name, its part and its points.
 
-    With --wheel, students can start from one file: pip install FILE.whl, then
-    tester new DIR. If OUT is an earlier release, it is packed as it is, unless
-    you give --force. Never give students the project's own wheel: it has the
-    solution.
+    With --wheel, students can start from a single file, by running pip install
+    FILE.whl and then tester new DIR. If the folder already holds a release, that
+    release is packed unchanged unless you add --force. Never give students
+    raftlab's own wheel, because it contains the solution.
 
-    For example: tester release ../lab-2026 --git
+    For example, to release the lab and to correct it later in the term:
 
-    course.toml can hold the options; see docs/guides/instructor.md.
-    Then, in its folder: tester release
+      tester release ../lab-2026 --git
+      tester update ../lab-2026
 
-    To correct it during the term: tester update ../lab-2026
+    You can store the options in course.toml, as docs/guides/instructor.md
+    explains. In the folder of that file, the command is then just:
+
+      tester release
     """
     raise typer.Exit(write_release(Console(highlight=False), out=out, force=force, git=git, course=course, wheel=wheel))

@@ -342,7 +342,8 @@ _FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_ze
 def register(app: typer.Typer) -> None:
     app.command(
         "gradebook",
-        epilog="Exit codes: 0 written; 1 written, but some points are left out; 2 a usage error; 3 a harness error.",
+        epilog="Exit codes: 0 if all points were written, 1 if some students' points or reports were left out, 2 "
+        "for a usage error, and 3 for an internal error of raftlab.",
     )(with_course_defaults(gradebook_command, *_FROM_COURSE, grades="results", out="upload"))
 
 
@@ -350,63 +351,96 @@ def gradebook_command(
     gradebook: Annotated[
         Path,
         typer.Argument(
-            help="Moodle's grading worksheet, Canvas's gradebook, or another list of students.", show_default=False
+            help="The list that you exported, which can be Moodle's grading worksheet, Canvas's gradebook or any "
+            "other table of students.",
+            show_default=False,
         ),
     ],
-    grades: Annotated[Path, typer.Option(help="The folder with the results of tester grade.", show_default=False)],
-    parts: Annotated[str, typer.Option(help="The parts whose points to write, such as 2A.", show_default=False)],
+    grades: Annotated[
+        Path, typer.Option(help="The folder in which tester grade saved its results.", show_default=False)
+    ],
+    parts: Annotated[str, typer.Option(help="The parts whose points to enter, such as 2A.", show_default=False)],
     out: Annotated[
-        Path, typer.Option(parser=output_path, help=f"The CSV file to write. {DASH_HELP}", show_default=False)
+        Path,
+        typer.Option(
+            parser=output_path, help=f"The CSV file to write, which you then upload. {DASH_HELP}", show_default=False
+        ),
     ],
     column: Annotated[
-        str, typer.Option(help="The column for the points.", show_default="the one that is named like the part")
+        str,
+        typer.Option(
+            help="The name of the column in which to enter the points.",
+            show_default="Grade in Moodle, or else the column whose name contains the part's name",
+        ),
     ] = "",
     of: Annotated[
         float | None,
-        typer.Option(min=0, help="Scale the points, so that this is the most.", show_default="the points of the parts"),
+        typer.Option(
+            min=0, help="Scale the points so that full marks equal this number.", metavar="N", show_default="no scaling"
+        ),
     ] = None,
     teams: Annotated[
         Path | None,
-        typer.Option(help="Who is in which team: name,team, or Canvas's export of a group set.", show_default=False),
+        typer.Option(
+            help="A table that says who is in which team. Give a table with the columns name,team, or Canvas's "
+            "export of a group set.",
+            show_default=False,
+        ),
     ] = None,
     feedback: Annotated[
         Path | None,
         typer.Option(
             parser=output_path,
-            help=f"A zip to write, with the students' reports for Moodle or Canvas. {DASH_HELP}",
+            help=f"Also pack the students' reports into this zip file, for uploading to Moodle or Canvas. {DASH_HELP}",
             show_default=False,
         ),
     ] = None,
     course: Annotated[
-        Path | None, typer.Option(help="The course's rules.", show_default="the file that the grading used")
+        Path | None,
+        typer.Option(help="The file with the course's grading rules.", show_default="the file that tester grade used"),
     ] = None,
     names: Annotated[
-        Path | None, typer.Option(help="A list that says which student a line is: name,student.", show_default=False)
+        Path | None,
+        typer.Option(
+            help="A table that says which student a row or a submission belongs to. It has the columns name,student.",
+            show_default=False,
+        ),
     ] = None,
     missing_as_zero: Annotated[
-        bool, typer.Option("--missing-as-zero", help="Write 0 into the empty cells of students without a submission.")
+        bool,
+        typer.Option(
+            "--missing-as-zero", help="Enter 0 for each student who has submitted nothing and whose cell is empty."
+        ),
     ] = False,
     comments: Annotated[
         bool,
         typer.Option(
             "--comments",
-            help="Add a summary of the points to Moodle's feedback comments. Your own comments lose their links and "
-            "lists, and a student whom the upload reopens loses the grade.",
+            help="Add a summary of the points to Moodle's feedback comments. This has two risks. Your own comments "
+            "lose their links and lists, and if the upload reopens a student's submission, that student loses "
+            "the grade.",
         ),
     ] = False,
 ) -> None:
-    """Fill in the points in a course system's exported list.
+    """Enter the points in a gradebook from Moodle or Canvas.
 
-    Points follow today's course.toml and exceptions.csv. The new file has only
-    students with points, so that uploading it changes nobody else's grade. Each
-    member of a team gets its points. A cell with text, such as EX, is left alone.
+    The command reads the list of students that you exported from your course
+    system, and writes a new file with their points for you to upload. It
+    calculates the points from the current contents of course.toml and
+    exceptions.csv, and gives every member of a team the team's points.
 
-    For example, after tester grade … --parts 2A --out grades:
+    The new file lists only the students who get points, so uploading it does not
+    change anyone else's grade. A cell that contains text, such as EX for an
+    excused student, is not overwritten.
 
-    tester gradebook worksheet.csv --grades grades --parts 2A --out upload.csv
+    For example, if tester grade has saved its results in the folder grades:
 
-    course.toml can hold the options; see docs/guides/instructor.md.
-    Then, in its folder: tester gradebook --parts 2A
+      tester gradebook worksheet.csv --grades grades --parts 2A --out upload.csv
+
+    You can store the options in course.toml, as docs/guides/instructor.md
+    explains. In the folder of that file, the command is then just:
+
+      tester gradebook --parts 2A
     """
     check_one_stdout({"--out": out, "--feedback": feedback})
     check_no_terminal(feedback, "a zip")

@@ -19,44 +19,77 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    epilog = "Exit codes: 0 compared, with or without flags; 2 a usage error; 3 a harness error."
+    epilog = (
+        "Exit codes: 0 if the submissions were compared (even if some were flagged), 2 for a usage error, "
+        "and 3 for an internal error of raftlab."
+    )
     app.command("similar", epilog=epilog)(with_course_defaults(similar_command, "least", grades="results"))
 
 
 def similar_command(
-    grades: Annotated[Path, typer.Option(help="The folder with the results of tester grade.", show_default=False)],
-    parts: Annotated[str, typer.Option(help="The parts to compare, such as 2A.", show_default="all graded")] = "",
+    grades: Annotated[
+        Path, typer.Option(help="The folder in which tester grade saved its results.", show_default=False)
+    ],
+    parts: Annotated[
+        str, typer.Option(help="The parts to compare, such as 2A.", show_default="all parts that were graded")
+    ] = "",
     least: Annotated[
-        int | None, typer.Option(min=1, max=100, help="Flag pairs that share this percentage.", show_default="60")
+        int | None,
+        typer.Option(
+            min=1,
+            max=100,
+            help="Flag a pair of submissions if their similarity is at least N percent.",
+            metavar="N",
+            show_default="60",
+        ),
     ] = None,
     teams: Annotated[
         Path | None,
-        typer.Option(help="Who is in which team, if the grading does not know: name,team.", show_default=False),
+        typer.Option(
+            help="A table of teams, with the columns name,team. It is needed only if tester grade did not know the "
+            "teams.",
+            show_default=False,
+        ),
     ] = None,
     course: Annotated[
-        Path | None, typer.Option(help="The course's file, for its defaults and its own parts.", show_default=False)
+        Path | None,
+        typer.Option(
+            help="The course.toml file, from which the command reads default options and the course's own parts.",
+            show_default=False,
+        ),
     ] = None,
     export: Annotated[
         Path | None,
-        typer.Option(help="A new folder for the code, as JPlag, Dolos and MOSS read it.", show_default=False),
+        typer.Option(
+            help="Also copy the code into this new folder, in the layout that the plagiarism checkers JPlag, Dolos "
+            "and MOSS expect.",
+            show_default=False,
+        ),
     ] = None,
 ) -> None:
     """List submissions that may contain copied code.
 
-    Names, comments, layout, the order of functions and the skeleton are ignored.
-    A flagged pair is only a hint to read both submissions. It changes no points,
-    and appears in no student's report.
+    The command flags pairs of similar submissions. A flag only means that you
+    should read both submissions. It does not change any points, and it does not
+    appear in the students' reports.
 
-    A part's own package is compared, with the modules that it imports. No code
-    is run. A fingerprint is the shortest run of statements with 16 syntax nodes,
-    without constants and log lines. Other code contains it if a function has
-    these statements in this order, with anything between them.
+    For each part, the command compares the part's package and the modules that
+    this package imports, without running any code. It ignores names, comments,
+    layout, constants, logging, the order of functions and the starter code.
 
-    The percentage is the share of one submission's fingerprints that the other
-    contains, in the direction where it is larger. "equal" means the same
-    fingerprints. Fewer than 8 shared ones, about 15 lines, are never flagged.
+    The comparison uses fingerprints. A fingerprint is a sequence of consecutive
+    statements that is just long enough to have 16 nodes in its syntax tree.
+    Another submission contains the fingerprint if one of its functions has the
+    same statements in the same order, even with other code between them.
 
-    For example: tester similar --grades grades --parts 2A
+    The similarity of a pair is the percentage of one submission's fingerprints
+    that the other contains, in whichever direction gives the higher value. A pair
+    is shown as "equal" if both have the same fingerprints. A pair that shares
+    fewer than 8 fingerprints (about 15 lines) is never flagged.
+
+    For example:
+
+      tester similar --grades grades --parts 2A
     """
     if course is not None:
         load_course(course)

@@ -38,21 +38,33 @@ def _finite(seconds: float | None) -> float | None:
 RunName = Annotated[
     str | None,
     typer.Argument(
-        help="A kept failure's name or folder, a test (its latest failure), or a journal (pytest --journal).",
+        help="The run to read. Give the name or folder of a saved failure, the name of a test (for its latest "
+        "failure), or a journal file that pytest --journal wrote.",
         show_default="the latest failure",
     ),
 ]
 KeptSeed = Annotated[
-    str | None, typer.Option("--seed", help="The seed of the test's failure.", show_default="the latest")
+    str | None,
+    typer.Option(
+        "--seed",
+        help="If you name a test, choose the test's saved failure that has this seed.",
+        show_default="the latest failure",
+    ),
 ]
-Root = Annotated[Path, typer.Option(help="The folder that pytest ran in, or one below it.", callback=_with_failures)]
+Root = Annotated[
+    Path, typer.Option(help="The folder in which you ran pytest, or any folder inside it.", callback=_with_failures)
+]
 Start = Annotated[
     float | None,
-    typer.Option("--from", help="Begin at this time, in seconds of the run.", show_default=False, callback=_finite),
+    typer.Option(
+        "--from", help="Start at this time, in seconds since the run began.", show_default=False, callback=_finite
+    ),
 ]
 End = Annotated[
     float | None,
-    typer.Option("--to", help="End at this time, in seconds of the run.", show_default=False, callback=_finite),
+    typer.Option(
+        "--to", help="Stop at this time, in seconds since the run began.", show_default=False, callback=_finite
+    ),
 ]
 
 
@@ -67,9 +79,13 @@ def open_run(run: str | None, seed: str | None, root: Path) -> tuple[Console, Co
 
 
 def failures_command(root: Root = Path()) -> None:
-    """List the kept failures, grouped by kind.
+    """List the saved failing runs, grouped by kind of failure.
 
-    Names the timeline and the replay command of the latest run of each kind.
+    When a test fails, pytest saves the run in .raftlab/failures. For the latest
+    run of each kind of failure, this command shows the path of its timeline page
+    and a command that replays it.
+
+    The exit code is 1 if there are any saved failures, and 0 if there are none.
     """
     console = Console(highlight=False)
     found = failures.kept(root)

@@ -75,24 +75,35 @@ def _write(path: Path, lines: Iterable[bytes]) -> None:
 
 
 def register(app: typer.Typer) -> None:
-    app.command("export", epilog="Exit codes: 0 written, 2 a usage error, 3 a harness error.")(export_command)
+    app.command(
+        "export",
+        epilog="Exit codes: 0 if the file was written, 2 for a usage error, and 3 for an internal error of raftlab.",
+    )(export_command)
 
 
 def export_command(
     run: RunName = None,
     seed: KeptSeed = None,
     file_format: Annotated[
-        str, typer.Option("--format", help="jsonl: every event; perfetto: a trace for ui.perfetto.dev.")
+        str,
+        typer.Option(
+            "--format",
+            help="Use jsonl for JSON Lines, with one line for each event, or perfetto for a trace that you can open "
+            "at ui.perfetto.dev.",
+        ),
     ] = "jsonl",
     out: Annotated[
-        str | None, typer.Option(help=f"The file to write. {DASH_HELP}", show_default="beside the journal")
+        str | None, typer.Option(help=f"The file to write. {DASH_HELP}", show_default="a file beside the run's journal")
     ] = None,
     root: Root = Path(),
 ) -> None:
-    """Write a run as JSON Lines, or as a Perfetto trace.
+    """Export the events of a run for use in other programs.
 
-    docs/journal.md describes the lines of the jsonl format.
+    The command converts the run's journal (the record of all its events) to JSON
+    Lines or to a Perfetto trace. docs/journal.md describes the JSON Lines format.
 
-    For example: tester export test_many_elections --seed 2 --format perfetto
+    For example:
+
+      tester export test_many_elections --seed 2 --format perfetto
     """
     export(*open_run(run, seed, root), file_format=file_format, out=out)

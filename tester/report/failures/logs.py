@@ -133,40 +133,60 @@ def _write(out: Console, row: str) -> None:
 
 
 def register(app: typer.Typer) -> None:
-    app.command("logs", epilog="Exit codes: 0 shown, 2 a usage error, 3 a harness error.")(logs_command)
+    app.command(
+        "logs", epilog="Exit codes: 0 on success, 2 for a usage error, and 3 for an internal error of raftlab."
+    )(logs_command)
 
 
 def logs_command(
     run: RunName = None,
     seed: KeptSeed = None,
     server: Annotated[
-        list[str] | None, typer.Option(help="Only this server (or clerk: c0). May be repeated.", show_default=False)
+        list[str] | None,
+        typer.Option(
+            help="Show only the lines of this server (such as 2) or client (such as c0). You can repeat this option.",
+            metavar="NAME",
+            show_default=False,
+        ),
     ] = None,
     topic: Annotated[
         list[str] | None,
         typer.Option(
-            help="Only annotations with this topic; print: printed lines. May be repeated.", show_default=False
+            help="Show only the annotations that have this topic. The topic print selects printed and logged lines. "
+            "You can repeat this option.",
+            metavar="TOPIC",
+            show_default=False,
         ),
     ] = None,
     grep: Annotated[
-        str | None, typer.Option(metavar="REGEX", help="Only lines whose text matches.", show_default=False)
+        str | None,
+        typer.Option(
+            metavar="REGEX", help="Show only the lines whose text matches this regular expression.", show_default=False
+        ),
     ] = None,
     start: Start = None,
     end: End = None,
     columns: Annotated[
-        bool, typer.Option("--columns", help="A column for each server, if the terminal has 80 columns or more.")
+        bool,
+        typer.Option(
+            "--columns", help="Show each server in its own column. The terminal must be at least 80 characters wide."
+        ),
     ] = False,
     topics: Annotated[
-        bool, typer.Option("--topics", help="List only the topics, with their numbers of lines.")
+        bool, typer.Option("--topics", help="Instead of the lines, list the topics and how many lines each topic has.")
     ] = False,
     root: Root = Path(),
 ) -> None:
-    """Show what servers printed, logged and annotated in a run.
+    """Show what the servers printed and logged during a run.
 
-    An annotation begins with its topic, as in \\[election]; a printed line with
-    its thread; a problem that the lab diagnosed with an exclamation mark.
+    The output has three kinds of lines. A line that your code printed or logged
+    begins with the name of its thread. An annotation, which your code adds by
+    calling labrpc.annotate, begins with its topic, such as \\[election]. A problem
+    that the simulator detected begins with an exclamation mark.
 
-    For example: tester logs test_many_elections --seed 2 --topic election
+    For example:
+
+      tester logs test_many_elections --seed 2 --topic election
     """
     show_logs(
         *open_run(run, seed, root),

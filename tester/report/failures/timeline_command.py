@@ -134,28 +134,37 @@ def _printer(out: Console) -> Callable[[Text], None]:
 
 
 def register(app: typer.Typer) -> None:
-    app.command("timeline", epilog="Exit codes: 0 shown, 2 a usage error, 3 a harness error.")(timeline_command)
+    app.command(
+        "timeline", epilog="Exit codes: 0 on success, 2 for a usage error, and 3 for an internal error of raftlab."
+    )(timeline_command)
 
 
 def timeline_command(
     run: RunName = None,
     seed: KeptSeed = None,
     full: Annotated[
-        bool, typer.Option("--full", help="Show everything: also heartbeats, replies, saves and lost messages.")
+        bool,
+        typer.Option(
+            "--full", help="Show every event, including heartbeats, replies, writes to disk and lost messages."
+        ),
     ] = False,
     start: Start = None,
     end: End = None,
     server: Annotated[
         list[str] | None,
         typer.Option(
-            help="Show only what this server (or clerk: c0) did or received. May be repeated.", show_default=False
+            help="Show only what this server (such as 2) or client (such as c0) did or received. You can repeat this "
+            "option.",
+            metavar="NAME",
+            show_default=False,
         ),
     ] = None,
     html: Annotated[
         Path | None,
         typer.Option(
             parser=output_path,
-            help=f"Write the whole run as an HTML page into this file instead. {DASH_HELP}",
+            help="Instead of printing the timeline, write the whole run to this file as an interactive HTML page. "
+            f"{DASH_HELP}",
             show_default=False,
         ),
     ] = None,
@@ -163,7 +172,8 @@ def timeline_command(
         list[str] | None,
         typer.Option(
             metavar="NAME",
-            help="List the changes of this field of your code instead, with their lines. May be repeated.",
+            help="Instead of the timeline, list each change of this field of your code (such as current_term) and "
+            "the line that made the change. You can repeat this option.",
             show_default=False,
         ),
     ] = None,
@@ -171,11 +181,13 @@ def timeline_command(
 ) -> None:
     """Show the events of a run, with a column for each server.
 
-    By default, shows the events that matter near the failure, in at most 60
-    lines; rows marked * concern what the verdict names. With --from, --to or
-    --full, shows every event in that time.
+    By default, the timeline shows the important events near the failure, in at
+    most 60 lines. A row that is marked with * is related to the failure message.
+    Use --from and --to to choose a period yourself, or --full to see every event.
 
-    For example: tester timeline test_many_elections --seed 2 --from 0.4
+    For example:
+
+      tester timeline test_many_elections --seed 2 --from 0.4
     """
     opened = open_run(run, seed, root)
     show_timeline(*opened, full=full, start=start, end=end, servers=server or (), html=html, watched=watch or ())

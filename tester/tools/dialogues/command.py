@@ -23,23 +23,41 @@ RUNS = 200
 
 
 def register(app: typer.Typer) -> None:
-    epilog = "Exit codes: 0 nothing found, 1 a finding, 2 nothing checked or a usage error, 3 a harness error."
+    epilog = (
+        "Exit codes: 0 if no mistake was found, 1 if one was found, 2 for a usage error or if nothing could "
+        "be checked, and 3 for an internal error of raftlab."
+    )
     app.command("dialogues", epilog=epilog)(dialogues)
 
 
 def dialogues(
-    part: Annotated[str, typer.Argument(help="2A: elections; 2B adds entries, 2C restarts, 2D snapshots.")] = "2D",
+    part: Annotated[
+        str,
+        typer.Argument(
+            help="The part to test. 2A covers elections, 2B adds log entries, 2C adds restarts, and 2D adds snapshots."
+        ),
+    ] = "2D",
     solution: Solution = None,
-    seed: Annotated[str | None, typer.Option(help="The first seed.", show_default="a fresh one")] = None,
-    runs: Annotated[int, typer.Option(help="How many dialogues to play.")] = RUNS,
-    shrink: Annotated[bool, typer.Option(help="Shrink the finding.")] = True,
+    seed: Annotated[
+        str | None, typer.Option(help="The random seed of the first dialogue.", show_default="chosen at random")
+    ] = None,
+    runs: Annotated[int, typer.Option(help="How many dialogues to run.")] = RUNS,
+    shrink: Annotated[
+        bool, typer.Option(help="Reduce a failing dialogue to the few messages that cause the failure.")
+    ] = True,
 ) -> None:
-    """Check one Raft server against Figures 2 and 13.
+    """Test one Raft server by playing the part of its peers.
 
-    Plays all its peers, and checks what it replies, requests and applies. Leaves
-    out what you have not written yet: request_vote alone is enough.
+    In a dialogue, the tester runs just one of your servers and sends it messages.
+    It checks the server's replies, its requests and the commands that it applies
+    against Figures 2 and 13 of the Raft paper.
 
-    For example: tester dialogues 2A
+    Dialogues skip whatever you have not written yet, so you can use them as soon
+    as you have written request_vote.
+
+    For example:
+
+      tester dialogues 2A
     """
     if part.upper() not in RAFT_PARTS:
         raise UsageError(f"part {part} has no dialogues; name one of {', '.join(RAFT_PARTS)}")

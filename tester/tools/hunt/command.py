@@ -42,7 +42,9 @@ class HuntRequest(msgspec.Struct):
 
 def register(app: typer.Typer) -> None:
     app.command(
-        "hunt", epilog="Exit codes: 0 nothing found, 1 a finding, 2 no run decided or a usage error, 3 a harness error."
+        "hunt",
+        epilog="Exit codes: 0 if no run failed, 1 if a run failed, 2 for a usage error or if no run reached a "
+        "result, and 3 for an internal error of raftlab.",
     )(hunt)
 
 
@@ -50,33 +52,59 @@ def hunt(
     where: Annotated[
         list[str] | None,
         typer.Argument(
-            metavar="[PART]...",
-            help="Parts, names of tests, files of tests, or pytest node IDs.",
-            show_default="all parts that are implemented, or the project's own tests",
+            metavar="PART",
+            help="The tests to run. Give parts (such as 2B), names of tests, test files or pytest node IDs.",
+            show_default="all parts that you have implemented, or the tests of your own project",
         ),
     ] = None,
     solution: Solution = None,
-    seconds: Annotated[float, typer.Option(help="CPU seconds to search, in all processes together.")] = 60,
-    seed: Annotated[str | None, typer.Option(help="The first seed.", show_default="a fresh one")] = None,
-    processes: Annotated[int, typer.Option("-n", metavar="N", help="Search in N processes.")] = 1,
+    seconds: Annotated[
+        float, typer.Option(help="How long to search, in seconds of CPU time, added up over all processes.")
+    ] = 60,
+    seed: Annotated[
+        str | None, typer.Option(help="The first random seed to try.", show_default="chosen at random")
+    ] = None,
+    processes: Annotated[int, typer.Option("-n", metavar="N", help="Search in N parallel processes.")] = 1,
     exhaustive: Annotated[
         int | None,
         typer.Option(
-            metavar="K", help="Try every placement of up to K faults in a small scenario.", show_default=False
+            metavar="K",
+            help="Instead of random faults, try every way of placing up to K faults in a small scenario.",
+            show_default=False,
         ),
     ] = None,
-    watch: Annotated[bool, typer.Option(help="Aim runs at breaches of Figure 2's invariants, and list them.")] = True,
-    dialogues: Annotated[bool, typer.Option(help="Begin a hunt in 2A to 2D with dialogues with one server.")] = True,
-    shrink: Annotated[bool, typer.Option(help="Shrink the finding.")] = True,
-    budget: Annotated[str, typer.Option(help="The most time or runs to spend on shrinking: 60s, 200runs.")] = "60s",
+    watch: Annotated[
+        bool,
+        typer.Option(
+            help="Report violations of the invariants in Figure 2 of the Raft paper, such as a term that decreases, "
+            "and use extra runs to try to turn them into test failures."
+        ),
+    ] = True,
+    dialogues: Annotated[
+        bool, typer.Option(help="In parts 2A to 2D, first test a single server, as tester dialogues does.")
+    ] = True,
+    shrink: Annotated[bool, typer.Option(help="Reduce the failing run to the few faults that it needs.")] = True,
+    budget: Annotated[
+        str,
+        typer.Option(
+            help="The limit for reducing the failing run, as CPU time (60s) or as a number of runs (200runs)."
+        ),
+    ] = "60s",
 ) -> None:
-    """Search for a run that fails.
+    """Try many random seeds to find a run that fails.
 
-    Runs storms, and now and then the other tests, under ever new seeds. Shrinks
-    the first run that fails, and prints its report. If none fails, lists the
-    lines of your code that never ran.
+    A seed is the number that decides all random events of a run, so a rare bug
+    appears only with some seeds. This search, which is called a hunt, spends most
+    of its time on storms (tests that inject random faults), and the rest on the
+    other tests.
 
-    For example: tester hunt 2B 2C --seconds 120 -n 4
+    When a run fails, the hunt reduces it to the few faults that it needs and
+    prints its report. If no run fails, the hunt lists the lines of your code that
+    never ran.
+
+    For example:
+
+      tester hunt 2B 2C --seconds 120 -n 4
     """
     if not 0 < seconds < math.inf:
         raise UsageError(f"--seconds {seconds:g} is not a valid duration; give a number above 0")

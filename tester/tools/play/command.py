@@ -27,38 +27,72 @@ _BEFORE_THE_VERDICT_S = 0.01
 
 
 def register(app: typer.Typer) -> None:
-    app.command("play", epilog="Exit codes: 0 ended by Ctrl-C, 2 a usage error, 3 a harness error.")(play)
+    app.command(
+        "play",
+        epilog="Exit codes: 0 when you stop the command with Ctrl-C, 2 for a usage error, and 3 for an internal "
+        "error of raftlab.",
+    )(play)
 
 
 def play(
     failure: Annotated[
         str | None,
-        typer.Argument(help="A kept failure's name or folder, or a test (its latest failure).", show_default=False),
+        typer.Argument(
+            help="A failing run to open instead of a new cluster. Give the name or folder of a saved failure, or the "
+            "name of a test (for its latest failure).",
+            show_default=False,
+        ),
     ] = None,
     seed: KeptSeed = None,
     at: Annotated[
         float | None,
-        typer.Option(min=0, help="Open the failure at this time, in seconds.", show_default="just before the verdict"),
+        typer.Option(
+            min=0,
+            help="Open the failing run at this time, in seconds since the run began.",
+            metavar="T",
+            show_default="just before it fails",
+        ),
     ] = None,
     scene: Annotated[
-        str | None, typer.Option(help="split-vote, figure-7, figure-8 or snapshot.", show_default=False)
+        str | None,
+        typer.Option(
+            help="Start from a prepared situation: split-vote, figure-7, figure-8 or snapshot.", show_default=False
+        ),
     ] = None,
-    size: Annotated[int, typer.Option(min=1, max=9, help="How many servers there are.")] = 3,
-    store: Annotated[bool, typer.Option("--store", help="Play with the store of part 4, not with bare Raft.")] = False,
-    snapshots: Annotated[int, typer.Option(min=0, help="Take a snapshot about every so many entries; 0: never.")] = 0,
+    size: Annotated[int, typer.Option(min=1, max=9, help="The number of servers.", metavar="N")] = 3,
+    store: Annotated[
+        bool, typer.Option("--store", help="Run the key/value store of part 4, instead of Raft alone.")
+    ] = False,
+    snapshots: Annotated[
+        int,
+        typer.Option(
+            min=0, help="Take a snapshot about every N log entries. With 0, no snapshots are taken.", metavar="N"
+        ),
+    ] = 0,
     solution: Solution = None,
-    port: Annotated[int, typer.Option(min=0, max=65535, help="0: any free port.")] = 0,
+    port: Annotated[
+        int,
+        typer.Option(
+            min=0, max=65535, help="The port on which to serve the page. With 0, any free port is used.", metavar="N"
+        ),
+    ] = 0,
     browser: Annotated[bool, typer.Option(help="Open the page in your browser.")] = True,
 ) -> None:
-    """Drop messages and crash servers by hand, in a browser.
+    """Control a simulated cluster by hand, in a browser.
 
-    Hold, drop or double messages, crash and partition servers, fire timers and
-    submit commands, while the judge watches. Go back to any instant, and save
-    what you did as a test. The page is served to this machine only.
+    On the page, you can delay, drop or duplicate messages, crash servers,
+    partition the network, make timers expire and submit commands. Meanwhile, the
+    tester checks that your servers follow the rules of Raft. You can go back to
+    any earlier moment, and you can save your steps as a test. The page can be
+    opened only from this machine. A new cluster uses the random seed 1, unless
+    you pass --seed.
 
-    tester play --size 5
-    tester play --scene figure-8
-    tester play test_many_elections --seed 2 --at 0.85
+    The following examples start a new cluster, start from the situation in Figure
+    8 of the Raft paper, and open a saved failure:
+
+      tester play --size 5
+      tester play --scene figure-8
+      tester play test_many_elections --seed 2 --at 0.85
     """
     if failure is not None:
         if scene or store or snapshots:

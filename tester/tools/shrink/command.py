@@ -18,9 +18,10 @@ from tester.tools.shrink.delta_debugging import parse_budget
 
 __all__ = ["Solution", "Test", "register", "shrink"]
 
-Test = Annotated[str, typer.Argument(help="The test: a graded test's name, or a pytest node ID.", show_default=False)]
+Test = Annotated[str, typer.Argument(help="The name of a graded test, or a pytest node ID.", show_default=False)]
 Solution = Annotated[
-    Path | None, typer.Option(help="The folder with the solution to test.", show_default="this repository")
+    Path | None,
+    typer.Option(help="The folder that contains the solution to test.", show_default="the lab that you are in"),
 ]
 
 _NOT_FOUND = (4, 5)
@@ -30,7 +31,8 @@ _NOT_FOUND = (4, 5)
 def register(app: typer.Typer) -> None:
     app.command(
         "shrink",
-        epilog="Exit codes: 0 shrunk, 1 the run fails but could not be shrunk, 2 a usage error, 3 a harness error.",
+        epilog="Exit codes: 0 if the run was reduced, 1 if it fails but could not be reduced, 2 for a usage error, "
+        "and 3 for an internal error of raftlab.",
     )(shrink)
 
 
@@ -38,17 +40,27 @@ def shrink(
     test: Test,
     seed: Annotated[str, typer.Option(help="The seed of the failing run.", show_default=False)],
     solution: Solution = None,
-    budget: Annotated[str, typer.Option(help="The most time or runs to spend: 60s, 2m, or 200runs.")] = "60s",
-    schedule: Annotated[str, typer.Option(help="The schedule of the failing run.")] = Options.schedule,
-    race: Annotated[bool, typer.Option("--race", help="Detect data races; a race fails the run.")] = False,
+    budget: Annotated[
+        str, typer.Option(help="The limit for the search, as CPU time (60s or 2m) or as a number of runs (200runs).")
+    ] = "60s",
+    schedule: Annotated[
+        str, typer.Option(help="The value of pytest's --schedule option in the failing run.")
+    ] = Options.schedule,
+    race: Annotated[bool, typer.Option("--race", help="Detect data races, and fail the run if there is one.")] = False,
 ) -> None:
     """Reduce a failing run to the few faults that it needs.
 
-    Repeats the run with faults and decisions left out, and keeps each smaller run
-    that fails in the same way. Explains the smallest one step by step, and saves
-    it in .raftlab/shrunk for pytest --shrunk.
+    A failing run usually contains many faults that have nothing to do with the
+    bug. This command repeats the run again and again, leaving out some of its
+    faults and scheduling decisions, and keeps each smaller run that still fails
+    in the same way.
 
-    For example: tester shrink test_many_elections --seed 2
+    It then explains the smallest run step by step, and saves that run in
+    .raftlab/shrunk so that you can repeat it with pytest --shrunk.
+
+    For example:
+
+      tester shrink test_many_elections --seed 2
     """
     console = Console(highlight=False)
     number = parse_seed(seed)

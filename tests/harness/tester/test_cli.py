@@ -4,42 +4,43 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Iterator
 from itertools import pairwise
 
-import click
 import pytest
-import typer
 from typer.testing import CliRunner
 
-from kvraft.bench import command as bench
-from kvraft.scenarios import commands as scenarios
-from kvraft.service.process import commands as service
 from tester.cli import _make_app, app
+from tests.harness.commands import all_commands, apps
 
 WIDTH = 78
 """The width between the margins of an 80-column terminal."""
 
 
-def commands(name: str, command: click.Command) -> Iterator[tuple[str, click.Command]]:
-    yield name, command
-    for part, each in getattr(command, "commands", {}).items():
-        yield from commands(f"{name} {part}", each)
+COMMANDS = all_commands()
 
 
-def all_commands() -> dict[str, click.Command]:
-    kvraft = typer.Typer()
-    for group in (service, bench, scenarios):
-        group.register(kvraft)
-    programs = {name: typer.main.get_command(each) for name, each in (("tester", app), ("kvraft", kvraft))}
-    return {line: each for name, program in programs.items() for line, each in commands(name, program)}
-
-
-@pytest.mark.parametrize(("line", "command"), all_commands().items())
+@pytest.mark.parametrize(("line", "command"), COMMANDS.items())
 def test_no_line_is_wrapped_within_a_paragraph(line, command):
     """Help keeps its own line breaks, so a line that is too long would leave a few words alone on the next one."""
     lines = [*inspect.cleandoc(command.help or "").replace("\\", "").splitlines(), ""]
     assert [line for line, following in pairwise(lines) if len(line) > WIDTH and following] == []
+
+
+@pytest.mark.parametrize("line", COMMANDS)
+def test_a_flag_is_shown_without_a_value(line, monkeypatch):
+    """A command refuses `--fresh=true`, so its help must not show `--fresh <bool>`."""
+    monkeypatch.setattr("typer.rich_utils.MAX_WIDTH", 500)
+    program, *words = line.split()
+    command = COMMANDS[line]
+    options = command.get_params(command.context_class(command))
+    flags = [option for option in options if getattr(option, "is_flag", False) and not option.hidden]
+
+    text = CliRunner().invoke(apps()[program], [*words, "--help"]).output
+
+    assert "--help" in [flag.opts[0] for flag in flags]
+    for flag in flags:
+        [after_the_names] = re.findall(rf"^│ +{flag.opts[0]} +(?:-[\w-]+ +)*(\S+)", text, re.MULTILINE)
+        assert after_the_names == flag.help.split()[0], flag.opts
 
 
 def test_help_groups_the_commands_by_user_and_gives_each_one_line(monkeypatch):
