@@ -55,7 +55,7 @@ def main() -> None:
         "--rate",
         type=float,
         default=20.0,
-        help="the maximum average number of operations per second for each client (default: 20)",
+        help="how many operations each client tries to perform per second (default: 20)",
     )
     parser.add_argument(
         "--seconds", type=float, default=float("inf"), help="stop after this many seconds (default: never)"

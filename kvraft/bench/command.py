@@ -56,8 +56,8 @@ def register(app: typer.Typer) -> None:
     read_share="The fraction of operations that are get requests, from 0 to 1.",
     reads="How get requests are served: index, lease or log (see kvraft serve --help). By default, the nodes' "
     "own setting applies.",
-    rate="Start this many operations per second, without waiting for earlier replies (an open loop). By "
-    "default, each client sends its next operation as soon as it has a reply.",
+    rate="Schedule this many operations per second (an open loop). If all clients are busy, an operation waits, and "
+    "the wait counts as latency. By default, each client sends its next operation as soon as it has a reply.",
     seconds="How many seconds to measure.",
     warm_up="How many seconds to run the load before the measurement starts.",
     value_bytes="The size of each value, in bytes.",

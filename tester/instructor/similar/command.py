@@ -38,7 +38,7 @@ def similar_command(
         typer.Option(
             min=1,
             max=100,
-            help="Flag a pair of submissions if their similarity is at least N percent.",
+            help="Flag a pair of submissions if their similarity is at least N per cent.",
             metavar="N",
             show_default="60",
         ),
