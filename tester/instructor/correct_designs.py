@@ -59,7 +59,7 @@ def load_all(root: Path) -> list[Variant]:
     Raises:
         UsageError: tests/correct has no variants, or a `variant.toml` is invalid.
     """
-    variants = [Variant(REFERENCE, root, "the solution that the project is built on", ())]
+    variants = [Variant(REFERENCE, root, "The project's reference solution.", ())]
     for path in sorted((root / CORRECT).glob("*/variant.toml")):
         variants.append(load(path, Variant, name=path.parent.name, folder=path.parent))
     if len(variants) == 1:

@@ -134,8 +134,7 @@ for new code. [How good the tests are](quality.md) gives the results for solutio
 tests. To write this page for your own version of the tests, run the command above with `--out FILE`.
 
 A solution that has only its own Raft runs with the reference solution's key/value store, and a solution that has only
-its own store runs with the reference solution's Raft. A description that begins with “as” and the name of another
-solution lists only the differences from that solution.
+its own store runs with the reference solution's Raft.
 
 {solutions}
 {lacks}"""
