@@ -63,17 +63,18 @@ There are three kinds of rule:
 | progress | Something must happen within a time limit. | The test fails if it is waiting for that to happen. |
 | advice | A solution should work in a certain way. | Tests that are about this rule fail, and the others only warn. |
 
-The *from* column gives the first part in which a rule can cost points, and is empty if the rule applies to all parts.
-In earlier parts, a violation produces a warning with the same explanation. For example, a vote that is not saved to
-disk is a warning in part 2A, but fails the tests of part 2C. A test that belongs to no part checks the rules of all
-parts, although it accepts a Raft that never saves anything.
+The *from* column gives the first part to which a rule applies, and is empty if the rule applies to all parts. In
+earlier parts, a violation produces a warning with the same explanation. For example, a vote that is not saved to disk
+is a warning in part 2A, but fails the tests of part 2C. Some advice is not enforced by any graded test, so it never
+costs points. A test that belongs to no part checks the rules of all parts, but accepts a Raft that never saves
+anything.
 
 Which rules count depends only on the test, and not on how much of the solution you have written. Leaving a feature out
 therefore never earns more points than attempting it. For the same reason, a test fails if its *subject*, the situation
 that it was written to check, never occurs. A test of snapshots fails if your code never takes a snapshot, for example,
-and a test of heartbeats fails if your leader sends none. If the subject has not occurred by chance or because of your
-design, the test first takes extra steps to provoke it. In a test's source code, the `@about` decorator lists the test's
-subjects and the advice rules that it enforces.
+and a test of heartbeats fails if your leader sends none. Sometimes the seed or your design keeps the subject from
+occurring. In that case, the test takes extra steps to provoke the subject, and fails only if these steps have no effect
+either. In a test's source code, the `@about` decorator lists the test's subjects and the advice rules that it enforces.
 """
 
 _EVIDENCE = """## What the safety rules rest on

@@ -1,6 +1,6 @@
 """Names a thread that seems to spin, long before the verdict on it. The note is no part of the run or its journal.
 
-A spinning thread fails its run after a second of virtual CPU time, which takes half a minute to simulate.
+A spinning thread fails its run after a second of virtual CPU time, which takes several seconds to simulate.
 """
 
 from __future__ import annotations

@@ -202,7 +202,9 @@ class ElectionTimers(Check):
                 )
 
     def on_append_reply(self, append: Append, reply: Message) -> None:
-        if append.reply_term == append.term:
+        # A server may refuse an old leader with that leader's own term.
+        may_be_stale = not append.accepted and self.servers[reply.source].highest_term > append.term
+        if append.reply_term == append.term and not may_be_stale:
             self._reset(reply.source, append)
         elif append.reply_term > append.term:
             self._outdated[reply.source] = reply.target, reply.sent, append.message.order

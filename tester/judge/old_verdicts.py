@@ -14,7 +14,8 @@ __all__ = ["OLD", "read_old_verdict"]
 
 OLD = Rule(
     "old",
-    "This name stands for any rule in a file from an earlier release of raftlab, which did not record the rule's name.",
+    "Earlier releases of raftlab saved a failure without the name of the violated rule. When you open such a failure, "
+    "its rule is shown as `old`.",
     kind="progress",
 )
 """The verdict's `place` is the old sentence without its numbers, so that similar failures are grouped together."""

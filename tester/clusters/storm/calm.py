@@ -16,8 +16,8 @@ __tracebackhide__ = True
 
 COMES_TO_REST = Rule(
     "comes-to-rest",
-    "When nothing fails and no client is active, no server keeps sending more than 200 requests per second to another "
-    "server.",
+    "When nothing fails and no client is active, no server keeps sending more than 200 requests of one kind per second "
+    "to another server.",
     kind="advice",
 )
 

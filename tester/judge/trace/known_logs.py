@@ -213,8 +213,6 @@ class KnownLogs:
         """server -> its log, entry by entry. Empty while the trace follows a live journal."""
         self.compacted: dict[str, int] = defaultdict(int)
         """server -> the index up to which it may have discarded its log, having applied it or been sent a snapshot."""
-        self.heard_commit: dict[str, int] = defaultdict(int)
-        """server -> the highest commit index that it may have learned from the appends that have reached it."""
         self.unanswered: dict[int, Append] = {}
         """Message number -> an append that has arrived, and has no reply yet."""
         self.promised: dict[int, int] = {}
@@ -243,6 +241,26 @@ class KnownLogs:
         Only an append from a newer leader than the one that sent the known log counts. Its term must be below `until`.
         """
         return any(self.ends[server].leaders_term < append.term < until for append in self.unanswered_by(server))
+
+    def fits(self, server: str, append: Append) -> bool:
+        """Whether `server` has sent or acknowledged the entry before `append`, and no other leader may have cut it."""
+        end, index = self.ends[server], append.previous
+        if not index:
+            return not append.is_snapshot
+        if end.incarnation != self._servers[server].incarnation or index > end.last_index:
+            return False
+        term = end.last_term if index == end.last_index else self.term_at(end.leaders_term, index)
+        return 0 != term == append.previous_term and not self.may_be_cut(server, append.term)
+
+    def is_shown_by(self, accepted: Append) -> bool:
+        """Whether the server that has accepted this append surely has the leader's log up to the end of the append.
+
+        A server may safely accept a heartbeat that does not fit, if leaders do not count heartbeats. So the reply to a
+        heartbeat only confirms what the server has shown before.
+        """
+        server = accepted.message.target
+        is_applied = accepted.previous <= self._servers[server].applied_index
+        return bool(accepted.entries) or is_applied or self.fits(server, accepted)
 
     def contradicts(self, server: str, index: int, term: int, append: Append) -> bool:
         """Whether `server` surely has a different entry at `index` than the leader that sent `append`.
@@ -307,9 +325,7 @@ class KnownLogs:
             if append.entries:
                 self.terms[append.term].reaches(message.target, append.last)
             return
-        follower, heard = self._followers[message.target], self.heard_commit
-        if append.commit > heard[message.target] and append.last > heard[message.target]:
-            heard[message.target] = min(append.commit, append.last)
+        follower = self._followers[message.target]
         self.unanswered[message.number] = append
         if follower.answered_term > append.term:
             self.outdated.add(message.number)
@@ -325,7 +341,7 @@ class KnownLogs:
             self.terms[append.term].reaches(server, append.last)
             extras = append.extra_values()
             self._extend_whole_log(server, append, append.previous if extras else append.last)
-            if not extras:
+            if not extras and (append.is_snapshot or self.is_shown_by(append)):
                 follower.acknowledged = max(follower.acknowledged, (append.term, append.last))
                 if not append.is_snapshot:
                     self._has_log(server, append)
@@ -405,5 +421,8 @@ class KnownLogs:
         """
         end = self.ends[server]
         if append.term > end.leaders_term and end.last_index >= append.previous:
-            kept = self.term_at(end.leaders_term, append.previous - 1)
-            self.ends[server] = end._replace(last_term=kept, last_index=append.previous - 1) if kept else LogEnd()
+            if self.fits(server, append):
+                index, kept = append.previous, append.previous_term
+            else:
+                index, kept = append.previous - 1, self.term_at(end.leaders_term, append.previous - 1)
+            self.ends[server] = end._replace(last_term=kept, last_index=index) if kept else LogEnd()

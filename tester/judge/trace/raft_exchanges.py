@@ -32,7 +32,6 @@ __all__ = [
 VOTE, APPEND, INSTALL = METHODS = "Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"
 
 _VOTE_FIELDS = frozenset({"term", "candidate_id", "last_log_index", "last_log_term"})
-_APPEND_FIELDS = frozenset({"term", "leader_id", "prev_log_index", "prev_log_term", "entries", "leader_commit"})
 
 
 class Exchange:
@@ -122,11 +121,6 @@ class Append(Exchange):
     def span(self) -> str:
         """The range of its entries as text, such as "index 5 to 7"."""
         return f"index {self.first}" if self.first == self.last else f"index {self.first} to {self.last}"
-
-    @property
-    def has_own_fields(self) -> bool:
-        """Whether the request has other fields than the paper's AppendEntries."""
-        return not self.message.body.fields.keys() <= _APPEND_FIELDS
 
     def extra_values(self) -> list[Any]:
         """Returns the informative values in the fields that the student has added to the reply.

@@ -47,11 +47,11 @@ class ListingWire(LogWire):
         self.term_probes.append(args)
         return self.term_on_disk
 
-    def saved_term_below(self, term: int, server: int, method: str, args: Record) -> int | None:
+    def saved_term_below(self, term: int, *question: Any) -> int | None:
         return self.term_on_disk if self.term_on_disk is not None and self.term_on_disk < term else None
 
-    def enters_term(self, server: int, method: str, args: Record) -> bool:
-        return True
+    def stays_behind(self, server: int, request: Any) -> bool:
+        return False
 
     def rival_that_wins(self, voter: int, candidate: int, args: Record, leader: int | None) -> int | None:
         return self.rival

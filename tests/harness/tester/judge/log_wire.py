@@ -25,6 +25,8 @@ class LogWire(RaftWire):
         self.probed = self.compacted = 0
         self.holders: set[int] = set()
         """The servers that have every entry on their disks."""
+        self.drops_entries, self.replayed = False, []
+        """Whether a copy that accepts the same requests loses entries, and the last index of each of them."""
         self.asked_for = 0, 0
         """The (index, term) of the last entry that a disk was asked for."""
         self.following = self.judge(UpToDate, LogMatching, EntriesSaved, Commitment, Following)
@@ -41,6 +43,10 @@ class LogWire(RaftWire):
     def lacks_entry(self, server: int, index: int, term: int, args: Record, newest_term: int) -> bool:
         self.asked_for = index, term
         return server not in self.holders
+
+    def drops_entry(self, server: int, accepted: list[Any], refused: Any) -> bool:
+        self.replayed = [append.last for append in accepted]
+        return self.drops_entries
 
     def has_entry(self, server: int, *entry: Any) -> bool:
         return server in self.holders

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from labrpc.storage.persister import Contents
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Dropped
 from tester.judge.answers import NEWER_TERM, VOTE_STAYS, Answers
@@ -17,7 +18,7 @@ class Wire(RaftWire):
 
     def __init__(self, saved: int | None = 5) -> None:
         super().__init__()
-        self.saved, self.enters = saved, False
+        self.saved, self.enters, self.snapshot = saved, False, b"sent"
         self.judge(Answers)
 
     def lose_saves(self) -> None:
@@ -29,8 +30,11 @@ class Wire(RaftWire):
     def saved_term_below(self, term: int, server: int, method: str, args: Record) -> int | None:
         return self.saved if self.saved is not None and self.saved < term else None
 
-    def enters_term(self, server: int, method: str, args: Record) -> bool:
-        return self.enters
+    def stays_behind(self, server: int, request: object) -> bool:
+        return not self.enters
+
+    def disk(self, server: int) -> Contents:
+        return Contents(b"state", self.snapshot)
 
     def is_saving(self, server: str) -> bool:
         return False
@@ -44,7 +48,7 @@ class Wire(RaftWire):
 
 
 def append(wire: Wire) -> None:
-    wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 5, success=False)
+    wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 5, success=True)
 
 
 def vote_request(wire: Wire) -> None:
@@ -52,7 +56,7 @@ def vote_request(wire: Wire) -> None:
 
 
 def snapshot(wire: Wire) -> None:
-    request = wire.deliver(wire.send(0, 1, "install_snapshot", term=6, last_included_index=9))
+    request = wire.deliver(wire.send(0, 1, "install_snapshot", term=6, last_included_index=9, data=b"sent"))
     wire.send(1, 0, "install_snapshot", request, term=5)
 
 
@@ -60,6 +64,15 @@ def snapshot(wire: Wire) -> None:
 def test_who_hears_of_a_newer_term_and_stays_in_its_own_is_named(request_of):
     with breaks(NEWER_TERM, 1, term=6):
         request_of(Wire())
+
+
+def test_a_server_may_stay_in_its_term_if_it_ignores_the_request():
+    wire = Wire()
+    wire.snapshot = b"another"
+    snapshot(wire)
+    wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 5, success=False)
+    with breaks(NEWER_TERM, 1, term=6):
+        append(wire)
 
 
 def test_a_server_may_ignore_the_term_of_a_candidate_but_not_that_of_a_leader():
@@ -235,7 +248,7 @@ def has_crashed_since(wire: Wire) -> None:
 
 def sends_messages_of_another_shape(wire: Wire) -> None:
     wire.send(1, 0, "request_vote", wire.deliver(wire.send(0, 1, "request_vote", round=3)), round=2)
-    wire.send(1, 0, "append_entries", wire.deliver(wire.heartbeat(0, 1, 6)), term="5")
+    wire.send(1, 0, "append_entries", wire.deliver(wire.heartbeat(0, 1, 6)), term="5", success=True)
     wire.send(1, 0, "ask_around", wire.deliver(wire.send(0, 1, "ask_around", term=6)), term=5)
 
 

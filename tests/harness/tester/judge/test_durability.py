@@ -149,7 +149,7 @@ def test_a_question_that_kept_modules_leave_unanswered_goes_to_a_new_host(tmp_pa
     run = Run(1, Options(solution=tmp_path, disturbance=FixedDisturbance()))
     cluster = RaftCluster(run, 1)
     server = ThrowawayServer(cluster.machines, cluster.coordinator, 1, "")
-    replies = [server.send(0, "Raft.request_vote", [Record("Args", {"term": term})])[0] for term in range(6)]
+    replies = [server.converse(0, [("Raft.request_vote", Record("Args", {"term": term}))])[0][0] for term in range(6)]
     server.close()
     run.close()
     assert [reply and reply.term for reply in replies] == list(range(6))
@@ -172,12 +172,12 @@ class Raft:
     service_name = "Raft"
 
     def __init__(self, peers, me, persister, apply_ch):
-        self.state = persister.read_raft_state()
+        self.state, self.started = persister.read_raft_state(), time.monotonic()
 
     @rpc
     def request_vote(self, args: Args) -> Args:
         time.sleep(args.seconds)
-        return Args(0.0, self.state)
+        return Args(time.monotonic() - self.started, self.state)
 
     def kill(self):
         pass
@@ -194,8 +194,8 @@ def ask_a_copy(tmp_path) -> Iterator[Any]:
     server = ThrowawayServer(cluster.machines, cluster.coordinator, 1, "")
 
     def ask(*delays: float, **options: Any) -> list[Any]:
-        requests = [Record("Args", {"seconds": seconds, "state": b""}) for seconds in delays]
-        return server.send(0, "Raft.request_vote", requests, **options)
+        requests = [("Raft.request_vote", Record("Args", {"seconds": seconds, "state": b""})) for seconds in delays]
+        return server.converse(0, requests, **options)[0]
 
     yield ask
     server.close()
@@ -213,6 +213,10 @@ def test_a_copy_gets_a_fresh_host_only_on_demand(ask_a_copy, anew):
 
 def test_a_copy_starts_from_the_given_disk(ask_a_copy):
     assert [ask_a_copy(0.0, disk=disk)[0].state for disk in (Contents(b"given", b""), None)] == [b"given", b""]
+
+
+def test_a_copy_runs_for_the_given_pause_before_it_is_asked(ask_a_copy):
+    assert [round(ask_a_copy(0.0, pause_ns=ns)[0].seconds, 1) for ns in (0, 500_000_000)] == [0.0, 0.5]
 
 
 def test_no_reply_counts_if_one_is_too_late(ask_a_copy):

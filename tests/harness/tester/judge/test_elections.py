@@ -48,6 +48,9 @@ class Wire(RaftWire):
     def saved_term(self, server: int, method: str, args: Record, disk: Contents) -> int | None:
         return self.term_on_disk
 
+    def saved_term_below(self, term: int, *question: object) -> int | None:
+        return self.term_on_disk if self.term_on_disk is not None and self.term_on_disk < term else None
+
 
 def test_two_votes_in_one_term_are_named_with_time_and_section():
     wire = Wire()
@@ -376,7 +379,7 @@ def test_a_raft_that_calls_nobody_is_told_what_comes_next(tmp_path):
 def test_saving_synchronously_under_the_lock_is_as_good(tmp_path):
     solution = changed_reference(tmp_path, SAVE, "self.persister.save(encode(state), snapshot)")
     for seed in range(10):
-        with patch.object(ThrowawayServer, "send", autospec=True, side_effect=ThrowawayServer.send) as probe:
+        with patch.object(ThrowawayServer, "converse", autospec=True, side_effect=ThrowawayServer.converse) as probe:
             elect(solution, seed)
         assert probe.called
 

@@ -97,8 +97,8 @@ def test_a_lock_without_a_pause_keeps_the_points_for_mutual_exclusion(tmp_path):
     assert (error, "costs points only in test_lock_one_client" in warnings) == (None, True), warnings
 
 
-def with_mistake(folder, design, before, after):
-    changes = (*DESIGNS[design].changes, Replacement("raft/raft.py", before, after))
+def with_mistake(folder, design, *edits):
+    changes = (*DESIGNS[design].changes, *(Replacement("raft/raft.py", *edit) for edit in edits))
     return ChangedSolution(design, ROOT, DESIGNS[design].of, changes).write(folder, without=NOT_OF_THE_LAB)
 
 
@@ -110,16 +110,18 @@ VOTE_UNRESTORED = "= decode(state)\n", "= decode(state)\n            self.voted_
     ("design", "mistake", "rule"),
     [
         pytest.param("entries-with-indices", ENTRIES_UNSAVED, ENTRIES_SAVED, id="entries"),
+        pytest.param("checked-requests", ENTRIES_UNSAVED, ENTRIES_SAVED, id="entries, by a vote"),
         pytest.param("habits-from-go", VOTE_UNRESTORED, VOTE_SAVED, id="vote"),
     ],
 )
 def test_unsaved_state_is_named_in_spite_of_a_habit(tmp_path, design, mistake, rule):
-    error, _ = outcome(with_mistake(tmp_path, design, *mistake), "test_persist_basic")
+    error, _ = outcome(with_mistake(tmp_path, design, mistake), "test_persist_basic")
     assert Verdict.of(error).breaks(rule), error
 
 
 def test_real_crashes_catch_unsaved_entries_where_the_probe_cannot_judge(tmp_path):
-    solution = with_mistake(tmp_path, "checked-requests", *ENTRIES_UNSAVED)
+    refuses_made_up_votes = "and up_to_date:", "and up_to_date and args.term < self.log[-1].term + 50:"
+    solution = with_mistake(tmp_path, "checked-requests", ENTRIES_UNSAVED, refuses_made_up_votes)
     error, warnings = outcome(solution, "test_persist_basic")
     assert isinstance(error, AssertionError)
     assert "probe" not in Verdict.of(error).facts

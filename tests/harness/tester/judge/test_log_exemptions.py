@@ -12,7 +12,6 @@ from tester.judge.applied_commands import APPLY_MSG, IN_ORDER, SNAPSHOT_STATE, A
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM, Commitment
 from tester.judge.following import (
     CONSISTENCY_CHECK,
-    FOLLOWS,
     KEEPS_ACKNOWLEDGED,
     KEEPS_ITS_LOG,
     TELLS_ITS_TERM,
@@ -150,38 +149,6 @@ EMPTY = {
 }
 
 
-def acknowledges_more(wire: ListingWire) -> dict:
-    wire.takes(1, 0, 2, (0, 0), 2, 2, 2)
-    return {}
-
-
-def hears_a_newer_term(wire: ListingWire) -> dict:
-    wire.deliver(wire.ask_vote(3, 1, 3))
-    return {}
-
-
-def hears_a_commit_index(wire: ListingWire) -> dict:
-    wire.takes(1, 0, 2, (0, 0), 2, 2, leader_commit=2)
-    return {}
-
-
-def gets_a_sequence_number(wire: ListingWire) -> dict:
-    return {"sequence": 7}
-
-
-@pytest.mark.parametrize(
-    "excuse", [None, acknowledges_more, hears_a_newer_term, hears_a_commit_index, gets_a_sequence_number]
-)
-@pytest.mark.parametrize(("previous", "rule"), [(0, FOLLOWS), (1, KEEPS_ACKNOWLEDGED)], ids=["index 0", "index 1"])
-def test_a_follower_that_has_its_entries_may_refuse_what_fits_if_it(excuse, previous, rule):
-    wire = ListingWire(Following)
-    wire.holders = {1}
-    wire.takes(1, 0, 2, (0, 0), 2, 2)
-    fields = excuse(wire) if excuse else {}
-    wire.refuse(wire.entries(0, 1, 2, (previous, 2 * previous), *[2] * (2 - previous), **fields), 1, 2)
-    assert wire.broken == ([] if excuse else [rule])
-
-
 @pytest.mark.parametrize(("method", "broken"), [("append_entries", [TELLS_ITS_TERM]), ("install_snapshot", [])])
 def test_a_refused_snapshot_of_an_old_leader_is_not_judged_as_an_append_after_index_0(method, broken):
     wire = ListingWire(Following)
@@ -205,7 +172,7 @@ def test_the_disk_of_a_server_that_need_not_save_its_entries_shows_no_cut(is_wai
     if is_waived:
         wire.waived[ENTRIES_SAVED.name] = ENTRIES_SAVED.broken("entries are not saved")
     wire.takes(1, 0, 2, (0, 0), 2, 2)
-    wire.refuse(wire.entries(0, 1, 2, (2, 2), sequence=7), 1, 2)
+    wire.refuse(wire.entries(0, 1, 2, (2, 2)), 1, 2)
     assert wire.broken == broken
 
 
@@ -232,7 +199,7 @@ def test_a_follower_may_accept_what_contradicts_an_entry_that_it_may_have_lost(i
     wire.takes(1, 0, 1, (0, 0), 1, 1)
     if applied:
         wire.apply_snapshot(1, applied)
-    wire.reply(wire.deliver(wire.entries(2, 1, 3, (2, 2))), incarnation=incarnation, term=3, success=True)
+    wire.reply(wire.deliver(wire.entries(2, 1, 3, (2, 2), 3)), incarnation=incarnation, term=3, success=True)
     assert wire.broken == broken
 
 
@@ -260,15 +227,6 @@ def test_a_late_append_of_an_old_leader_does_not_hide_that_a_newer_one_may_have_
     wire.deliver(wire.entries(2, 1, 3, (1, 2)))
     wire.deliver(late)
     wire.votes(1, 3, 5)
-    assert wire.broken == []
-
-
-def test_a_late_heartbeat_does_not_lower_the_commit_index_that_a_follower_has_heard():
-    wire = ListingWire(Following)
-    wire.takes(1, 0, 2, (0, 0), 2, 2, 2, leader_commit=2)
-    wire.takes(1, 0, 2, (3, 2), leader_commit=1)
-    wire.takes(1, 0, 2, (1, 2), leader_commit=3)
-    wire.refuse(wire.entries(0, 1, 2, (1, 2), 2, 2), 1, 2)
     assert wire.broken == []
 
 

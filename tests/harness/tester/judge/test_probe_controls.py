@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import dataclass, field
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -35,6 +36,7 @@ class State:
             self.term, self.voted_for = args["term"], None
         is_current = args["term"] == self.term and me not in (args.get("candidate_id"), args.get("leader_id"))
         if method == VOTE:
+            is_current &= (args["last_log_term"], args["last_log_index"]) >= (self.log[-1], len(self.log) - 1)
             if is_current and self.voted_for is None:
                 self.voted_for = args["candidate_id"]
             return {"term": self.term, "vote_granted": is_current and self.voted_for == args["candidate_id"]}
@@ -53,6 +55,7 @@ class Copies(ThrowawayServer):
         self.on_kept_host: State | None = None
         """The state that a global of an earlier copy puts in place of `saved`."""
         self.persister = MemoryPersister(b"state", b"")
+        self.ready_after_ns = 0
         self.applies: list[ApplyMsg] = []
         self.requests: list[Record] = []
 
@@ -67,10 +70,13 @@ class Copies(ThrowawayServer):
         disk: Contents | None = None,
         last_index: int = 0,
         anew: bool = False,
+        pause_ns: int = 0,
     ) -> tuple[list[Any], list[ApplyMsg]]:
         saved = self.saved if anew else self.on_kept_host or self.saved
         state = State() if disk == Contents(b"", b"") else deepcopy(saved)
         self.requests += [args for _, args in requests]
+        if pause_ns < self.ready_after_ns:
+            return [Record("Reply", {"term": 0, "success": False, "vote_granted": False})] * len(requests), []
         replies = [self.habit(args.fields, state.answer(server, method, args.fields)) for method, args in requests]
         return [Record("Reply", reply) for reply in replies], self.applies if last_index else []
 
@@ -87,7 +93,7 @@ def vote(candidate: int, term: int = 5) -> Record:
 
 
 class Wire(ListingWire):
-    """Three servers, in a test that requires persistence. The leader has sent its first entry to server 1."""
+    """Three servers, in a test that requires persistence. Server 0 was elected, and has sent server 1 an entry."""
 
     def __init__(self, saved: State, habit: Habit | None = None, *, has_appended: bool = True) -> None:
         super().__init__(servers=3)
@@ -95,6 +101,7 @@ class Wire(ListingWire):
         self.probe._throwaway = self.copies = Copies(saved, habit)
         self.probe.are_saves_due = True
         self.group.trace.listen([self.probe])
+        self.ask_vote(0, 1, 1)
         if has_appended:
             self.send(0, 1, "append_entries", **append(0, 5).fields)
 
@@ -105,7 +112,16 @@ def with_reply(**fields: Any) -> Habit:
 
 def refuses_heartbeats(args: Fields, reply: Fields) -> Fields:
     """It expects a field of its own to fit the entries."""
-    return {**reply, "success": reply["success"] and bool(args["entries"])}
+    return {**reply, "success": reply["success"] and bool(args["entries"])} if "entries" in args else reply
+
+
+def votes_for_any_log(args: Fields, reply: Fields) -> Fields:
+    """It reads the candidate's log from a field of its own."""
+    return refuses_heartbeats(args, reply) if "entries" in args else {**reply, "vote_granted": True}
+
+
+def never_votes(args: Fields, reply: Fields) -> Fields:
+    return reply if "entries" in args else {**reply, "vote_granted": False}
 
 
 QUESTIONS = {
@@ -113,7 +129,7 @@ QUESTIONS = {
     "term": lambda probe: probe.saved_term_below(6, 1, APPEND, append(0)) is not None,
     "acknowledged entries": lambda probe: probe.forgets_entries(1, append(0, 5)),
     "an entry": lambda probe: probe.lacks_entry(1, 1, 5, append(0), 5),
-    "recovery": lambda probe: probe.recover(1, append(0), 1, 5, 5, watches=False, anew=True).is_refused,
+    "recovery": lambda probe: probe.recover(1, append(0), 1, 5, 5, watches=False, anew=True).lacks_entry,
 }
 """Each returns whether the probe finds that server 1 has lost something."""
 
@@ -137,11 +153,10 @@ def test_a_loss_that_a_fresh_host_does_not_repeat_is_none(question):
     ("question", "habit"),
     [
         pytest.param("vote", with_reply(vote_granted=True), id="it grants every request"),
-        pytest.param("term", with_reply(term=0), id="it leaves its term unset"),
-        pytest.param("acknowledged entries", refuses_heartbeats, id="it refuses a heartbeat after the append"),
-        pytest.param("acknowledged entries", with_reply(success=False), id="it refuses the append too"),
-        pytest.param("an entry", refuses_heartbeats, id="it refuses a new leader's heartbeat"),
-        pytest.param("recovery", refuses_heartbeats, id="it refuses a heartbeat that commits"),
+        pytest.param("acknowledged entries", votes_for_any_log, id="it votes for any log after an append"),
+        pytest.param("an entry", votes_for_any_log, id="it votes for any log"),
+        pytest.param("recovery", votes_for_any_log, id="it votes for any log after a commit"),
+        pytest.param("an entry", never_votes, id="it grants no vote that the judge asks for"),
     ],
 )
 @pytest.mark.parametrize("are_saves_due", [True, False])
@@ -153,6 +168,23 @@ def test_a_server_that_fails_the_control_has_lost_nothing_and_is_not_probed_agai
     wire.copies.requests.clear()
     assert not QUESTIONS[question](wire.probe)
     assert (wire.copies.requests, len(wire.warnings)) == ([], are_saves_due)
+
+
+@pytest.mark.parametrize("question", QUESTIONS)
+@pytest.mark.parametrize(
+    "habit", [refuses_heartbeats, with_reply(success=False), with_reply(term=0)], ids=["heartbeats", "all", "term 0"]
+)
+def test_a_refusal_shows_no_loss(question, habit):
+    wire = Wire(State(6, 0, [0, 5]), habit)
+    assert (QUESTIONS[question](wire.probe), wire.warnings) == (False, [])
+
+
+@pytest.mark.parametrize("question", QUESTIONS)
+@pytest.mark.parametrize(("saved", "is_lost"), [(State(4), True), (State(6, 0, [0, 5]), False)], ids=["lost", "intact"])
+def test_a_copy_that_refuses_everything_at_first_is_asked_again_later(question, saved, is_lost):
+    wire = Wire(saved)
+    wire.copies.ready_after_ns = 250_000_000
+    assert (QUESTIONS[question](wire.probe), wire.warnings) == (is_lost, [])
 
 
 def test_evidence_belongs_to_the_event_at_which_it_was_found():
@@ -174,8 +206,9 @@ def test_a_rival_is_neither_the_voter_nor_its_candidate_nor_the_leader(candidate
 
 def test_a_saved_vote_is_probed_once():
     wire = Wire(State(5, voted_for=0))
-    assert [QUESTIONS["vote"](wire.probe) for _ in range(2)] == [False, False]
-    assert len(wire.copies.requests) == 1
+    assert not QUESTIONS["vote"](wire.probe)
+    wire.copies.requests.clear()
+    assert (QUESTIONS["vote"](wire.probe), wire.copies.requests) == (False, [])
 
 
 @pytest.mark.parametrize(("term", "is_lost"), [(5, True), (None, True), (6, False)])
@@ -192,28 +225,27 @@ def test_only_a_real_vote_request_of_the_same_term_is_sent_to_a_copy(term, field
     wire = Wire(State(5, voted_for=2))
     wire.ask_vote(0, 1, term, last_log_index=7, **fields)
     assert wire.probe.rival_that_wins(1, 2, vote(2)) is None
-    assert any(request.last_log_index == 7 for request in wire.copies.requests) == is_sent
+    assert any(request.fields.get("last_log_index") == 7 for request in wire.copies.requests) == is_sent
 
 
 # ------------------------------------------------------------------ terms
 
 
-@pytest.mark.parametrize("term", [None, "5"])
-def test_a_reply_without_a_term_shows_no_lost_term(term):
-    probe = Wire(State(5), with_reply(term=term)).probe
-    assert probe.saved_term_below(6, 1, APPEND, append(0)) is None
-    assert probe.enters_term(1, APPEND, append(0))
+@pytest.mark.parametrize("named", [4, 0, None, "4"])
+@pytest.mark.parametrize(("saved", "is_lost"), [(4, True), (6, False)])
+def test_a_term_is_lost_only_if_a_copy_acts_in_an_older_one(named, saved, is_lost):
+    old = Wire(State(saved), with_reply(term=named)).probe.saved_term_below(6, 1, APPEND, append(0))
+    assert old in (4, 5) if is_lost else old is None
 
 
-@pytest.mark.parametrize(("habit", "enters"), [(None, True), (with_reply(term=4), False)])
-def test_a_copy_enters_the_term_of_a_request_if_its_next_reply_has_that_term(habit, enters):
-    assert Wire(State(4), habit).probe.enters_term(1, APPEND, append(0)) == enters
-
-
-def test_a_request_of_term_0_is_no_control_for_an_unset_term():
-    wire = Wire(State(5), with_reply(term=0))
-    assert [wire.probe.saved_term(1, VOTE, vote(0, term=0)) for _ in range(2)] == [None, None]
-    assert len(wire.warnings) == 1
+@pytest.mark.parametrize(
+    ("habit", "stays"),
+    [(None, False), (with_reply(term=4), False), (with_reply(success=True), True), (with_reply(success=False), False)],
+    ids=["it enters the term", "it only names the old term", "it follows both leaders", "it ignores the request"],
+)
+def test_a_copy_stays_behind_only_if_it_takes_the_request_and_then_acts_in_an_older_term(habit, stays):
+    wire = Wire(State(4), habit)
+    assert wire.probe.stays_behind(1, wire.group.trace.logs.latest) == stays
 
 
 def test_a_disk_that_has_the_term_is_probed_again_only_if_it_changes():
@@ -241,9 +273,28 @@ def test_a_server_that_lacks_earlier_entries_too_has_lost_them():
     assert Wire(State(5)).probe.forgets_entries(1, append(3, 5))
 
 
-def test_no_entry_is_lost_before_the_run_has_an_append_for_the_control():
-    wire = Wire(State(5), has_appended=False)
-    assert (QUESTIONS["an entry"](wire.probe), len(wire.warnings)) == (False, 1)
+@pytest.mark.parametrize(("habit", "is_lost"), [(None, True), (with_reply(success=False), False)])
+def test_an_entry_is_lost_if_a_copy_has_one_of_a_newer_term_in_its_place(habit, is_lost):
+    """Such a copy refuses to vote for a log without the entry, because its own log is more up to date."""
+    wire = Wire(State(7, log=[0, 6]), habit)
+    wire.entries(2, 1, 6, (0, 0), 6, leader_id=2)
+    assert wire.probe.lacks_entry(1, 1, 5, append(0), 7) == is_lost
+
+
+@pytest.mark.parametrize(
+    ("lengths", "habit", "drops"),
+    [((2, 1), None, True), ((1, 2), refuses_heartbeats, False), ((2, 1), with_reply(matched=0), False)],
+    ids=["a late request cuts its log", "it keeps its log", "the copy answers otherwise than the server"],
+)
+def test_a_copy_without_a_disk_is_sent_the_requests_that_the_server_has_accepted(lengths, habit, drops):
+    wire = Wire(State(), habit)
+    accepted = []
+    for length in lengths:
+        wire.send(0, 1, "append_entries", **append(0, *[5] * length).fields)
+        accepted.append(wire.group.trace.logs.latest)
+        accepted[-1].reply = SimpleNamespace(body=Record("Reply", {"term": 5, "success": True}))
+    wire.send(0, 1, "append_entries", **append(2).fields)
+    assert wire.probe.drops_entry(1, accepted, wire.group.trace.logs.latest) == drops
 
 
 def test_the_control_takes_the_first_whole_append_with_entries_from_index_1_on():
@@ -259,10 +310,6 @@ def test_the_control_takes_the_first_whole_append_with_entries_from_index_1_on()
         wire.send(0, 1, "append_entries", **fields)
     assert QUESTIONS["an entry"](wire.probe)
     assert wire.copies.requests[-2].fields.get("is_first")
-
-
-def test_the_control_does_not_name_its_server_as_the_leader():
-    assert Wire(State(5)).probe.lacks_entry(0, 1, 5, append(0), 5)
 
 
 @pytest.mark.parametrize(

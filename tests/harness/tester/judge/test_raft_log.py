@@ -9,7 +9,7 @@ import pytest
 
 from labrpc.wire.codec import Record
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
-from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
+from tester.judge.following import KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
 from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX
 from tester.judge.saved_first import ENTRIES_SAVED
 from tests.harness.tester.judge.log_wire import LogWire as Wire
@@ -43,23 +43,6 @@ def test_a_follower_that_has_lost_what_it_acknowledged_is_named():
         rejected(Wire())
 
 
-def test_a_server_that_rejects_the_leader_of_its_own_term_is_named():
-    """§5.2: a candidate that hears from the leader of its term returns to follower state."""
-    wire = Wire()
-    heartbeat = wire.append(0, 3, (0, 0), target=1)
-    with breaks(FOLLOWS, 1, term=3):
-        wire.send(1, 0, "append_entries", heartbeat, term=3, success=False)
-
-
-@nearly_breaks(FOLLOWS)
-def test_a_server_may_reject_the_leader_of_an_older_term_and_what_it_has_compacted():
-    wire = Wire()
-    wire.send(1, 0, "append_entries", wire.append(0, 3, (0, 0), target=1), term=4, success=False)
-    wire.replicate(0, 5, (0, 0), (5, "x"), to=[1, 2, 3])
-    wire.apply(1, 1)
-    wire.send(1, 0, "append_entries", wire.append(0, 5, (0, 0), target=1), term=5, success=False)
-
-
 def test_a_follower_may_reject_what_came_before_it_had_the_entries():
     rejected(Wire(), delivered=False)
     with breaks(KEEPS_ACKNOWLEDGED, 1, term=3, index=5):
@@ -69,18 +52,6 @@ def test_a_follower_may_reject_what_came_before_it_had_the_entries():
 @nearly_breaks(KEEPS_ACKNOWLEDGED)
 def test_in_another_term_a_follower_may_have_lost_what_it_acknowledged():
     rejected(Wire(), term=4)
-
-
-@pytest.mark.parametrize("previous", [(0, 0), (2, 3)])
-def test_a_follower_may_reject_what_begins_below_its_commit_index(previous):
-    wire = Wire()
-    wire.holders = {1}
-    wire.replicate(0, 3, (0, 0), *[(3, n) for n in range(5)], to=[1, 2, 3])
-    fields = {"term": 3, "prev_log_index": 5, "prev_log_term": 3, "entries": [], "leader_commit": 3}
-    wire.accept(wire.deliver(wire.send(0, 1, "append_entries", **fields)), 1, 3)
-    wire.refuse(wire.append(0, 3, previous, target=1), 1, 3)
-    with breaks(KEEPS_ACKNOWLEDGED, 1, term=3, index=3):
-        wire.refuse(wire.append(0, 3, (3, 3), (3, 3), (3, 4), target=1), 1, 3)
 
 
 @pytest.mark.parametrize("is_on_disk", [True, False])

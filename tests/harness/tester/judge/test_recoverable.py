@@ -170,7 +170,7 @@ def snapshot(index: int) -> ApplyMsg:
 
 
 @pytest.mark.parametrize(
-    ("applied", "is_refused", "is_lost"),
+    ("applied", "lacks_entry", "is_lost"),
     [
         pytest.param([ApplyMsg(1, "a"), ApplyMsg(2, "b")], False, False, id="the committed commands"),
         pytest.param([ApplyMsg(2, "b")], False, True, id="a gap"),
@@ -182,12 +182,12 @@ def snapshot(index: int) -> ApplyMsg:
         pytest.param([snapshot(2)], True, False, id="it refuses what its snapshot covers"),
     ],
 )
-def test_a_copy_applies_the_promised_commands_or_a_snapshot_of_them(applied, is_refused, is_lost):
+def test_a_copy_applies_the_promised_commands_or_a_snapshot_of_them(applied, lacks_entry, is_lost):
     wire = Wire()
     wire.takes(1, 0, 5, (0, 0), 5, 5, leader_commit=2)
     for index, command in enumerate("abc", 1):
         wire.apply(2, index, command)
-    wire.save(Recovery(is_refused, applied))
+    wire.save(Recovery(lacks_entry, applied))
     assert wire.broken == [RECOVERABLE] * is_lost
 
 

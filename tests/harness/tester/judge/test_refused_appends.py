@@ -8,7 +8,7 @@ from tester.judge.commitment import COMMIT_AFTER_CHECK
 from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ITS_LOG
 from tests.harness.tester.judge.log_wire import LogWire as Wire
 from tests.harness.tester.judge.twins import nearly_breaks
-from tests.harness.verdicts import breaks
+from tests.harness.verdicts import breaks, golden
 
 
 def test_who_cuts_its_log_when_it_refuses_an_append_is_named():
@@ -124,7 +124,15 @@ def test_who_accepts_what_does_not_follow_its_log_is_named():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
     with breaks(CONSISTENCY_CHECK, 1, term=3, index=3):
-        wire.accept(wire.append(2, 3, (3, 2), target=1), 1, 3)
+        wire.accept(wire.append(2, 3, (3, 2), (3, "x"), target=1), 1, 3)
+
+
+def test_accepting_a_heartbeat_that_does_not_fit_is_a_warning():
+    wire = Wire()
+    wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
+    wire.accept(wire.append(2, 3, (3, 2), target=1), 1, 3)
+    [warning] = wire.warnings
+    golden(warning)
 
 
 @nearly_breaks(CONSISTENCY_CHECK)
@@ -133,7 +141,7 @@ def test_who_answers_the_message_with_the_entry_later_is_not_accused():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
     wire.deliver(wire.append(2, 3, (2, 1), (2, "new"), target=1))
-    wire.accept(wire.deliver(wire.append(2, 3, (3, 2), target=1)), 1, 3)
+    wire.accept(wire.deliver(wire.append(2, 3, (3, 2), (3, "x"), target=1)), 1, 3)
 
 
 def test_who_believes_such_an_append_and_applies_its_own_entry_is_named():
@@ -150,4 +158,4 @@ def test_what_follows_another_leaders_entry_may_be_accepted():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
     wire.accept(wire.append(2, 3, (2, 1), (2, "x"), target=1), 1, 3)  # this replaces index 3
-    wire.accept(wire.append(2, 3, (3, 2), target=1), 1, 3)
+    wire.accept(wire.append(2, 3, (3, 2), (3, "y"), target=1), 1, 3)

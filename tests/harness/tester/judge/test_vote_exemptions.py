@@ -150,7 +150,8 @@ def test_an_offered_entry_of_an_older_term_may_only_understate_the_log(index, ha
 @pytest.mark.parametrize(("method", "broken"), [("append_entries", [UP_TO_DATE]), ("install_snapshot", [])])
 def test_the_reply_to_a_snapshot_does_not_show_that_the_voter_has_taken_it(method, broken):
     wire = ListingWire(UpToDate)
-    last = {"prev_log_index": 9, "prev_log_term": 2, "entries": [], "last_included_index": 9, "last_included_term": 2}
+    last = {"prev_log_index": 8, "prev_log_term": 2, "entries": [Record("LogEntry", {"term": 2})]}
+    last |= {"last_included_index": 9, "last_included_term": 2}
     wire.reply(wire.deliver(wire.send(0, 1, method, term=2, **last)), term=2)
     wire.votes(1, 3, 5)
     assert wire.broken == broken

@@ -102,6 +102,9 @@ class NoProbe:
 
     saved_term_below = saved_term
 
+    def drops_entry(self, *question: object) -> bool:
+        return False
+
     def disk(self, server: int) -> Contents:
         return Contents(b"files", b"")
 
