@@ -78,7 +78,7 @@ _PLACES = {
             if args.term < self.current_term:""",
     "vote": "            if (self.voted_for is None or",
     "request": "            args = AppendEntriesArgs(",
-    "replied": "            if reply.success:",
+    "replied": "            if reply.success:\n                self.match_index",
     "snapshot_replied": "            self.match_index[peer] = max(self.match_index[peer], args.last_included_index)",
     "top": "            if args.term < self.current_term:\n                return AppendEntriesReply(",
     "heard": "            if prev > self.last_index():",

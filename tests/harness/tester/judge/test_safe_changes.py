@@ -1,0 +1,75 @@
+"""Solutions that are safe by construction fail no rule of safety, but a real mistake among the changes still does."""
+
+from __future__ import annotations
+
+import dataclasses
+import random
+
+import pytest
+
+from tester.instructor.planted_changes import Replacement
+from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED
+from tester.judge.recoverable import RECOVERABLE
+from tester.judge.saved_first import ENTRIES_SAVED, VOTE_SAVED
+from tests.safe_changes.families import FAMILIES
+from tests.safe_changes.family import accusations, verdicts
+from tests.safe_changes.of_raft import RAFT
+
+
+def sample():
+    """Returns random pairs in which each change occurs once. `make safe-changes` runs many more."""
+    for family in FAMILIES:
+        names = random.Random(family.name).sample(list(family.changes), len(family.changes))
+        for pair in (names[first : first + 2] for first in range(0, len(names), 2)):
+            yield pytest.param(family, pair, id=f"{family.name}:{'+'.join(pair)}")
+
+
+@pytest.mark.parametrize("family", FAMILIES, ids=lambda family: family.name)
+def test_all_changes_of_a_family_can_be_combined_and_say_why_they_are_safe(family):
+    for file, text in family.solution(list(family.changes)).changed_files().items():
+        compile(text, file, "exec")
+    assert [name for name, change in family.changes.items() if len(change.reason.split()) < 4] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("family", "names"), list(sample()))
+def test_a_safe_solution_fails_no_rule_of_safety(family, names, tmp_path):
+    assert accusations(family.write(names, tmp_path), family.tests, seed=1) == []
+
+
+def with_mistakes(*mistakes):
+    """Returns the family of Rafts with these (before, after) replacements in its design."""
+    replacements = [Replacement("raft/raft.py", *mistake) for mistake in mistakes]
+    return dataclasses.replace(RAFT, groundwork=[*RAFT.groundwork, *replacements])
+
+
+ENTRIES_UNSAVED = "args.entries[i:]\n                    self.persist()", "args.entries[i:]"
+VOTE_UNRESTORED = "= decode(state)\n", "= decode(state)\n            self.voted_for = None\n"
+TERM_UNRESTORED = "= decode(state)\n", "= decode(state)\n            self.current_term = self.log[-1].term\n"
+SAVES_NOTHING = "        more = 0\n", "        return\n"
+ALWAYS_CUTS = "if at > self.last_index() or self.term_at(at) != entry.term:", "if True:"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "pause", ["deaf-after-a-restart", "answers-with-term-0-after-a-restart", "no-vote-near-a-leader"]
+)
+def test_a_pause_after_a_restart_does_not_hide_unsaved_entries(pause, tmp_path):
+    [accusation] = accusations(with_mistakes(ENTRIES_UNSAVED).write([pause], tmp_path), ["test_persist_basic"], seed=1)
+    assert ENTRIES_SAVED.name in accusation
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mistakes", "change", "test", "rules"),
+    [
+        ([VOTE_UNRESTORED], "answers-with-term-0-after-a-restart", "test_persist_basic", [VOTE_SAVED]),
+        ([TERM_UNRESTORED], "refusal-has-term-0", "test_persist_storm", [VOTE_SAVED, RECOVERABLE]),
+        ([SAVES_NOTHING, ALWAYS_CUTS], "skips-terms", "test_log_storm", [KEEPS_ACKNOWLEDGED]),
+        ([], "refuses-a-commit-below-its-own", "test_persist_basic", [FOLLOWS]),
+    ],
+    ids=["a lost vote", "a lost term", "a cut log without a disk", "refusals without end"],
+)
+def test_a_real_mistake_is_named_beside_a_safe_change(mistakes, change, test, rules, tmp_path):
+    solution = with_mistakes(*mistakes).write([change], tmp_path)
+    assert any(verdict.breaks(*rules) for seed in (1, 2, 3) for _, verdict in verdicts(solution, [test], seed))

@@ -1,0 +1,5 @@
+"""Lists all families of safe changes."""
+
+from tests.safe_changes.of_raft import RAFT
+
+FAMILIES = [RAFT]
