@@ -269,19 +269,20 @@ def _console(command: str, lines: Sequence[str]) -> str:
 
 
 def lines_of(part: str, table: Mapping[str, Mapping[str, Sequence[str]]]) -> str:
-    """How long the reference's functions of a part are, as a sentence."""
-    counts = {}
+    """Returns a sentence that gives the total length of the reference's functions for `part`.
+
+    It names no files, because the reference has modules that are not in the starter code.
+    """
+    total = 0
     for file, names in table[part].items():
         functions = functions_of(ROOT / file)
         for name in names:
             if name not in functions:
                 raise UsageError(f"stories.toml, lines of {part}: {file} has no {name} any more")
-        counts[file] = sum(functions[name] for name in names)
-    *others, last = (f"{count} in `{file}`" for file, count in counts.items())
-    where = f"({', '.join(others)} and {last})" if others else f"in `{file}`"
+            total += functions[name]
     return (
-        f"For this part, the reference solution has {sum(counts.values())} lines of code {where}. "
-        "Comments, docstrings and blank lines are not counted.\n"
+        f"The instructor's solution has {total} lines of code for this part, "
+        "not counting comments, docstrings and blank lines.\n"
     )
 
 
