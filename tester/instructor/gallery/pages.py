@@ -19,40 +19,42 @@ _PLANTED = ".raftlab/planted"
 _FOLDER = "docs/gallery"
 
 _LEGEND = (
-    "In the timeline, time runs downwards, and each server has a column. A label such as F2 gives the role of a Raft "
-    "server (F for follower, C for candidate, L for leader) and its term, as far as its messages reveal them, and `-` "
-    "means that the server is down. An arrow shows a message at the time when it is sent, and `*` marks the events "
-    "that the verdict refers to."
+    "In the timeline, time runs downwards, and each server has a column. A label such as F2 gives the role and the "
+    "term of a Raft server, as far as its messages reveal them. F stands for follower, C for candidate and L for "
+    "leader. The label `-` means that the server is down. An arrow shows a message at the time when it is sent. A `*` "
+    "marks the events that the verdict refers to."
 )
 
 _INDEX = """\
 # A gallery of {count} common mistakes
 
-This gallery shows mistakes that are easy to make in Raft and in the services that are built on it. Use it to learn how
-each mistake looks in a failing test, or to find examples for a lecture. The pages quote the reference solution, so the
-students' copy of the lab does not include them.
+This gallery shows mistakes that are easy to make in Raft and in the services that are built on it. Use the gallery to
+learn how each mistake looks in a failing test, or to find examples for a lecture. The pages quote the reference
+solution, so the students' copy of the lab does not include them.
 
-Each page shows a *mutant*, which here is the reference solution with one deliberate mistake, and a run of a graded test
-in which the mutant fails. The run has been *shrunk*, which means that the faults and delays that the failure does not
-need have been removed. To practise debugging, read the *verdict* (the tester's description of the failure) and look for
-the cause in the timeline before you read the explanation.
+Each page shows a *mutant*, which here is the reference solution with one deliberate mistake. The page follows one run
+of a graded test in which the mutant fails. The run has been *shrunk*, which means that unnecessary faults and delays
+have been removed. To practise debugging, first read the *verdict*, which is the tester's description of the failure.
+Then look for the cause in the timeline before you read the explanation.
 
 {table}
 
 ## Updating the gallery
 
 The pages are generated from the runs that are saved in this folder's `.json` files. The explanations are in
-[entries.toml](entries.toml), and the mutants are in `tests/mutants`. Run `tester gallery` to regenerate the pages,
-`tester gallery --search` to search for new failing runs, or `tester gallery --check` to list the pages that are out of
-date.
+[entries.toml](entries.toml), and the mutants are in `tests/mutants`. To regenerate the pages, run `tester gallery`. Add
+`--search` to search for new failing runs, or `--check` to only list the pages that are out of date.
 """
 
 _INTRODUCTION = (
-    "This page shows a common mistake in part {part}, how a test reports it, and how to fix it. The mistake comes from "
-    "the following misunderstanding:"
+    "This page describes a common mistake in part {part}. It shows how a test reports the mistake, and how to fix it. "
+    "The mistake comes from the following misunderstanding:"
 )
 
-_MISTAKE = "After the change below, the reference solution {title}. For background, see {section}."
+_MISTAKE = (
+    "The diff below plants this mistake in the correct reference solution. The resulting faulty version {title}. For "
+    "background, see {section}."
+)
 
 _CAUGHT = (
     "The test `{test}` fails with seed {seed}. (The *seed* is the number that decides all the random choices in a "
@@ -60,9 +62,8 @@ _CAUGHT = (
 )
 
 _SHRUNK = (
-    "The tester has *shrunk* the run by removing the faults, commands and random decisions (such as delays) that the "
-    "failure does not need. The following summary says how many of the original run's faults, commands and "
-    "decisions remain:"
+    "The tester has *shrunk* the run. This means that it removed the faults, commands and random decisions (such as "
+    "delays) that are not needed for the failure. The following summary shows what remains of the original run:"
 )
 
 _PAGE = """\
@@ -105,7 +106,7 @@ $ pytest {nodeid} --solution {solution} --shrunk {kept}
 ```
 
 The first command writes a copy of the reference solution that contains the mistake. The second command repeats the
-whole failing run, and the third repeats the shrunk run that this page shows.
+original failing run, with nothing removed. The third command repeats the shrunk run that this page shows.
 
 [All mistakes](README.md)
 """
