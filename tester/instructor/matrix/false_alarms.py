@@ -58,8 +58,8 @@ class FalseAlarmsRequest:
     or copy to another machine. A change to the simulator or to the judge (the
     component that checks the rules) invalidates all recorded runs. A change to a
     solution, or to the tests of one part, invalidates only the runs that used
-    that code. Before the command removes invalid runs from the file, it saves a
-    copy of the file in .raftlab/false-alarms.
+    that code. Before the command removes invalid runs from the --record file, it
+    saves a copy of that file in .raftlab/false-alarms.
 
     For example, to test the design called batching on part 2B:
 
@@ -95,9 +95,9 @@ class FalseAlarmsRequest:
         bool,
         typer.Option(
             "--carry-over",
-            help="Keep the passing runs in the --record file even though the judge has changed. Use this only after "
-            "a change that does nothing but make the judge more lenient. The page reports how many runs were "
-            "kept.",
+            help="Keep the passing runs in the --record file even though the judge has changed. Use this only if the "
+            "change did nothing except make the judge more lenient. The page that --out writes says how many runs "
+            "were kept.",
         ),
     ] = False
 
@@ -121,7 +121,7 @@ With small jobs, all designs progress evenly, and all workers finish at about th
 _PAGE = """\
 # False positives: the graded tests on correct solutions
 
-A graded test must never fail a correct solution. This page shows instructors and contributors how we check that: we run
+A graded test must never fail a correct solution. This page shows instructors and contributors how we check this. We run
 the graded tests on the reference solution and on the other correct solutions in `tests/correct`, which cover a wide
 range of designs. Each run of a test has a *seed*, a number that determines all the random choices in that run.
 
@@ -129,12 +129,13 @@ range of designs. Each run of a test has a *seed*, a number that determines all 
 
 {measurement}
 
-Whenever a test failed one of these solutions, we corrected the test, so this result is better than you should expect
-for new code. [How good the tests are](quality.md) gives the results for solutions that we did not use to develop the
-tests. To write this page for your own version of the tests, run the command above with `--out FILE`.
+Whenever one of these solutions failed a test, we corrected the test. The result above is therefore better than you
+should expect for new code. [How good the tests are](quality.md) gives the results for solutions that we did not use to
+develop the tests. To write this page for your own version of the tests, run the command above with `--out FILE`.
 
-A solution that has only its own Raft runs with the reference solution's key/value store, and a solution that has only
-its own store runs with the reference solution's Raft.
+Most solutions implement only some *parts* (assignments). If a solution implements only Raft, it runs with the reference
+solution's key/value store. If it implements only the store, it runs with the reference solution's Raft. In the table, a
+*ticker* is a thread that checks the election timer, and a *clerk* is the client library of the store.
 
 {solutions}
 {lacks}"""
@@ -298,9 +299,11 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
     verdict = _verdict(tallies)
     for name, trial in _failed(tallies):
         verdict += f"\n\n- {name}, `{trial.test}` under seed {trial.seed}: {trial.verdict}"
-    lacks = "".join(f"- `{test}` is not run on `{name}`.\n" for name, each in designs.items() for test in each.lacks)
+    lacks = "".join(
+        f"- `{test}` is not run on the solution `{name}`.\n" for name, each in designs.items() for test in each.lacks
+    )
     if lacks:
-        lacks = f"\nA few tests require more than correctness, so they are left out for some designs:\n\n{lacks}"
+        lacks = f"\nA few tests also require speed, so they are left out for correct but slow designs:\n\n{lacks}"
     rows = [
         [f"`{name}`", designs[name].title, " ".join(part for part in parts if parts[part].seeds), f"{_count(parts):,}"]
         for name, parts in tallies.items()

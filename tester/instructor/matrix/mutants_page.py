@@ -27,8 +27,9 @@ _PAGE = """\
 # {count} mutants, and how many the tests catch
 
 This page helps instructors and contributors to judge how thorough the graded tests are. A *mutant* is a correct
-solution (the reference or another design) in which one small bug has been planted. The mutant is *caught* if a test of
-its part fails on it. Each run of a test has a *seed*, a number that determines all the random choices in that run.
+solution in which one small bug has been planted. Each mutant belongs to one *part* (assignment). The mutant is *caught*
+if it fails a test of that part. Each run of a test has a *seed*, a number that determines all the random choices in
+that run.
 
 {how}
 
@@ -36,12 +37,13 @@ its part fails on it. Each run of a test has a *seed*, a number that determines 
 
 {measurement}
 
-Whenever the tests missed a mutant, we tried to improve them, so this rate overstates what they catch in new code.
-[How good the tests are](quality.md) gives the rate for bugs that we did not use to develop the tests.
+Whenever the tests missed a mutant, we tried to improve the tests. The table therefore overstates the share of bugs that
+they catch in new code. [How good the tests are](quality.md) gives the rate for bugs that we did not use to develop the
+tests.
 
 To measure your own version of the tests, run the command above with `--out FILE`. The file will also list every mutant
-and the tests that catch it. Each mutant is defined by a file in `tests/mutants`, and `tester plant NAME DIR` writes a
-solution that contains its bug.
+and the tests that catch it. Each mutant is defined by a file in `tests/mutants`. `tester plant NAME DIR` writes a
+solution that contains the mutant's bug.
 {reports}"""
 
 _REPORTS = """
@@ -60,8 +62,8 @@ mentioned if the report contains one of its lines, or its name together with the
 _REPORT_COLUMNS = "cites", "lines", "functions"
 
 _FIRST_ONLY = """\
-On each mutant, the tests of its part ran until one of them failed. All of them ran with seed 1 first, then with seed 2,
-and so on up to seed {seeds}."""
+For each mutant, we ran the tests of its part until one test failed. We first ran all these tests with seed 1, then
+with seed 2, and so on up to seed {seeds}."""
 
 _FULL = """\
 On each mutant, every test of its part ran with {seeds} seeds. In the lists of mutants, “seeds” is the number of seeds

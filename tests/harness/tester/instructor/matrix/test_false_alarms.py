@@ -74,10 +74,10 @@ def test_the_page_tells_of_all_that_is_known(all_pass):
     page = Path("page.md").read_text()
     assert f"None of {5 * tests} runs failed." in page
     batching = next(row for row in page.splitlines() if row.startswith("| `batching`"))
-    assert f"| `reference` | the solution that the project is built on | 2A | {3 * tests} |" in page
-    assert f"under way at a time | 2A | {2 * tests} |" in batching
+    assert f"| `reference` | The project's reference solution. | 2A | {3 * tests} |" in page
+    assert f"in progress at the same time. | 2A | {2 * tests} |" in batching
     assert "Each test ran with 2 to 3 seeds." in page
-    assert "`test_fast_backup` is not run on `plain-repair`" in page
+    assert "`test_fast_backup` is not run on the solution `plain-repair`" in page
     assert "- **Command:** `tester false-alarms reference --part 2A --runs 3`\n- **Code:** " in page
     assert f", Python {platform.python_version()}\n" in page
 

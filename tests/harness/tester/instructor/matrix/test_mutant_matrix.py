@@ -163,7 +163,7 @@ def test_a_mutant_is_caught_in_a_worker_process_and_its_report_is_measured_once(
     assert result.exit_code == 0, result.output
     page = Path("page.md").read_text()
     assert "- **Command:** `tester mutants leader-silent-at-first --runs 1`" in page
-    assert "this rate overstates what they catch in new code" in page
+    assert "overstates the share of bugs" in page
     assert "part 2A: 1 of 1 caught (100 %)" in result.output
     data = json.loads(Path("out.json").read_text())
     report = data["mutants"][0]["report"]
