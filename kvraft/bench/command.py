@@ -56,8 +56,9 @@ def register(app: typer.Typer) -> None:
     read_share="The fraction of operations that are get requests, from 0 to 1.",
     reads="How get requests are served: index, lease or log (see kvraft serve --help). By default, the nodes' "
     "own setting applies.",
-    rate="Schedule this many operations per second (an open loop). If all clients are busy, an operation waits, and "
-    "the wait counts as latency. By default, each client sends its next operation as soon as it has a reply.",
+    rate="Schedule this many operations per second (an open loop). If all clients are busy, an operation has to "
+    "wait. This waiting time counts as part of its latency. By default, each client sends its next operation as "
+    "soon as it has a reply.",
     seconds="How many seconds to measure.",
     warm_up="How many seconds to run the load before the measurement starts.",
     value_bytes="The size of each value, in bytes.",
@@ -114,14 +115,15 @@ def measure(
     to them as fast as they can. If KVRAFT_NODES is set and you do not pass
     --nodes, it measures that running cluster instead.
 
-    The following examples measure a load that consists mostly of reads, and a
-    fixed rate of operations:
+    The first example below measures a load that consists mostly of reads. The
+    second example sends operations at a fixed rate:
 
       kvraft bench --read-share 0.9 --reads lease
       kvraft bench --rate 2000 --seconds 60
 
-    If you measure a cluster that is already running, as in the next example, the
-    keys that the clients write (load-SEED-N) remain in that cluster afterwards:
+    The next example measures a cluster that is already running. The clients write
+    keys with names of the form load-SEED-N, which remain in that cluster
+    afterwards:
 
       kvraft bench --nodes-at a:7000,b:7000,c:7000
 

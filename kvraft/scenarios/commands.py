@@ -83,11 +83,11 @@ def scenario(
 ) -> None:
     """Test a real cluster on this machine by injecting faults.
 
-    The command starts a cluster and its clients, and injects faults according to
-    a plan that it generates from the seed. It records every operation of the
-    clients, and then checks that the history is linearizable and that the
-    scenario's other properties held. If you press Ctrl-C, it checks the part that
-    has run so far.
+    The command starts a cluster and its clients. It then injects faults according
+    to a random plan, which --seed determines. It records the history of all the
+    clients' operations. At the end, it checks that this history is linearizable
+    and that the scenario's other properties held. If you press Ctrl-C, the
+    command checks what has happened so far.
 
     For example:
 

@@ -20,7 +20,9 @@ PARTS = typer.Option(
     show_default="the parts in course.toml, or else 2A to 4B",
 )
 ALL_RUNS = typer.Option(
-    "--all-runs", help="Keep running a test even after its points are certain, to see how often it passes."
+    "--all-runs",
+    help="Complete all runs of a test, even if further runs cannot change its points. This shows how "
+    "often the test passes.",
 )
 FRESH = typer.Option("--fresh", help="Ignore cached results and run every test again.")
 WALL_LIMIT = typer.Option(min=1, help="Stop a test run after this many seconds of real time.", metavar="SECONDS")

@@ -297,8 +297,8 @@ def check_history_command(
         bool,
         _for_jepsen(
             "--failed-cas-compared",
-            "Assume that a compare-and-set operation that failed without an error found a different value. By "
-            "default, such operations are ignored.",
+            "If a compare-and-set operation failed without an error, assume that it found a value other than the "
+            "expected one. By default, such operations are ignored.",
         ),
     ] = False,
     skip_nil_reads: Annotated[
@@ -308,9 +308,8 @@ def check_history_command(
     """Check whether a history of operations is linearizable.
 
     A history records the operations that clients called, when each one started
-    and ended, and what it returned. It is linearizable if the results can be
-    explained by each operation taking effect at one instant between its start and
-    its end.
+    and ended, and what it returned. The history is linearizable if each operation
+    appears to take effect at one instant between its start and its end.
 
     The command reads histories from Jepsen, Knossos and Maelstrom, as EDN, JSON
     or log files.

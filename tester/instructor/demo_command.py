@@ -52,7 +52,8 @@ def demo(
     mutant: Annotated[
         str,
         typer.Option(
-            help="The broken Raft to use. Give the name of a file of part 2A in tests/mutants, without .toml."
+            help="The broken Raft to use. Give the name of a file in tests/mutants, without .toml. The file must "
+            "describe a bug of part 2A."
         ),
     ] = "double-vote",
     workers: Annotated[
@@ -70,8 +71,8 @@ def demo(
     """Test a correct Raft, then catch and explain a broken one.
 
     The demo first runs the tests of part 2A on the reference solution. It then
-    runs them on a Raft with a deliberate bug, and shows the report of the
-    failure. Finally, it repeats the failing run to show that the same seed
+    runs the same tests on a Raft with a deliberate bug, and shows the report of
+    the failure. Finally, it repeats the failing run to show that the same seed
     produces the same failure.
     """
     chosen = min(worker_count(), _MOST_WORKERS) if workers is None else workers

@@ -60,19 +60,22 @@ class GradeRequest:
     """Grade the students' submissions, and write reports.
 
     Each test runs many times on each submission, every time with a different
-    random seed. Only the Python files in the parts' packages (such as raft/), and
-    the modules that they import, are graded. The runs use simulated time, and
-    each server runs in its own process. To repeat a failing run, use tester
-    replay TEST --seed N.
+    random seed. The command grades only the Python files in the parts' packages
+    (such as raft/), together with the modules that these files import. The runs
+    use simulated time, and each server runs in its own process. To repeat a
+    failing run, use tester replay TEST --seed N.
 
-    Each result is saved immediately in grades.sqlite in the --out folder, so if
-    the command is interrupted by Ctrl-C or a crash, the same command continues
-    from there. Earlier results in that folder are kept, which lets you grade each
-    part when it is due and add late submissions afterwards. Deadline extensions
-    and points that you set by hand are read from exceptions.csv, in the folder of
-    the --course file.
+    Each result is saved immediately in grades.sqlite in the --out folder. If
+    grading is interrupted by Ctrl-C or a crash, run the same command again to
+    continue. Earlier results in that folder are kept, so you can grade each part
+    when it is due and add late submissions afterwards. Deadline extensions and
+    points that you set by hand are read from exceptions.csv, in the folder of the
+    --course file.
 
-    For example, create a secret once, keep it, and then grade a class:
+    To keep students from predicting the seeds, derive the seeds from a secret
+    random string. The first command below writes such a string to the file
+    secret. Run it only once, and keep the file. The second command grades a
+    class:
 
       python3 -c 'import secrets; print(secrets.token_hex())' > secret
       tester grade hand-ins/ --parts 2A,2B --runs 20 \\
@@ -172,8 +175,8 @@ class GradeRequest:
         bool,
         typer.Option(
             "--dry-run",
-            help="Do not run any tests. List the submissions and their lateness, and estimate how much CPU time "
-            "grading would take and how many known bugs it would detect.",
+            help="Do not run any tests, but list the submissions and their lateness. Also estimate how much CPU time "
+            "grading would take, and how many known bugs the tests would detect.",
         ),
     ] = False
     workers: Annotated[int | None, WORKERS] = None

@@ -41,12 +41,12 @@ def plant(
     """Create a mutant, a solution with one deliberate bug.
 
     The command copies a correct solution into the folder, and plants the bug in
-    the copy. Depending on the mutant, that solution is the reference solution or
-    one of the other designs in tests/correct. To see the tests detect the bug,
-    pass the folder to pytest with --solution.
+    the copy. Depending on the mutant, the correct solution is the reference
+    solution or one of the other designs in tests/correct. To see the tests detect
+    the bug, pass the folder to pytest with --solution.
 
-    tests/mutants describes all the bugs, and docs/gallery shows failing runs of
-    common ones.
+    The files in tests/mutants describe all the bugs. The pages in docs/gallery
+    show failing runs for some common bugs.
 
     For example:
 

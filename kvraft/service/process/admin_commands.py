@@ -112,13 +112,14 @@ def backup(
 ) -> None:
     """Save all keys, values and versions to a file.
 
-    The backup shows the store as it was at a single moment, and the cluster keeps
-    serving clients while it is written. If the file already holds a backup, the
-    command replaces it only if the new backup includes all the writes of the old
-    one.
+    The backup shows the store as it was at a single moment. The cluster keeps
+    serving clients while the backup is written. If the file already holds a
+    backup, the command replaces it only if the new backup includes all the writes
+    of the old one.
 
-    If a majority of the nodes is lost, stop one of the surviving nodes and read
-    its data directory with --data. Such a backup may lack recent writes.
+    You can make a backup even if a majority of the nodes is lost. Stop one of the
+    surviving nodes, and pass its data directory to --data. Such a backup may lack
+    recent writes.
 
     For example:
 

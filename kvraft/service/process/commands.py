@@ -86,7 +86,8 @@ def serve(
     data: Annotated[
         Path,
         typer.Option(
-            help="The directory for this node's data. Its disk must not lose data that has been synced.",
+            help="The directory for this node's data. The disk must not lose data after it has confirmed a write "
+            "(fsync).",
             show_default=False,
         ),
     ],
@@ -115,8 +116,8 @@ def serve(
     client_listen: Annotated[
         str | None,
         typer.Option(
-            help="A second address to listen on, for clients. It has its own limit on connections, and does not ask "
-            "clients for a TLS certificate."
+            help="A second address to listen on, for clients. This address has its own limit on connections. Clients "
+            "that use it do not need a TLS certificate."
         ),
     ] = None,
     dial: Annotated[
@@ -130,9 +131,9 @@ def serve(
     reads: Annotated[
         str,
         typer.Option(
-            help="How the leader serves get requests. With index, it first asks a majority whether it is still the "
-            "leader. With lease, it skips that step and relies on clocks that run at similar speeds. With log, "
-            "it adds each request to the log."
+            help="How the leader serves get requests. With index, the leader first asks a majority whether it is "
+            "still the leader. With lease, the leader skips that step, and relies on the nodes' clocks running at "
+            "similar speeds. With log, the leader adds each request to the Raft log."
         ),
     ] = "index",
     max_key: Annotated[int, typer.Option(help="The maximum size of a key, in bytes.")] = Limits.key_bytes,
@@ -152,7 +153,10 @@ def serve(
     ] = Limits.waiting_bytes,
     max_clients: Annotated[
         int,
-        typer.Option(help="The maximum number of open client streams. The same limit applies separately to watches."),
+        typer.Option(
+            help="The maximum number of open gRPC streams over which clients send their requests. The same limit "
+            "applies separately to the streams that watch keys."
+        ),
     ] = Limits.streams,
     max_connections: Annotated[
         int, typer.Option(help="The maximum number of open connections on each address that the node listens on.")
@@ -196,8 +200,9 @@ def serve(
 ) -> None:
     """Run one node of a cluster, in the foreground.
 
-    When the node receives SIGTERM or you press Ctrl-C, it finishes the operations
-    in progress, transfers leadership if it is the leader, and exits.
+    When the node receives SIGTERM or you press Ctrl-C, the node finishes the
+    operations in progress. If it is the leader, it then transfers leadership to
+    another node. Finally, it exits.
 
     For example:
 
@@ -205,9 +210,9 @@ def serve(
 
     The exit code is 0 if the node was stopped by a signal or was removed from the
     cluster. It is 1 if the node failed or cannot start yet, for example because
-    the disk is full or a host name does not resolve. It is 2 for a wrong setting
-    that a restart will not fix, such as a port that is already in use or a
-    directory that holds another node's data.
+    the disk is full or a host name does not resolve. The exit code is 2 for a
+    wrong setting that a restart will not fix. Examples are a port that is already
+    in use, and a directory that holds another node's data.
     """
     log_to_stderr(verbose=verbose)
     if attached:
@@ -265,7 +270,10 @@ def cluster(
     ] = "index",
     seconds: Annotated[
         float | None,
-        typer.Option(help="Stop after this many seconds, but not before the cluster is ready to serve clients."),
+        typer.Option(
+            help="Stop after this many seconds. If the cluster is not yet ready to serve clients by then, stop as "
+            "soon as it is ready."
+        ),
     ] = None,
     metrics_port: Annotated[
         int,
@@ -419,9 +427,9 @@ def watch(
     """Print the value of a key whenever it changes.
 
     The command prints the current value first, and then continues until you press
-    Ctrl-C. If the node that it is connected to becomes unreachable or falls
-    behind, the command switches to another node. If no node is available, it
-    prints a warning to standard error and keeps trying.
+    Ctrl-C. The command is connected to one node at a time. If that node becomes
+    unreachable or falls behind, the command switches to another node. If no node
+    is available, the command prints a warning to standard error and keeps trying.
     """
     logging.basicConfig(format="kvraft: %(message)s")
     with _errors(), access.connect(nodes, 10.0) as client:
@@ -440,9 +448,9 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
     """Show the role, term, log and counters of every node.
 
     The exit code is 1 if the cluster cannot serve clients. This happens if there
-    is no leader, if the leader cannot reach a majority, if the leader is sick
-    (its writes do not reach the disk or are not committed), or if a backup has
-    been only partly restored.
+    is no leader, if the leader cannot reach a majority, or if a backup has been
+    only partly restored. It also happens if the leader is sick, which means that
+    its writes do not reach the disk or are not committed.
     """
     from google.protobuf.json_format import MessageToDict
 

@@ -55,18 +55,19 @@ class CheckRequest:
 
     This command uses the same files, rules and tests as your instructor's
     autograder, but it runs the tests with public seeds. (A seed is the number
-    that decides all random events of a run.) For each test, it shows your points,
-    how many runs passed, and the first failure with a command that replays it. It
-    cannot run your course's secret tests, so it only says how many points they
-    are worth.
+    that decides all random events of a run.) For each test, the command shows
+    your points and how many runs passed. It also shows the first failure, with a
+    command that replays it. The command cannot run your course's secret tests, so
+    it only says how many points they are worth.
 
-    A run that passed is cached, and is not repeated until you change something
-    that it depends on.
+    If a run passes, its result is cached. The run is repeated only after you
+    change something that it depends on, such as your code.
 
-    In your own lab, most runs take place outside the sandbox, as they do under
-    pytest. To check someone else's lab, stay outside that folder and pass it as
-    DIR. If you run this command inside that folder, the folder's own tests and
-    test harness run without a sandbox.
+    The autograder isolates the code in a sandbox. In your own lab, most runs of
+    this command take place outside the sandbox, as they do under pytest. To check
+    someone else's lab, stay outside their folder and pass the folder as DIR. Do
+    not run this command inside their folder, because their copy of the tests and
+    of the test harness would then run without a sandbox.
 
     For example, to grade part 2A and pack the graded files for uploading:
 

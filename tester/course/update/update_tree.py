@@ -138,10 +138,11 @@ def update_command(
 ) -> None:
     """Update a lab's tests and handouts, keeping your code.
 
-    The test harness, the graded tests and the handouts in DIR are replaced with
-    those of the raftlab version that runs this command. You therefore need a
-    newer version first. Either install a newer raftlab package, or go to the
-    folder of a newer lab and run this command there:
+    This command copies the graded tests, the handouts and the test harness (the
+    code that runs the tests) from its own version of raftlab into the lab DIR.
+    You must therefore get a newer version of raftlab first. One way is to install
+    a newer raftlab package. The other way is to go to the folder of a newer lab
+    and run this command there:
 
       python -m tester update DIR
 

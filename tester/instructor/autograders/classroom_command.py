@@ -38,9 +38,9 @@ def github_command(
 ) -> None:
     """Write a GitHub Actions workflow that grades each push.
 
-    Commit the workflow to the repository that your students copy. It is meant
-    only as feedback, because it uses public seeds and students can edit it. For
-    grades that count, use tester grade.
+    Commit the workflow to the repository that your students copy. The workflow is
+    meant only as feedback, because students know its random seeds and can edit
+    the workflow. For grades that count, use tester grade.
 
     For example:
 
@@ -72,9 +72,9 @@ def classroom50_command(
 ) -> None:
     """Write the file autograder.py for Classroom 50.
 
-    This autograder is meant only as feedback, because it uses public seeds and
-    runs the tests in the student's own repository. For grades that count, use
-    tester grade.
+    This autograder is meant only as feedback, because students know its random
+    seeds, and because it runs the tests in the student's own repository. For
+    grades that count, use tester grade.
 
     For example:
 

@@ -79,8 +79,9 @@ def gradescope_command(
     docs/course-systems.md describes the other settings on Gradescope.
 
     The zip file contains raftlab, the graded tests and the course's rules, but no
-    solution. It also contains the secret from which the seeds are derived, so do
-    not share it.
+    solution. It also contains the secret string from --hidden-seed-file, which
+    determines the random seeds of the test runs. You must therefore not share the
+    zip file.
 
     For example:
 

@@ -159,8 +159,8 @@ def gallery_command(
 
     A page is generated from a saved run, NAME.json, so that it is the same on
     every machine. If the saved run no longer fails, the command finds the first
-    seed that does fail, reduces that run to the faults that it needs (in at most
-    300 attempts), and saves it.
+    seed that does fail. It reduces the new run to the faults that cause the
+    failure, in at most 300 attempts, and saves the result.
 
     After you change the reference solution, run this command and review the
     changed pages. To add a page, add an entry to entries.toml and run:

@@ -79,18 +79,19 @@ class MutantsRequest:
     solution is either the reference solution or one of the other designs in
     tests/correct. Each mutant belongs to one part of the lab. The command runs
     all tests of that part on the mutant with seed 1, then with seed 2, and so on,
-    until a test fails. If no test fails, the mutant survives, which reveals a gap
-    in the tests.
+    until a test fails. If no test fails, we say that the mutant survives. A
+    surviving mutant reveals a gap in the tests.
 
     The command also measures the report of the first failure. It records the
-    report's length, how many functions the report mentions, and whether it points
-    to a line that the mutant changed.
+    report's length, how many functions the report mentions, and whether the
+    report points to a line that the mutant changed.
 
     Results are cached in .raftlab/mutants until the mutant or the code changes,
     so you can stop with Ctrl-C and continue later with the same command.
 
-    For example, to see which tests of part 2A detect a Raft that votes twice in a
-    term, and with how many of 40 seeds:
+    For example, the following command uses a Raft that votes twice in a term. It
+    shows which tests of part 2A detect this bug, and with how many of the 40
+    seeds they detect it:
 
       tester mutants double-vote --runs 40 --full
     """

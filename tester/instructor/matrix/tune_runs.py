@@ -45,17 +45,17 @@ class TuneRunsRequest:
     """Work out how many times the autograder should run each test.
 
     The aim is to detect as many bugs as possible in a limited CPU time. The
-    command uses the mutants (solutions with one deliberate bug each), which it
-    splits into two halves by a hash of their names. It measures how often each
-    test fails on the first half, and how much CPU time each test takes on the
-    reference solution in the sandbox.
+    command uses the mutants, which are solutions with one deliberate bug each. It
+    splits them into two halves by a hash of their names, and measures how often
+    each test fails on the first half. It also measures how much CPU time each
+    test takes on the reference solution in the sandbox.
 
-    Every test starts with 3 runs, or with 5 runs in parts 1, 5 and 6. Each
-    further run goes to the test that detects the most bugs for its CPU time.
-    Because few of the mutants are hard to detect, the calculation assumes that
-    every test also detects some bugs that no mutant has. Finally, the resulting
-    numbers of runs are evaluated on the second half of the mutants, with new
-    seeds.
+    Every test starts with 3 runs, or with 5 runs in parts 1, 5 and 6. The command
+    then adds one run at a time, always to the test that detects the most bugs per
+    second of CPU time. Few of the mutants are hard to detect, so the calculation
+    assumes that every test also detects some bugs that are not among the mutants.
+    Finally, the resulting numbers of runs are evaluated on the second half of the
+    mutants, with new seeds.
 
     The command needs a clone of raftlab's repository, and takes about 40 minutes
     of CPU time for all parts. Its result varies a little, because measured CPU

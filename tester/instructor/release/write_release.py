@@ -263,26 +263,30 @@ def release_command(
     Students get the test harness, the graded tests, their documentation and the
     starter code. The starter code keeps the signatures, the message types and the
     code that students are given. Every other method raises NotImplementedError
-    with the name of its part. The reference solution, the mutants (deliberately
-    broken solutions) and the gallery are left out.
+    with the name of its part. Students do not get the reference solution or the
+    mutants (deliberately broken solutions). They also do not get docs/gallery,
+    because its pages about common mistakes quote the solution.
 
     To prevent accidental leaks, every file and every public name must be listed
-    in tester/instructor/release/release.toml, and the command stops if one is
-    missing. Before it writes anything, it also checks that the lab contains no
-    line of the solution and refers to nothing that students do not have.
+    in tester/instructor/release/release.toml. If a file or name is not listed,
+    the command stops. Before it writes anything, the command also checks that the
+    lab contains no line of the solution and refers to nothing that students do
+    not have.
 
-    With --course, students get your grading rules as course.toml, which tester
-    check then applies. They also get the parts that this file declares, and the
-    tests in the folder tests/labs beside it (see docs/extending.md). A test that
-    is marked @pytest.mark.secret is graded but not released, so students learn
-    only its name, its part and its points.
+    With --course, students get your grading rules in the file course.toml. When
+    they run tester check, it applies these rules. Students also get any parts of
+    your own that course.toml declares, and your tests from the folder tests/labs
+    beside course.toml (see docs/extending.md). A test that is marked
+    @pytest.mark.secret is graded but not released, so students learn only its
+    name, its part and its points.
 
-    With --wheel, students can start from a single file, by running pip install
-    FILE.whl and then tester new DIR. If the folder already holds a release, that
-    release is packed unchanged unless you add --force. Never give students
-    raftlab's own wheel, because it contains the solution.
+    With --wheel, the command also packs the lab into a single file, called a
+    wheel. Students install it with pip install FILE.whl, and then create their
+    lab with tester new DIR. If the lab's folder already holds a release, that
+    release is packed unchanged. To write the release again first, add --force.
+    Never give students raftlab's own wheel, because it contains the solution.
 
-    For example, to release the lab and to correct it later in the term:
+    For example, to release the lab and to correct it later in the semester:
 
       tester release ../lab-2026 --git
       tester update ../lab-2026

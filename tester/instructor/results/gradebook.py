@@ -416,18 +416,19 @@ def gradebook_command(
         bool,
         typer.Option(
             "--comments",
-            help="Add a summary of the points to Moodle's feedback comments. This has two risks. Your own comments "
-            "lose their links and lists, and if the upload reopens a student's submission, that student loses "
-            "the grade.",
+            help="Add a summary of the points to Moodle's feedback comments. This has two risks. First, your own "
+            "comments lose their links and lists. Second, if the upload reopens a student's submission, that student "
+            "loses the grade.",
         ),
     ] = False,
 ) -> None:
     """Enter the points in a gradebook from Moodle or Canvas.
 
     The command reads the list of students that you exported from your course
-    system, and writes a new file with their points for you to upload. It
-    calculates the points from the current contents of course.toml and
-    exceptions.csv, and gives every member of a team the team's points.
+    system, such as Moodle. It writes a new file with the students' points, which
+    you then upload. The points are calculated with the current rules in
+    course.toml and the current exceptions in exceptions.csv. Every member of a
+    team gets the team's points.
 
     The new file lists only the students who get points, so uploading it does not
     change anyone else's grade. A cell that contains text, such as EX for an

@@ -74,18 +74,20 @@ def similar_command(
     appear in the students' reports.
 
     For each part, the command compares the part's package and the modules that
-    this package imports, without running any code. It ignores names, comments,
+    this package imports. It does not run any code. It ignores names, comments,
     layout, constants, logging, the order of functions and the starter code.
 
-    The comparison uses fingerprints. A fingerprint is a sequence of consecutive
-    statements that is just long enough to have 16 nodes in its syntax tree.
-    Another submission contains the fingerprint if one of its functions has the
-    same statements in the same order, even with other code between them.
+    The comparison uses fingerprints. A fingerprint is a short sequence of
+    consecutive statements from one submission. The sequence ends as soon as its
+    syntax tree has at least 16 nodes. Another submission contains the fingerprint
+    if one of its functions has the same statements in the same order. There may
+    be other code between these statements.
 
-    The similarity of a pair is the percentage of one submission's fingerprints
-    that the other contains, in whichever direction gives the higher value. A pair
-    is shown as "equal" if both have the same fingerprints. A pair that shares
-    fewer than 8 fingerprints (about 15 lines) is never flagged.
+    For each submission of a pair, the command calculates the percentage of its
+    fingerprints that the other submission contains. The similarity of the pair is
+    the higher of these two percentages. A pair is shown as "equal" if both
+    submissions have the same fingerprints. A pair that shares fewer than 8
+    fingerprints (about 15 lines) is never flagged.
 
     For example:
 

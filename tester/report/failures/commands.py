@@ -81,9 +81,9 @@ def open_run(run: str | None, seed: str | None, root: Path) -> tuple[Console, Co
 def failures_command(root: Root = Path()) -> None:
     """List the saved failing runs, grouped by kind of failure.
 
-    When a test fails, pytest saves the run in .raftlab/failures. For the latest
-    run of each kind of failure, this command shows the path of its timeline page
-    and a command that replays it.
+    When a test fails, pytest saves the run in .raftlab/failures. This command
+    shows the latest run of each kind of failure. It prints the path of the run's
+    timeline page, and a command that replays the run.
 
     The exit code is 1 if there are any saved failures, and 0 if there are none.
     """

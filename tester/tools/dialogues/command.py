@@ -49,8 +49,8 @@ def dialogues(
     """Test one Raft server by playing the part of its peers.
 
     In a dialogue, the tester runs just one of your servers and sends it messages.
-    It checks the server's replies, its requests and the commands that it applies
-    against Figures 2 and 13 of the Raft paper.
+    The tester checks that the server's replies, requests and applied commands
+    follow Figures 2 and 13 of the Raft paper.
 
     Dialogues skip whatever you have not written yet, so you can use them as soon
     as you have written request_vote.

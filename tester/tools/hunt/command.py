@@ -59,7 +59,7 @@ def hunt(
     ] = None,
     solution: Solution = None,
     seconds: Annotated[
-        float, typer.Option(help="How long to search, in seconds of CPU time, added up over all processes.")
+        float, typer.Option(help="How long to search, in seconds. This counts the CPU time of all processes together.")
     ] = 60,
     seed: Annotated[
         str | None, typer.Option(help="The first random seed to try.", show_default="chosen at random")
@@ -76,8 +76,8 @@ def hunt(
     watch: Annotated[
         bool,
         typer.Option(
-            help="Report violations of the invariants in Figure 2 of the Raft paper, such as a term that decreases, "
-            "and use extra runs to try to turn them into test failures."
+            help="Report violations of the invariants in Figure 2 of the Raft paper, such as a term that decreases. "
+            "The hunt then uses extra runs to try to turn each violation into a test failure."
         ),
     ] = True,
     dialogues: Annotated[
@@ -94,13 +94,13 @@ def hunt(
     """Try many random seeds to find a run that fails.
 
     A seed is the number that decides all random events of a run, so a rare bug
-    appears only with some seeds. This search, which is called a hunt, spends most
-    of its time on storms (tests that inject random faults), and the rest on the
-    other tests.
+    appears only with some seeds. This search is called a hunt. It spends most of
+    its time on storms, which are tests that inject random faults. It spends the
+    remaining time on the other tests.
 
-    When a run fails, the hunt reduces it to the few faults that it needs and
-    prints its report. If no run fails, the hunt lists the lines of your code that
-    never ran.
+    When a run fails, the hunt reduces the run to the few faults that cause the
+    failure, and prints a report. If no run fails, the hunt lists the lines of
+    your code that never ran.
 
     For example:
 

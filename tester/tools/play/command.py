@@ -83,12 +83,12 @@ def play(
     On the page, you can delay, drop or duplicate messages, crash servers,
     partition the network, make timers expire and submit commands. Meanwhile, the
     tester checks that your servers follow the rules of Raft. You can go back to
-    any earlier moment, and you can save your steps as a test. The page can be
-    opened only from this machine. A new cluster uses the random seed 1, unless
-    you pass --seed.
+    any earlier moment. You can also save your steps as a test. The page can be
+    opened only from this machine. By default, a new cluster uses the random seed
+    1. To choose another seed, pass --seed.
 
-    The following examples start a new cluster, start from the situation in Figure
-    8 of the Raft paper, and open a saved failure:
+    The first example below starts a new cluster. The second starts from the
+    situation in Figure 8 of the Raft paper, and the third opens a saved failure:
 
       tester play --size 5
       tester play --scene figure-8

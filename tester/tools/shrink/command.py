@@ -51,12 +51,12 @@ def shrink(
     """Reduce a failing run to the few faults that it needs.
 
     A failing run usually contains many faults that have nothing to do with the
-    bug. This command repeats the run again and again, leaving out some of its
-    faults and scheduling decisions, and keeps each smaller run that still fails
-    in the same way.
+    bug. This command repeats the run many times, and each time leaves out some of
+    the faults and scheduling decisions. Whenever such a smaller run still fails
+    in the same way, the command continues from that run.
 
-    It then explains the smallest run step by step, and saves that run in
-    .raftlab/shrunk so that you can repeat it with pytest --shrunk.
+    Finally, the command explains the smallest run step by step. It saves that run
+    in .raftlab/shrunk so that you can repeat it with pytest --shrunk.
 
     For example:
 
