@@ -6,17 +6,24 @@ from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
 
 from tester.clusters.run import Run
+from tester.judge.following import FOLLOWS
 from tester.judge.trace.payload_decoding import apply_msg
-from tester.judge.trace.raft_exchanges import INSTALL, VOTE
-from tester.tools.dialogues.forms import fields_of
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.tools.dialogues.forms import Facts, fields_of
 from tester.tools.dialogues.habits import PRE_VOTE, Habits, kind_of
 from tester.tools.dialogues.lone_server import LoneServer, Output
-from tester.tools.dialogues.messages import Entry, Request
+from tester.tools.dialogues.messages import Entry, Request, term_at
 from tester.tools.dialogues.model import Model
 from tester.tools.dialogues.peers import Peers
 from tester.tools.dialogues.script import Script
 
-__all__ = ["Call", "Conversation", "Line", "Transcript"]
+__all__ = ["RETRY_S", "Call", "Conversation", "Line", "Transcript"]
+
+RETRY_S = 0.09
+"""The pause before a peer repeats a request. It is shorter than any election timeout."""
+
+_MOST_REFUSALS = 25
+"""A server may refuse a request for a while, such as after a restart. This many tries outlast the step `busy`."""
 
 
 class Line(NamedTuple):
@@ -119,26 +126,70 @@ class Conversation:
 
     def send(self, request: Request) -> bool:
         """Sends a peer's request to the server and checks the reply. Returns False if the request cannot be built."""
-        body = self._habits.request(request)
-        if body is None:
+        if self._habits.request(request) is None:
             return False
+        reply, owed = self._call(request), None
+        if request.method == APPEND and not reply.get("success") and reply.get("term") in range(request.term + 1):
+            owed = self.model.owed_append(request, self.peers.latest(request.term))
+        self.model.replied(request, reply, self.server.now)
+        if request.method == VOTE:
+            self._demand_vote(request, reply)
+        elif owed and self._habits.request(owed) is not None:
+            self._demand_acceptance(owed)
+        self._take_outputs()
+        return True
+
+    def _call(self, request: Request) -> Facts:
+        body = self._habits.request(request)
         self._take_outputs()
         self.note("gets", body, request.sender)
         output = self.server.call(request.sender, request.method, body)
         self.note("replies", output and output.body, request.sender, output)
-        line, reply = self._transcript.judged, fields_of(output and output.body)
-        self.model.replied(request, reply, self.server.now)
-        if request.method == VOTE:
-            longest = self._script.lost_after_ms / 1000 + 0.2  # by then a candidate has sent its own vote requests
-            self.wait(longest, lambda: not self.model.owes_vote(request, reply))
-            if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
-                self._transcript.judged = line
-                reason = "it has voted for no other server in that term, and its own log is no better"
-                self.model.fail(
-                    rule, f"refuses server {request.sender} its vote in term {request.term}, though {reason}"
-                )
-        self._take_outputs()
-        return True
+        return fields_of(output and output.body)
+
+    def _demand_vote(self, request: Request, reply: Facts) -> None:
+        line = self._transcript.judged
+        longest = self._script.lost_after_ms / 1000 + 0.2  # by then a candidate has sent its own vote requests
+        self.wait(longest, lambda: not self.model.owes_vote(request, reply))
+        if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
+            self._transcript.judged = line
+            reason = "it has voted for no other server in that term, and its own log is no better"
+            self.model.fail(rule, f"refuses server {request.sender} its vote in term {request.term}, though {reason}")
+
+    def _demand_acceptance(self, request: Request) -> None:
+        """Repeats `request`, which fits the server's log, until the server accepts it or moves to a newer term.
+
+        A server that keeps refusing may have lost the entry before the request. To find out, another peer asks it to
+        vote for a log without that entry. If the server grants this vote, the model reports a violation of safety.
+        """
+        model, began, previous = self.model, self.server.now, request.previous
+        for _ in range(_MOST_REFUSALS):
+            if self.wait(RETRY_S, lambda: model.may_have_left(request.term)):
+                return
+            model.may_know(request.log[: request.commit])
+            reply = self._call(request)
+            model.replied(request, reply, self.server.now)
+            if reply["success"] or reply["term"] > request.term:
+                return
+        line, seconds = self._transcript.judged, self.server.now - began
+        if self._habits.has_own_messages:  # the server may be waiting for a reply that the test cannot build
+            return
+        if previous:
+            rival = next(number for number in self.peers.all if number != request.sender)
+            self.send(Request(VOTE, request.term + 1, rival, request.log[: previous - 1]))
+        self._transcript.judged = line
+        what = "entries" if request.has_entries else "a heartbeat"
+        where = (
+            f"after index {previous} of term {term_at(request.log, previous)}"
+            if previous
+            else "at the start of the log"
+        )
+        why = "it was given that entry earlier" if previous else "such a request fits every log"
+        model.fail(
+            FOLLOWS,
+            f"keeps refusing {what} {where} from the leader of term {request.term}, though {why} "
+            f"(the leader repeated the request {_MOST_REFUSALS} times in {seconds:.1f} s)",
+        )
 
     def answer(self, call: Call) -> None:
         """Delivers the server's request to a peer, and sends the peer's reply back. Pre-votes are always granted."""

@@ -16,7 +16,7 @@ from tester.clusters.run import Run
 from tester.judge.graded_rules import SENDS_AGAIN, STEADY_TERM, STEPS_DOWN
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
-from tester.tools.dialogues.conversation import Call, Conversation, Transcript
+from tester.tools.dialogues.conversation import RETRY_S, Call, Conversation, Transcript
 from tester.tools.dialogues.habits import HEARTBEAT, Habits
 from tester.tools.dialogues.lone_server import PATIENCE
 from tester.tools.dialogues.messages import Request, last_of, starts_with
@@ -81,8 +81,24 @@ class Dialogue:
         return talk.misunderstandings == before
 
     def _demand_applied(self) -> None:
-        model = self._model
+        """Demands that the server applies what it knows to be committed, and any snapshot that it needs.
+
+        The server may have ignored the snapshot, so the leader repeats it for as long as the leader's term lasts.
+        """
+        talk, model = self._talk, self._model
         self._demand(APPLIED_IN_TIME, f"does not apply committed index {model.due}", lambda: model.applied >= model.due)
+        if (snapshot := model.needed_snapshot) is None:
+            return
+        end = len(snapshot.log)
+
+        def is_over() -> bool:
+            if talk.wait(RETRY_S, lambda: model.applied >= end or model.may_have_left(snapshot.term)):
+                return True
+            talk.send(snapshot)
+            return False
+
+        text = f"is sent the snapshot of index {end} again and again, but does not apply it"
+        self._demand(APPLIED_IN_TIME, text, is_over)
 
     def _commands(self, step: Step, count: int) -> list[Any]:
         """Returns `count` commands, or none if entries are not tested. Most are unique, but some are equal or falsy."""
@@ -130,7 +146,7 @@ class Dialogue:
         self._leader(step)
         habits, whole = self._habits, _recent(step.who, self._peers.leaderships)
         end, commit = len(whole.log), whole.commit
-        acknowledged = min(self._model.acknowledged[whole.term], end)
+        acknowledged = self._model.acknowledged(whole)
         previous = _pick(step.much, 0, acknowledged, end, step.much // 4 % (end + 1))
         if step.how % 4 == 3 and APPEND in habits.stops_short:
             end = min(end, previous + 1 + step.how // 4 % 3)
@@ -184,7 +200,7 @@ class Dialogue:
 
         def again() -> None:
             talk.send(request)
-            talk.wait(0.09)
+            talk.wait(RETRY_S)
 
         if request.term < self._model.term:
             self._await_election(again)
@@ -246,7 +262,7 @@ class Dialogue:
         began = talk.server.now
 
         def is_decided() -> bool:
-            if model.led == term or max(model.term, model.highest_term) > term:
+            if model.led == term or model.may_have_left(term):
                 return True
             while talk.calls:
                 talk.server.answer(talk.calls.pop().output, None)

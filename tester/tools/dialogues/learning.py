@@ -272,7 +272,7 @@ class _Learner:
             agrees = fields_of(answer).get(AGREES.get(request.method, ""), outcome == "yes")
             if bool(agrees) == (outcome == "yes"):
                 examples[outcome].append((answer, facts_of(fields_of(body), twin)))
-            elif method == APPEND:
+            elif request.has_entries:
                 return  # the twin's log is no longer the server's
 
     def _probe_stickiness(self, run: Run) -> None:
@@ -302,6 +302,7 @@ def _probes(method: str, me: int) -> Iterator[Request]:
             yield Request(APPEND, term, 2)
             yield Request(APPEND, term, 2, log, len(base) * (number > 1), me)
             yield Request(APPEND, term, 2, log[: number + 1], number, me)
+            yield Request(APPEND, term + 2, 3)  # a server may refuse a term's first request for another reason
             yield Request(APPEND, term + 2, 3, other, len(log) + number, me)
             yield Request(APPEND, term + 2, 3, other, len(base) + 2 + me, me)
             log = other[: len(base) + 2]

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from labrpc.wire.codec import encode
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["AGREES", "FIELDS", "Entry", "Log", "Request", "last_of", "snapshot_of", "starts_with", "term_at"]
+__all__ = ["AGREES", "FIELDS", "Entry", "Log", "Request", "last_of", "shared", "snapshot_of", "starts_with", "term_at"]
 
 FIELDS = {
     VOTE: ("term", "candidate_id", "last_log_index", "last_log_term"),
@@ -41,6 +41,12 @@ def starts_with(log: Log, prefix: Log) -> bool:
     return log[: len(prefix)] == prefix
 
 
+def shared(log: Log, other: Log) -> int:
+    """Returns the last index up to which the two logs are equal."""
+    shorter = min(len(log), len(other))
+    return next((index for index in range(shorter) if log[index] != other[index]), shorter)
+
+
 def snapshot_of(log: Log) -> bytes:
     """Returns the snapshot that `tester.programs.raft_server` takes after it has applied `log`."""
     return encode((len(log), [entry.command for entry in log]))
@@ -60,6 +66,10 @@ class Request(NamedTuple):
     log: Log = ()
     previous: int = 0
     commit: int = 0
+
+    @property
+    def has_entries(self) -> bool:
+        return self.method == APPEND and self.previous < len(self.log)
 
     def fields(self) -> dict[str, Any]:
         """Returns the request's fields under the paper's names; see `FIELDS`."""

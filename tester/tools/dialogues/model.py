@@ -2,6 +2,9 @@
 
 The model keeps every state that a correct server could be in, given its messages so far. A message breaks a rule only
 if none of these states allows it. A check that fails raises `AssertionError` with a verdict. Times are in seconds.
+
+Raft stays safe whatever a server refuses or ignores. So a refusal rules out no log and no term. A "yes" to a heartbeat
+and a reply to a snapshot rule out no log either, because the server's own leader may not rely on these replies.
 """
 
 from __future__ import annotations
@@ -18,15 +21,25 @@ from tester.judge.applied_commands import APPLY_MSG, IN_ORDER, SAME_COMMAND, SNA
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.election_timers import NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET
 from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_VOTE, TRUE_ROLE
-from tester.judge.following import CONSISTENCY_CHECK, FOLLOWS, KEEPS_ITS_LOG, TELLS_ITS_TERM
+from tester.judge.following import CONSISTENCY_CHECK, TELLS_ITS_TERM
 from tester.judge.trace.payload_decoding import ApplyMsg, value_of
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tester.tools.dialogues.forms import Facts
 from tester.tools.dialogues.habits import PRE_VOTE, Habits, entries_of
-from tester.tools.dialogues.messages import AGREES, Entry, Log, Request, last_of, snapshot_of, starts_with, term_at
+from tester.tools.dialogues.messages import (
+    AGREES,
+    Entry,
+    Log,
+    Request,
+    last_of,
+    shared,
+    snapshot_of,
+    starts_with,
+    term_at,
+)
 
-__all__ = ["GRANTS_VOTE", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"]
+__all__ = ["CHECKS_HEARTBEATS", "GRANTS_VOTE", "LEARNS_TERM", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"]
 
 TERM_STAYS = Rule(
     "term-stays",
@@ -40,6 +53,19 @@ GRANTS_VOTE = Rule(
     "A server that has not yet voted in a term grants its vote to a candidate whose log is up to date.",
     "Fig. 2, RequestVote receiver 2",
     kind="progress",
+)
+LEARNS_TERM = Rule(
+    "learns-term",
+    "A server moves to a candidate's newer term even if it refuses to vote for that candidate.",
+    "Fig. 2, All Servers",
+    kind="advice",
+)
+CHECKS_HEARTBEATS = Rule(
+    "checks-heartbeats",
+    "A follower rejects a heartbeat if its log does not contain the entry at `prev_log_index`. Accepting such a "
+    "heartbeat is safe only if the follower commits nothing because of it and the leader ignores the reply.",
+    "Fig. 2, AppendEntries receiver 2",
+    kind="advice",
 )
 SENDS_ITS_LOG = Rule(
     "sends-its-log",
@@ -71,7 +97,7 @@ class Model:
         self._me, self._majority, self._habits = me, size // 2 + 1, habits
         self._size = size
         self.term = 0
-        """A lower bound on the server's current term."""
+        """A lower bound on the server's current term: a term in which it has acted, or which `get_state` returned."""
         self._saved_term = 0
         self.highest_term = 0
         """The highest term in any message sent to the server."""
@@ -85,8 +111,8 @@ class Model:
         self._saved_logs: set[Log] = {()}
         """The logs that the server may have after a crash."""
         self._refused: list[Request] = []
-        self.acknowledged: dict[int, int] = defaultdict(int)
-        """For each term, the last index that the server has definitely acknowledged to that term's leader."""
+        self._acknowledged: dict[int, int] = defaultdict(int)
+        """For each term, the last index of any request from that term's leader that the server has not refused."""
         self._committed: Log = ()
         """The longest prefix of the log that the server could know to be committed."""
         self._boot(-math.inf)
@@ -95,6 +121,10 @@ class Model:
         self.applied = 0
         self.due = 0
         """The index up to which the server must apply entries."""
+        self.needed_snapshot: Request | None = None
+        """The latest snapshot that was sent to the server while its log surely lacked the snapshot's last entry."""
+        self._snapshot_terms: dict[int, int] = {}
+        """For each index, the lowest term in which the server was sent a snapshot of that index."""
         self.candidacies: dict[int, Log] = {}
         """The server's log in each term in which it was a candidate. The log grows while the server leads that term."""
         self.led = 0
@@ -108,7 +138,9 @@ class Model:
         """The time and the term at which the server last had to reset its election timer."""
         self._elections = [-math.inf] * 2
         self._heard: set[int] = set()
-        """The terms that the server has entered because of a request."""
+        """The terms that the server has entered because it has agreed to a request."""
+        self._asked_in = 0
+        """The highest term that the server should have entered because of a vote request."""
 
     def fail(self, rule: Rule, text: str) -> NoReturn:
         """Raises the verdict that `rule` is broken, with the message "server N " + `text`."""
@@ -138,40 +170,57 @@ class Model:
         """Records that the server may now know that the entries in `committed` are committed."""
         self._committed = max(self._committed, committed, key=len)
 
+    def acknowledged(self, leader: Request) -> int:
+        """Returns the last index that the server has acknowledged to `leader`, and that it surely has."""
+        return min(self._acknowledged[leader.term], *(shared(log, leader.log) for log in self.logs))
+
+    def may_have_left(self, term: int) -> bool:
+        return max(self.term, self.highest_term) > term
+
     def replied(self, request: Request, reply: Facts, now: float) -> None:
-        """Checks the server's reply to `request`, and updates the model. A refused vote is left to `owes_vote`."""
+        """Checks the server's reply to `request`, and updates the model.
+
+        Whether the server was allowed to refuse the request is left to `owes_vote` and `owed_append`.
+        """
         term, flag = request.term, AGREES.get(request.method)
         if type(reply.get("term")) is not int or (flag and flag not in reply):
             self.fail(REPLY_FIELDS, "returns no reply with the paper's fields")
-        agrees = bool(reply[flag]) if flag else reply["term"] <= term
-        before, self.term = self.term, max(self.term, reply["term"])
+        agrees = bool(flag and reply[flag])
         self.highest_term = max(self.highest_term, term)
-        if term < self.term:
-            if agrees and flag:
-                self.fail(TERM_STAYS, f"accepts a request of term {term}, though it has been in term {self.term}")
+        if term < (newest := max(self.term, reply["term"])):
+            if agrees:
+                self.fail(TERM_STAYS, f"accepts a request of term {term}, though it has been in term {newest}")
             if reply["term"] <= term:
-                self.fail(TELLS_ITS_TERM, f"answers with term {reply['term']}, though it has been in term {before}")
+                self.fail(TELLS_ITS_TERM, f"answers with term {reply['term']}, though it has been in term {newest}")
             return
-        if agrees or request.method != VOTE or not self._habits.ignores_candidates:
-            self.term = term
-            self._heard.add(term)
+        if agrees:
+            self._enter(term)
         if request.method == VOTE:
+            if not self._habits.ignores_candidates:
+                self._asked_in = max(self._asked_in, term)
             if agrees and self._leaders.get(term) != request.sender:  # a vote for the known leader changes nothing
                 self._saved_term = term
                 if self._votes.get(term) != request.sender:
                     self._granted(request)
                     self._reset = now, term
             return
-        if agrees and flag and last_of(request.log)[0] == term and not self._habits.has_own_messages:
-            self._saved_term = term  # a term without a vote or an entry of its own may be lost
         self._leaders[term] = request.sender
-        self._reset = now, term
+        if agrees or reply["term"] == term:
+            self._reset = now, term
         self._taken_terms.add(term)
         self._former_logs |= dict.fromkeys(self.logs, term)
-        if agrees:
-            self._accepted(request, reply)
-        else:
+        if request.method == INSTALL:
+            self._answered_snapshot(request)
+        elif not agrees:
             self._refused_append(request)
+        elif request.has_entries:
+            self._accepted_entries(request, reply)
+        else:
+            self._accepted_heartbeat(request)
+
+    def _enter(self, term: int) -> None:
+        self.term = max(self.term, term)
+        self._heard.add(term)
 
     def _vote(self, term: int, candidate: int) -> None:
         first = self._me if term in self.candidacies and candidate != self._me else self._votes.get(term, candidate)
@@ -196,26 +245,63 @@ class Model:
             return None
         return {None: GRANTS_VOTE, request.sender: VOTE_STAYS}.get(self._votes.get(request.term))
 
-    def _accepted(self, request: Request, reply: Facts) -> None:
+    def owed_append(self, refused: Request, leader: Request) -> Request | None:
+        """Returns a request that the server must accept sooner or later, or None if it has a reason to refuse.
+
+        A follower may keep refusing a request that is outdated or that repeats entries, because its leader soon sends
+        another one. So the result has the leader's latest entries, and begins where the server's log stops matching.
+
+        Args:
+            refused: a request that the server has just refused. Call this method before `replied`.
+            leader: the latest state of the sender.
+        """
+        if self.may_have_left(leader.term) or not starts_with(leader.log, self._committed):
+            return None
+        previous, *others = {shared(log, leader.log) for log in self.logs}
+        return None if others or previous < refused.previous else leader._replace(previous=previous)
+
+    def _accepted_entries(self, request: Request, reply: Facts) -> None:
         previous, end = request.previous, len(request.log)
         fitting = [log for log in self.logs if request.fits(log)]
         if not fitting:
-            entry = f"index {previous} of term {term_at(request.log, previous)}"
-            self.fail(CONSISTENCY_CHECK, f"accepts what follows {entry}, which it does not have; {self._log_text()}")
-        ends = {end}
-        if request.method == APPEND:
-            ends |= {index for index in self._ends_named(request, reply) if previous <= index < end}
-        logs = {request._replace(log=request.log[:index]).merged(log) for index in ends for log in fitting}
+            self.fail(CONSISTENCY_CHECK, f"accepts entries {self._misfit_text(request)}")
+        ends = {end, *(index for index in self._ends_named(request, reply) if previous <= index < end)}
+        self._took(
+            request,
+            min(ends),
+            {request._replace(log=request.log[:index]).merged(log) for index in ends for log in fitting},
+        )
+        self.due = max(self.due, min(request.commit, *ends))
+        self._has_saved(request.log[: min(ends)])
+        if last_of(request.log)[0] == request.term and not self._habits.has_own_messages:
+            self._saved_term = request.term  # a term without a vote or an entry of its own may be lost
+
+    def _accepted_heartbeat(self, request: Request) -> None:
+        fits = [request.fits(log) for log in self.logs]
+        if not any(fits):
+            self.fail(CHECKS_HEARTBEATS, f"accepts a heartbeat {self._misfit_text(request)}")
+        if all(fits):
+            self.due = max(self.due, min(request.commit, request.previous))
+        self._took(request, request.previous, self.logs)
+
+    def _misfit_text(self, request: Request) -> str:
+        entry = f"index {request.previous} of term {term_at(request.log, request.previous)}"
+        return f"after {entry}, which it does not have; {self._log_text()}"
+
+    def _answered_snapshot(self, request: Request) -> None:
+        """Records that the server may have installed the snapshot. That is certain only when the server applies it."""
+        end = len(request.log)
+        if not any(starts_with(log, request.log) for log in self.logs):
+            self.needed_snapshot = request
+        self._snapshot_terms[end] = min(request.term, self._snapshot_terms.get(end, request.term))
+        self._took(request, end, self.logs | {request.merged(log) for log in self.logs})
+
+    def _took(self, request: Request, end: int, logs: set[Log]) -> None:
+        """Records that the server has acknowledged `request` up to index `end`, and now has one of `logs`."""
         for early in sorted(self._refused, key=lambda refused: refused.previous):  # the server may have buffered them
-            logs |= {early.merged(log) for log in logs if early.term == request.term and early.fits(log)}
-        if request.method == APPEND and end:
-            self.due = max(self.due, min(request.commit, *ends))
-        elif not any(starts_with(log, request.log) for log in fitting):
-            self.due = max(self.due, end)
+            logs = logs | {early.merged(log) for log in logs if early.term == request.term and early.fits(log)}
         self._may_have(logs)
-        if request.method == APPEND:  # a snapshot holds only committed entries, so it may be saved after the reply
-            self._has_saved(request.log[: min(ends)])
-        self.acknowledged[request.term] = max(self.acknowledged[request.term], min(ends))
+        self._acknowledged[request.term] = max(self._acknowledged[request.term], end)
 
     def _ends_named(self, request: Request, reply: Facts) -> Iterable[int]:
         """Yields the indexes at which the server may have stopped accepting the entries of `request`.
@@ -233,16 +319,15 @@ class Model:
                 yield from (value, value - 1, request.previous + value)
 
     def _refused_append(self, request: Request) -> None:
-        previous = request.previous
+        """Records that the server may have removed conflicting entries, or even taken the new ones, before refusing."""
         self._refused.append(request)
-        if previous < len(self._committed):  # the server may have compacted that entry
-            possible = self.logs
-        elif not (possible := {log for log in self.logs if not request.fits(log)}):
-            if not previous:
-                self.fail(FOLLOWS, f"refuses what the leader of term {request.term} sends from the start of the log")
-            entry = f"index {previous} of term {term_at(request.log, previous)}"
-            self.fail(KEEPS_ITS_LOG, f"refuses what follows {entry}, though it must have that entry")
-        self._may_have(possible | {log[: previous - 1] for log in possible if not request.fits(log)})
+        logs = set(self.logs)
+        for log in self.logs:
+            if not request.fits(log):
+                logs.add(log[: request.previous - 1])
+            elif not starts_with(log, request.log):
+                logs |= {log[: shared(log, request.log)], request.log}
+        self._may_have(logs)
 
     # -------------------------------------------------------------- candidate and leader
 
@@ -346,6 +431,10 @@ class Model:
         if term < least:
             rule = NEWER_TERM if least in self._heard else TERM_STAYS
             self.fail(rule, f"says that it is in term {term}, though it must have entered term {least}")
+        if term < self._asked_in:
+            self.fail(
+                LEARNS_TERM, f"says that it is in term {term}, after it has refused a vote in term {self._asked_in}"
+            )
         if is_leader:
             if not self.is_elected(term):
                 self.fail(TRUE_ROLE, f"says that it leads term {term}, in which no majority has voted for it")
@@ -376,7 +465,12 @@ class Model:
         if index < self.applied:
             self.fail(SNAPSHOT_AHEAD, f"applies a snapshot of index {index} after index {self.applied}")
         self._commits(index, "applies")
-        self.applied, log = index, self._committed[:index]
+        log = self._committed[:index]
+        is_installed = message.is_snapshot and snapshot_term is not None and index > self.applied
+        if is_installed and index in self._snapshot_terms:
+            self._enter(self._snapshot_terms[index])
+            self._may_have(own if starts_with(own, log) else log for own in self.logs)
+        self.applied = index
         if not message.is_snapshot:
             if message.content != log[-1].command:
                 text = f"applies {short_repr(message.content)} at index {index}, where {log[-1].command!r} is committed"

@@ -91,6 +91,10 @@ class Peers:
         self._record(winner)
         return winner
 
+    def latest(self, term: int) -> Request:
+        """Returns the latest state of the leader of `term`; see `leaderships`."""
+        return [leadership for leadership in self.leaderships if leadership.term == term][-1]
+
     def _has_led(self, term: int) -> bool:
         return any(leadership.term == term for leadership in self.leaderships)
 

@@ -64,16 +64,30 @@ def _suspects(search: Search, found: Contrast) -> list[str]:
 
 
 def _rows(transcript: Transcript) -> list[str]:
-    """Formats the transcript up to the faulty line. Omits retries of an unanswered request within a term."""
-    rows, seen, judged = [], set(), transcript.judged
+    """Formats the transcript up to the faulty line.
+
+    Omits the server's retries of an unanswered request within a term, and counts the repetitions of a request to the
+    server that gets the same reply each time.
+    """
+    lines, seen, judged = [], set(), transcript.judged
     for line in sorted(transcript.lines, key=lambda line: line.at):
         key = line.kind, getattr(line.content, "type_name", ""), repr(fields_of(line.content).get("term"))
         is_repeat = line.kind == "sends" and key in seen and line.event not in transcript.answered
         seen.add(key)
         if line is judged or not (is_repeat or line.kind == "says"):
-            rows.append(f"{'*' if line is judged else ' '}{line.at:7.3f}  {_describe(line)}")
+            lines.append(line)
         if line is judged:
             break
+    texts, rows, place = [_describe(line) for line in lines], [], 0
+    while place < len(lines):
+        line, times = lines[place], 0
+        rows.append(f"{'*' if line is judged else ' '}{line.at:7.3f}  {texts[place]}")
+        if line.kind == "replies":  # the last repetition is shown too, since it may be the faulty line
+            while texts[place - 1 : place + 1] * 2 == texts[place + 1 : place + 5]:
+                place, times = place + 2, times + 1
+        if times:
+            rows.append(f"          … the same request and reply {times} more time{'s' * (times > 1)}")
+        place += 1
     if len(rows) > _MOST_LINES:
         rows[_MOST_LINES - 10 : -9] = [f"          … {len(rows) - _MOST_LINES + 1} more lines"]
     return rows
