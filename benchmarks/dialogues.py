@@ -2,6 +2,7 @@
 
 `mutants` are all of 2A to 2D, each in the dialogues of its own part. `correct` are the Rafts in tests/correct. The time
 of a finding includes compiling the solution and learning its habits. Its messages are those that the server is sent.
+A broken rule of advice counts as a finding if all dialogues have been played without a harmful one.
 """
 
 from __future__ import annotations
@@ -49,7 +50,8 @@ def main(
     for folder, its_part in solutions(names, half):
         count += 1
         search = Search(Options(solution=folder), part or its_part)
-        finding, seconds = search.find(seed, runs), search.cpu_s
+        finding = search.find(seed, runs) or next(iter(search.advice.values()), None)
+        seconds = search.cpu_s
         if finding is None:
             left_out = "; ".join(each.partition(":")[0] for each in search.habits.left_out)
             result = f"nothing in {search.messages} messages{left_out and f', without {left_out}'}"

@@ -67,6 +67,8 @@ class HuntUnderPytest:
         self._config, self._request = config, request
         self._tests: dict[Target, PytestTest] = {}
         self._exit_code: pytest.ExitCode | None = None
+        self._advice: list[str] = []
+        """The names of the rules of advice that the server has broken in dialogues."""
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
@@ -130,6 +132,9 @@ class HuntUnderPytest:
             raise pytest.UsageError("nothing was checked: no run finished in time; give the hunt more --seconds")
         else:
             self._report_no_failure(hunt)
+            if self._advice:
+                _say(f"but the dialogues at the start of this hunt have found violations of {listed(self._advice)}")
+                session.testsfailed = 1
         self._list_suspects(hunt)
         self._list_races(hunt)
         return True
@@ -147,7 +152,10 @@ class HuntUnderPytest:
     # -------------------------------------------------------------- the search
 
     def _dialogues_fail(self, hunt: Hunt, parts: list[str], seed: int) -> bool:
-        """Plays dialogues for the last Raft part in `parts`, for a tenth of the budget. Returns whether one failed."""
+        """Plays dialogues for the last Raft part in `parts`, for a tenth of the budget.
+
+        Returns whether they found a harmful mistake. A broken rule of advice is reported, but does not end the hunt.
+        """
         part = max({*parts} & {*RAFT_PARTS}, default=None)
         if part is None:
             return False
@@ -156,6 +164,9 @@ class HuntUnderPytest:
         finding = search.find(seed, sys.maxsize, hunt.seconds / 10)
         hunt.cpu_s += min(search.cpu_s, hunt.seconds / 10)
         _say(report(search, finding, shrinks=self._config.option.shrink, lists_omissions=False))
+        self._advice = list(search.advice)
+        if self._advice and finding is None:
+            _say("\nthe hunt continues, because a more harmful mistake may remain")
         return finding is not None
 
     def _search(self, hunt: Hunt) -> None:

@@ -67,4 +67,4 @@ def dialogues(
     search = Search(Options(solution=solution or nearest_code(Path(), ())), part.upper())
     finding = search.find(first, runs)
     typer.echo(report(search, finding, shrinks=shrink))
-    raise typer.Exit(1 if finding else 0 if search.exchanges else 2)
+    raise typer.Exit(1 if finding or search.advice else 0 if search.exchanges else 2)

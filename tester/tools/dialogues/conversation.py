@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
 
+from labrpc.base.verdict import Verdict
 from tester.clusters.run import Run
 from tester.judge.following import FOLLOWS
 from tester.judge.trace.payload_decoding import apply_msg
@@ -42,12 +43,22 @@ class Line(NamedTuple):
 
 
 class Transcript:
-    def __init__(self) -> None:
+    """The record of one dialogue. The dialogue continues after a broken rule of advice, unless that is `stops_at`."""
+
+    def __init__(self, stops_at: str = "") -> None:
+        self._stops_at = stops_at
+        self.advice: list[str] = []
+        """The names of the rules of advice that the server has broken, in the order in which it broke them."""
         self.lines: list[Line] = []
         self.judged: Line | None = None
         """The line that the model is checking; None while the test waits."""
         self.answered: set[int] = set()
         """The event numbers of the server's requests that have got a reply."""
+
+    def advise(self, verdict: Verdict) -> None:
+        if verdict.rule == self._stops_at:
+            raise verdict.error()
+        self.advice.append(verdict.rule)
 
     @property
     def messages(self) -> int:
@@ -68,11 +79,12 @@ class Call(NamedTuple):
 
 
 class Conversation:
-    """Connects the server under test to its peers and its model. Any method raises `AssertionError` on a violation."""
+    """Connects the server under test to its peers and its model. Any method may raise a verdict of the model."""
 
     def __init__(self, run: Run, script: Script, habits: Habits, transcript: Transcript) -> None:
         self.server = LoneServer(run, script)
-        self.peers, self.model = Peers(script.size, script.me), Model(script.size, script.me, habits)
+        self.peers = Peers(script.size, script.me)
+        self.model = Model(script.size, script.me, habits, transcript.advise)
         self._script, self._habits, self._transcript = script, habits, transcript
         self.calls: list[Call] = []
         self.misunderstandings = 0
@@ -111,8 +123,10 @@ class Conversation:
                 self.model.applies(apply_msg(output.payload), term)
             elif (kind := kind_of(output.method, body)) == PRE_VOTE:
                 self.calls.append(Call(output, None))
-            elif self._understands(kind, fields_of(body)):
-                self.calls.append(Call(output, self.model.requested(output.method, fields_of(body), output.at)))
+            elif self._understands(kind, fields_of(body)) and (
+                request := self.model.requested(output.method, fields_of(body), output.at)
+            ):
+                self.calls.append(Call(output, request))
             else:
                 self.misunderstandings += 1
                 self.calls.append(Call(output._replace(method=""), None))

@@ -1,7 +1,8 @@
 """A black-box model of one Raft server, which checks the server's messages against Figures 2 and 13.
 
 The model keeps every state that a correct server could be in, given its messages so far. A message breaks a rule only
-if none of these states allows it. A check that fails raises `AssertionError` with a verdict. Times are in seconds.
+if none of these states allows it. A check that fails raises `AssertionError` with a verdict, but a broken rule of
+advice is passed to a callback instead, so that the dialogue can continue. Times are in seconds.
 
 Raft stays safe whatever a server refuses or ignores. So a refusal rules out no log and no term. A "yes" to a heartbeat
 and a reply to a snapshot rule out no log either, because the server's own leader may not rely on these replies.
@@ -11,10 +12,9 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable
-from typing import NoReturn
+from collections.abc import Callable, Iterable
 
-from labrpc.base.verdict import Rule
+from labrpc.base.verdict import Rule, Verdict
 from tester.base.text import short_repr, span
 from tester.judge.answers import NEWER_TERM, VOTE_STAYS
 from tester.judge.applied_commands import APPLY_MSG, IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
@@ -93,9 +93,9 @@ _UNDER_WAY = 0.03
 class Model:
     """Tracks the states that server `me` may be in, in a cluster of `size` servers, and checks its messages."""
 
-    def __init__(self, size: int, me: int, habits: Habits) -> None:
+    def __init__(self, size: int, me: int, habits: Habits, advise: Callable[[Verdict], None]) -> None:
         self._me, self._majority, self._habits = me, size // 2 + 1, habits
-        self._size = size
+        self._size, self._advise = size, advise
         self.term = 0
         """A lower bound on the server's current term: a term in which it has acted, or which `get_state` returned."""
         self._saved_term = 0
@@ -127,6 +127,8 @@ class Model:
         """For each index, the lowest term in which the server was sent a snapshot of that index."""
         self.candidacies: dict[int, Log] = {}
         """The server's log in each term in which it was a candidate. The log grows while the server leads that term."""
+        self._unknown_candidacies: set[int] = set()
+        """The terms in which the server's vote requests were wrong, so that the model cannot tell which log it has."""
         self.led = 0
         """The last term in which the server was the leader."""
         self._voters: dict[int, set[int]] = defaultdict(lambda: {self._me})
@@ -142,9 +144,12 @@ class Model:
         self._asked_in = 0
         """The highest term that the server should have entered because of a vote request."""
 
-    def fail(self, rule: Rule, text: str) -> NoReturn:
-        """Raises the verdict that `rule` is broken, with the message "server N " + `text`."""
-        raise rule.broken(f"server {self._me} {text}", self._me).error()
+    def fail(self, rule: Rule, text: str) -> None:
+        """Reports that `rule` is broken, with the message "server N " + `text`. Returns only if `rule` is advice."""
+        verdict = rule.broken(f"server {self._me} {text}", self._me)
+        if rule.kind != "advice":
+            raise verdict.error()
+        self._advise(verdict)
 
     def restart(self, now: float) -> None:
         """Records a crash and restart. Afterwards the model expects only the state that Fig. 2 requires to be saved."""
@@ -331,8 +336,8 @@ class Model:
 
     # -------------------------------------------------------------- candidate and leader
 
-    def requested(self, method: str, fields: Facts, at: float) -> Request:
-        """Checks a request that the server has sent, and returns it as a `Request`.
+    def requested(self, method: str, fields: Facts, at: float) -> Request | None:
+        """Checks a request that the server has sent. Returns it as a `Request`, or None if no peer may answer it.
 
         The request may reflect an older state, because the server may have built it before its latest replies.
         """
@@ -340,6 +345,8 @@ class Model:
         if method == VOTE:
             if term not in self.candidacies:
                 self._stands(term, (fields["last_log_term"], fields["last_log_index"]), at)
+            if term in self._unknown_candidacies:
+                return None
             return Request(VOTE, term, self._me, self.candidacies[term][: fields["last_log_index"]])
         log = self._leads(term)
         if method == INSTALL:
@@ -368,6 +375,9 @@ class Model:
         offered = [log for log in logs if last_of(log) == offer]
         if not offered:
             self.fail(OFFERS_ITS_LOG, f"asks for votes with index {offer[1]} of term {offer[0]}; {self._log_text()}")
+            offered = sorted(logs, key=last_of)
+            if len(offered) > 1 or last_of(offered[0][: offer[1]]) != offer:
+                self._unknown_candidacies.add(term)
         self.candidacies[term], self.term = offered[0], max(self.term, term)
         self._taken_terms.add(term)
         if self._habits.has_own_messages or PRE_VOTE in self._habits.readable:

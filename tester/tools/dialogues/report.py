@@ -23,15 +23,29 @@ _MOST_ENTRIES = 6
 
 
 def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lists_omissions: bool = True) -> str:
-    """Returns the report of a search: the skipped checks, and `finding`. With `shrinks`, shrinks the finding first."""
+    """Returns the report of a search: the skipped checks, the harmful `finding`, and the search's advice.
+
+    Advice is explained in full only if there is no harmful finding. With `shrinks`, shrinks the dialogues first.
+    """
     effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
     lines = [f"dialogues leave out {note}" for note in search.habits.left_out if lists_omissions]
-    if finding is None:
-        result = f"no rule broken in {effort}"
-        if not search.exchanges:
-            result = "nothing was checked: the dialogues could exchange no request and reply with the server"
-            result += "; begin with request_vote" * search.is_pointless
-        return "\n".join([*lines, result])
+    if finding:
+        lines += [f"found after {effort}", "", _explained(search, finding, shrinks)]
+        if search.advice:
+            lines += ["", "the server also breaks these rules of advice, which matter less than the failure above:"]
+            lines += [f"  {rule}: {advice.verdict.text}" for rule, advice in search.advice.items()]
+    elif search.advice:
+        lines.append(f"only rules of advice are broken in {effort}")
+        lines += [f"\n{_explained(search, advice, shrinks)}" for advice in search.advice.values()]
+    elif search.exchanges:
+        lines.append(f"no rule broken in {effort}")
+    else:
+        result = "nothing was checked: the dialogues could exchange no request and reply with the server"
+        lines.append(result + "; begin with request_vote" * search.is_pointless)
+    return "\n".join(lines)
+
+
+def _explained(search: Search, finding: Finding, shrinks: bool) -> str:
     finding = search.explain(search.shrink(finding) if shrinks else finding)
     script, rule, solution = finding.script, RULES[finding.verdict.rule], search.options.solution
     replay = ["tester", "dialogues", search.part, "--seed", str(finding.seed), "--runs", "1"]
@@ -42,7 +56,7 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lis
         setting += f"; a save takes up to {script.longest_save_ms} ms"
     if script.snapshot_interval and search.habits.compacts:
         setting += f"; its service takes snapshots at intervals of {script.snapshot_interval}"
-    lines += [f"found after {effort}", "", finding.verdict.text, "", f"{setting}:", *_rows(finding.transcript), ""]
+    lines = [finding.verdict.text, "", f"{setting}:", *_rows(finding.transcript), ""]
     lines += [f"{'from' if depth else 'line':>8}  {site}  {text}" for depth, (site, text) in enumerate(finding.code)]
     lines += _suspects(search, search.compare(finding))
     lines += [f"    rule  {rule.name}: {rule.claim}{rule.source and f' ({rule.source})'}"]

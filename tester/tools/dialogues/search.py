@@ -1,4 +1,7 @@
-"""Plays one dialogue for each seed in turn, and shrinks the first dialogue that fails."""
+"""Plays one dialogue for each seed in turn, and shrinks the first dialogue that fails.
+
+A broken rule of advice ends neither the dialogue nor the search, so that it cannot hide a harmful mistake.
+"""
 
 from __future__ import annotations
 
@@ -58,6 +61,8 @@ class Search:
         """How many messages the server has been sent in all dialogues."""
         self.exchanges = 0
         """How many requests got a reply in all dialogues. If this is 0, the search has checked nothing."""
+        self.advice: dict[str, Finding] = {}
+        """For each rule of advice that `find` has seen broken, the first dialogue that breaks it."""
         self.sources: dict[str, str] = {}
         """The source text of each file of the code under test, by short path. `compare` fills it in."""
 
@@ -71,25 +76,32 @@ class Search:
         return not (self.habits.requests or self.habits.stands)
 
     def find(self, seed: int, runs: int, seconds: float = math.inf) -> Finding | None:
-        """Plays the dialogues of `runs` seeds, starting at `seed`. Returns the first failure, or None.
+        """Plays the dialogues of `runs` seeds, starting at `seed`. Returns the first harmful failure, or None.
 
-        Stops early once the search has used `seconds` of CPU time.
+        Broken rules of advice are collected in `advice`. Stops early once the search has used `seconds` of CPU time.
         """
         for number in range(seed, seed + runs):
             self.runs += 1
-            finding = self.play(number, draw_script(number))
+            script, transcript = draw_script(number), Transcript()
+            finding = self._play(number, script, transcript)
+            for rule in dict.fromkeys(transcript.advice):
+                if rule not in self.advice and (advice := self.play(number, script, stops_at=rule)):
+                    self.advice[rule] = advice
             if finding or self.cpu_s >= seconds or self.is_pointless or self._is_too_slow:
                 return finding
         return None
 
-    def play(
-        self, seed: int, script: Script, *, records_code: bool = False, ran: Executed | None = None
-    ) -> Finding | None:
-        """Plays one dialogue, and returns its failure or None. `records_code` adds the executed lines to `ran`."""
-        transcript, plan = (
-            Transcript(),
-            Plan(most_events=_MOST_EVENTS, records_code=Stretch() if records_code else None),
-        )
+    def play(self, seed: int, script: Script, *, stops_at: str = "", ran: Executed | None = None) -> Finding | None:
+        """Plays one dialogue, and returns its failure or None.
+
+        Args:
+            stops_at: the name of a rule. Of the rules of advice, only this one counts as a failure.
+            ran: if given, the code is recorded, and the executed lines are added to this list.
+        """
+        return self._play(seed, script, Transcript(stops_at), ran)
+
+    def _play(self, seed: int, script: Script, transcript: Transcript, ran: Executed | None = None) -> Finding | None:
+        plan = Plan(most_events=_MOST_EVENTS, records_code=None if ran is None else Stretch())
         with run_body(
             lambda run: Dialogue(run, script, self.habits, transcript).play(), self.options, seed, plan
         ) as made:
@@ -121,7 +133,7 @@ class Search:
         """Replays the dialogue with code recording, and returns `finding` with its `code` filled in."""
         if finding.transcript.judged is None:
             return finding
-        return self.play(finding.seed, finding.script, records_code=True) or finding
+        return self.play(finding.seed, finding.script, stops_at=finding.verdict.rule, ran=[]) or finding
 
     def compare(self, finding: Finding) -> Contrast:
         """Ranks source lines by comparing passing dialogues with those that break the same rule as `finding`.
@@ -138,7 +150,7 @@ class Search:
         deadline = self.cpu_s + _LONGEST_COMPARISON_S
         for dialogue in dialogues:
             ran: Executed = []
-            other = self.play(*dialogue, records_code=True, ran=ran)
+            other = self.play(*dialogue, stops_at=finding.verdict.rule, ran=ran)
             if other is None:
                 passing.append(ran)
             elif other.verdict.rule == finding.verdict.rule:
@@ -159,7 +171,7 @@ class Search:
             if script in tried or len(tried) >= _MOST_TRIES or self.cpu_s > deadline:
                 return False
             tried.add(script)
-            other = self.play(finding.seed, script)
+            other = self.play(finding.seed, script, stops_at=finding.verdict.rule)
             if other is None or other.verdict.kind != finding.verdict.kind:
                 return False
             if other.transcript.messages > finding.transcript.messages:

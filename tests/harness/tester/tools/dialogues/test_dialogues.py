@@ -60,11 +60,8 @@ def test_a_field_is_filled_in_only_if_the_examples_determine_it():
         ("double-vote", "2A", "one-vote"),
         ("vote-outlives-its-term", "2A", "grants-vote"),
         ("stale-append-accepted", "2A", "term-stays"),
-        ("heartbeats-do-not-count", "2A", "timer-reset"),
-        ("newer-term-ignored-with-a-refused-vote", "2B", "learns-term"),
-        ("says-yes-to-every-heartbeat", "2B", "checks-heartbeats"),
         ("terms-compared-with-is", "2B", "follows"),
-        ("candidate-offers-what-is-committed", "2B", "offers-its-log"),
+        ("no-consistency-check", "2B", "same-command"),
         ("commit-by-minority", "2B", "on-a-majority"),
         ("leader-is-no-copy", "2B", "applied-in-time"),
         ("term-not-restored", "2C", "term-stays"),
@@ -102,7 +99,7 @@ def test_a_handler_that_hangs_is_blamed_though_the_peers_owe_answers_too(tmp_pat
 @pytest.mark.parametrize("name", RAFTS)
 def test_a_correct_design_is_not_accused(name, tmp_path):
     search = Search(Options(solution=plant(RAFTS[name], tmp_path)), "2D")
-    assert search.find(1, 6) is None
+    assert (search.find(1, 6), search.advice) == (None, {})
     if name == "habits-from-go":  # its empty log has term -1, so dialogues say that they cannot speak with it
         assert search.exchanges == 0
     else:
