@@ -167,7 +167,7 @@ class Conversation:
         self.wait(longest, lambda: not self.model.owes_vote(request, reply))
         if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
             self._transcript.judged = line
-            reason = "it has voted for no other server in that term, and its own log is no better"
+            reason = "it has voted for no other server in that term, and its own log should not be more up to date"
             self.model.fail(rule, f"refuses server {request.sender} its vote in term {request.term}, though {reason}")
 
     def _demand_acceptance(self, request: Request) -> None:

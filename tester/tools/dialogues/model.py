@@ -166,8 +166,9 @@ class Model:
             self._saved_logs = {log for log in self._saved_logs if starts_with(log, prefix)} | self.logs
 
     def _log_text(self) -> str:
-        ends = sorted(map(last_of, self.logs))
-        return "its log ends at " + " or ".join(f"index {index} of term {term}" for term, index in ends)
+        """Says where the server's log should end. A faulty server's real log, which no test sees, may differ."""
+        ends = " or ".join(f"index {index} of term {term}" for term, index in sorted(map(last_of, self.logs)))
+        return f"after the earlier messages its own log should end at {ends}"
 
     # -------------------------------------------------------------- follower
 
@@ -237,7 +238,8 @@ class Model:
         self._votes[request.term] = request.sender
         term, index = last_of(request.log)
         if all((term, index) < last_of(log) for log in self.logs):
-            self.fail(UP_TO_DATE, f"votes for a log that ends at index {index} of term {term}; {self._log_text()}")
+            text = f"votes for a log that ends at index {index} of term {term}, but {self._log_text()}"
+            self.fail(UP_TO_DATE, f"{text}; either it has lost entries, or it compares the logs incorrectly")
 
     def owes_vote(self, request: Request, reply: Facts) -> Rule | None:
         """Returns the rule that `reply` breaks by refusing a vote, or None if the vote was granted or may be refused.
@@ -291,7 +293,7 @@ class Model:
 
     def _misfit_text(self, request: Request) -> str:
         entry = f"index {request.previous} of term {term_at(request.log, request.previous)}"
-        return f"after {entry}, which it does not have; {self._log_text()}"
+        return f"after {entry}, although it should not have that entry; {self._log_text()}"
 
     def _answered_snapshot(self, request: Request) -> None:
         """Records that the server may have installed the snapshot. That is certain only when the server applies it."""
@@ -355,7 +357,7 @@ class Model:
             fields = {**fields, "entries": entries_of(fields) or ()}
             previous = fields["prev_log_index"]
             if not 0 <= previous <= len(log):
-                self.fail(SENDS_ITS_LOG, f"sends what follows index {previous}, but its log ends at index {len(log)}")
+                self.fail(SENDS_ITS_LOG, f"sends prev_log_index={previous}, but its log should end at index {len(log)}")
             end = previous + len(fields["entries"])
             request = Request(APPEND, term, self._me, log[:end], previous, fields["leader_commit"])
         for name, right in request.fields().items():
@@ -363,7 +365,7 @@ class Model:
                 sent, right = (
                     short_repr(value_of(value) if name == "data" else value, 80) for value in (fields[name], right)
                 )
-                self.fail(SENDS_ITS_LOG, f"sends {name}={sent}, but by its log that is {right}")
+                self.fail(SENDS_ITS_LOG, f"sends {name}={sent}, but after the earlier messages that should be {right}")
         self._commits(request.commit, "announces")
         return request
 
@@ -374,7 +376,8 @@ class Model:
         logs = self.logs | {log for log, until in self._former_logs.items() if until >= term}
         offered = [log for log in logs if last_of(log) == offer]
         if not offered:
-            self.fail(OFFERS_ITS_LOG, f"asks for votes with index {offer[1]} of term {offer[0]}; {self._log_text()}")
+            text = f"asks for votes with index {offer[1]} of term {offer[0]}, but {self._log_text()}"
+            self.fail(OFFERS_ITS_LOG, f"{text}; either its log is wrong, or the request does not describe that log")
             offered = sorted(logs, key=last_of)
             if len(offered) > 1 or last_of(offered[0][: offer[1]]) != offer:
                 self._unknown_candidacies.add(term)
@@ -457,7 +460,7 @@ class Model:
         """Checks the index that `start` has given to `entry`."""
         log = self.candidacies[entry.term] = (*self.candidacies[entry.term], entry)
         if index != len(log):
-            self.fail(NEW_INDEX, f"starts a command at index {index}, but its log ended at index {len(log) - 1}")
+            self.fail(NEW_INDEX, f"starts a command at index {index}, but its next free index should be {len(log)}")
         self._may_have([log])
 
     def applies(self, message: ApplyMsg, snapshot_term: object) -> None:

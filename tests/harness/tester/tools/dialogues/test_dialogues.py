@@ -20,7 +20,7 @@ from tester.tools.dialogues.forms import Form
 from tester.tools.dialogues.learning import run_body
 from tester.tools.dialogues.lone_server import LoneServer
 from tester.tools.dialogues.peers import Peers
-from tester.tools.dialogues.script import draw_script
+from tester.tools.dialogues.script import Script, Step, draw_script
 from tester.tools.dialogues.search import Search
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
@@ -76,6 +76,16 @@ def test_a_mutant_breaks_its_rule_and_the_line_is_named(mutant, part, rule, tmp_
     finding = search.explain(search.find(1, 100))
     assert finding.verdict.rule == rule
     assert bool(finding.code) == (rule != "applied-in-time")
+
+
+@pytest.mark.slow
+def test_a_verdict_does_not_state_the_expected_log_as_a_fact(tmp_path):
+    """This server's request does describe its log, but an outdated request has shortened that log."""
+    search = Search(Options(solution=plant_mutant("cut-by-every-append", tmp_path)), "2B")
+    script = Script(
+        (Step("write"), Step("append"), Step("write"), Step("append"), Step("repeat", 1, 0, 1), Step("time_out"))
+    )
+    golden(search.play(1, script, stops_at="offers-its-log").verdict.text)
 
 
 @pytest.mark.slow
