@@ -13,7 +13,7 @@ from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 from tester.tools.dialogues.forms import Facts, fields_of
 from tester.tools.dialogues.habits import PRE_VOTE, Habits, kind_of
 from tester.tools.dialogues.lone_server import LoneServer, Output
-from tester.tools.dialogues.messages import Entry, Request, term_at
+from tester.tools.dialogues.messages import Entry, Log, Request, term_at
 from tester.tools.dialogues.model import Model
 from tester.tools.dialogues.peers import Peers
 from tester.tools.dialogues.script import Script
@@ -173,8 +173,7 @@ class Conversation:
     def _demand_acceptance(self, request: Request) -> None:
         """Repeats `request`, which fits the server's log, until the server accepts it or moves to a newer term.
 
-        A server that keeps refusing may have lost the entry before the request. To find out, another peer asks it to
-        vote for a log without that entry. If the server grants this vote, the model reports a violation of safety.
+        A server that keeps refusing may have lost the entry before the request. Only a vote can show that loss.
         """
         model, began, previous = self.model, self.server.now, request.previous
         for _ in range(_MOST_REFUSALS):
@@ -188,9 +187,7 @@ class Conversation:
         line, seconds = self._transcript.judged, self.server.now - began
         if self._habits.has_own_messages:  # the server may be waiting for a reply that the test cannot build
             return
-        if previous:
-            rival = next(number for number in self.peers.all if number != request.sender)
-            self.send(Request(VOTE, request.term + 1, rival, request.log[: previous - 1]))
+        self.ask_without_last(request.log[:previous])
         self._transcript.judged = line
         what = "entries" if request.has_entries else "a heartbeat"
         where = (
@@ -204,6 +201,13 @@ class Conversation:
             f"keeps refusing {what} {where} from the leader of term {request.term}, though {why} "
             f"(the leader repeated the request {_MOST_REFUSALS} times in {seconds:.1f} s)",
         )
+
+    def ask_without_last(self, log: Log) -> None:
+        """Asks the server to vote for `log` without its last entry. A server that has `log` must refuse."""
+        if log:
+            rival = next(peer for peer in self.peers.all.values() if peer is not self.peers.leader)
+            self.peers.stand(rival, max(self.model.term, self.model.highest_term) + 1)
+            self.send(Request(VOTE, rival.term, rival.number, log[:-1]))
 
     def answer(self, call: Call) -> None:
         """Delivers the server's request to a peer, and sends the peer's reply back. Pre-votes are always granted."""

@@ -49,6 +49,7 @@ class Dialogue:
         self._habits, self._peers, self._model = habits, self._talk.peers, self._talk.model
         self._sent: list[Request] = []
         self._numbers = itertools.count(1)
+        self._has_checked_offer = False
 
     def play(self) -> None:
         """Performs all steps of the script.
@@ -63,9 +64,19 @@ class Dialogue:
                 talk.state()
                 seen = len(talk.server.journal)
             getattr(self, step.action)(step)
+            self._check_offer()
         talk.wait(0.05)
         talk.state()
         self._demand_applied()
+
+    def _check_offer(self) -> None:
+        """Finds out whether a candidate that has offered too short a log has really lost entries.
+
+        The check ends the server's election. So that the server can still become the leader, it is made only once.
+        """
+        if self._model.has_offered_less and not self._has_checked_offer:
+            self._has_checked_offer = True
+            self._talk.ask_without_last(min(self._model.logs, key=last_of))
 
     def _demand(self, rule: Rule, text: str, goal: Callable[[], object], within: float = PATIENCE) -> bool:
         """Waits for `goal()`, and fails with `rule` and `text` if it is still false after `within` seconds.

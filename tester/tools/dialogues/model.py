@@ -115,6 +115,8 @@ class Model:
         """For each term, the last index of any request from that term's leader that the server has not refused."""
         self._committed: Log = ()
         """The longest prefix of the log that the server could know to be committed."""
+        self.has_offered_less = False
+        """Whether the server has asked for votes with a log that is less up to date than the one it should have."""
         self._boot(-math.inf)
 
     def _boot(self, now: float) -> None:
@@ -379,6 +381,7 @@ class Model:
             text = f"asks for votes with index {offer[1]} of term {offer[0]}, but {self._log_text()}"
             self.fail(OFFERS_ITS_LOG, f"{text}; either its log is wrong, or the request does not describe that log")
             offered = sorted(logs, key=last_of)
+            self.has_offered_less |= offer < last_of(offered[0])
             if len(offered) > 1 or last_of(offered[0][: offer[1]]) != offer:
                 self._unknown_candidacies.add(term)
         self.candidacies[term], self.term = offered[0], max(self.term, term)

@@ -54,12 +54,20 @@ def test_a_dialogue_continues_after_advice(tmp_path):
         "            self.commit_index = len(self.log) - 1\n            return Start",
     )
     search = Search(Options(solution=solution), "2B")
-    script = Script(tuple(map(Step, ("write", "append", "win", "start", "wait"))))
+    script = Script(tuple(map(Step, ("write", "append", "win", "win", "start", "wait"))))
     assert search.play(1, script, stops_at="offers-its-log").verdict.rule == "offers-its-log"
     assert search.play(1, script).verdict.rule == "on-a-majority"
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("mutant", "seed"), [("cut-by-every-append", 23), ("started-entry-not-saved", 28)])
+def test_a_short_log_in_a_vote_request_leads_to_evidence_of_lost_entries(mutant, seed, tmp_path):
+    search = Search(Options(solution=plant_mutant(mutant, tmp_path)), "2C")
+    assert search.find(seed, 1).verdict.rule == "up-to-date"
+    assert list(search.advice) == ["offers-its-log"]
+
+
+@pytest.mark.exhaustive
 def test_a_harmful_mistake_is_reported_before_the_advice_and_replays(tmp_path):
     solution = changed(RAFT.write([ECHOES], tmp_path), ") and up_to_date:", "):")
     code, printed = run_tester("dialogues", "2B", "--seed=1", "--no-shrink", f"--solution={solution}")
