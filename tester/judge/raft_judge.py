@@ -13,6 +13,7 @@ from labrpc.virtual.step_machine import StepMachines
 from tester.judge.answers import Answers
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.commitment import Commitment
+from tester.judge.compaction import Compaction
 from tester.judge.convergence import Convergence
 from tester.judge.durability import DurabilityProbe
 from tester.judge.election_timers import ElectionTimers
@@ -60,6 +61,7 @@ class RaftJudge:
         of_logs = LogMatching(raft), self.following, self._entries_saved, Commitment(raft)
         self._checks = [
             self._probe,
+            Compaction(raft),
             *of_votes,
             *of_logs,
             *(() if group else (self.timers, Answers(raft))),

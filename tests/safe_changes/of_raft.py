@@ -41,7 +41,7 @@ _GROUNDWORK = {
                 threading.Timer(pause, self.send_append, (peer, term)).start()
 """,
     # The ticker does not poll, for the same reason.
-    "time.sleep(0.01)": "time.sleep(min(max(self.deadline - time.monotonic(), 0.01), HEARTBEAT))",
+    "time.sleep(0.01)": "time.sleep(min(max(self.deadline - time.monotonic(), 0.01), HEARTBEAT))  # race: ok",
     "                if self.role != LEADER and time.monotonic() > self.deadline:\n": """\
                 if self.role == LEADER:
                     self.reset_timer()

@@ -212,7 +212,7 @@ class KnownLogs:
         self.whole: dict[str, _WholeLog] = defaultdict(_WholeLog)
         """server -> its log, entry by entry. Empty while the trace follows a live journal."""
         self.compacted: dict[str, int] = defaultdict(int)
-        """server -> the index up to which it may have discarded its log, having applied it or been sent a snapshot."""
+        """server -> the index up to which it may have discarded its log, having saved or been sent a snapshot."""
         self.unanswered: dict[int, Append] = {}
         """Message number -> an append that has arrived, and has no reply yet."""
         self.promised: dict[int, int] = {}

@@ -51,6 +51,9 @@ class LogWire(RaftWire):
     def has_entry(self, server: int, *entry: Any) -> bool:
         return server in self.holders
 
+    def is_saving(self, server: str) -> bool:
+        return False
+
     def are_disks_asked(self) -> bool:
         return self.has_disks
 
@@ -83,3 +86,8 @@ class LogWire(RaftWire):
 
     def apply_snapshot(self, server: int, index: int) -> None:
         self.applies(server, snapshot_valid=True, snapshot=b"", snapshot_index=index)
+        self.compacts(server, index)
+
+    def compacts(self, server: int, index: int) -> None:
+        """Tells the trace what `Compaction` would: the server has saved a snapshot up to `index`."""
+        self.logs.may_compact(str(server), index)

@@ -48,7 +48,7 @@ def test_only_a_thorough_check_probes_the_first_acknowledgement_of_each_term(is_
 def test_a_server_holds_the_entries_that_it_may_have_compacted():
     wire = ListingWire(EntriesSaved)
     wire.entries(0, 1, 1, (0, 0), 1, 1)
-    wire.apply(1, 1)
+    wire.compacts(1, 1)
     assert [wire.check.holds("1", index, 1) for index in (1, 2)] == [True, False]
 
 
@@ -179,7 +179,7 @@ def test_the_disk_of_a_server_that_need_not_save_its_entries_shows_no_cut(is_wai
 def test_refusals_are_probed_ever_more_rarely_and_those_of_compacted_entries_do_not_count():
     wire = ListingWire(Following)
     wire.takes(1, 0, 2, (0, 0), 2, 2)
-    wire.apply(1, 1)
+    wire.compacts(1, 1)
     wire.refuse(wire.entries(0, 1, 2, (2, 1)), 1, 2)
     verdicts = []
     for _ in range(4):

@@ -72,18 +72,6 @@ def test_a_leader_that_sends_two_entries_as_one_index_is_named_and_not_its_follo
         wire.append(0, 3, (0, 0), (3, "b"), target=1)
 
 
-@nearly_breaks(KEEPS_ACKNOWLEDGED)
-def test_a_follower_may_reject_what_follows_an_entry_that_it_may_have_compacted():
-    wire = Wire()
-    for follower in (1, 2, 3):
-        wire.accept(wire.append(0, 3, (0, 0), *[(3, n) for n in range(5)], target=follower), follower, 3)
-    for index in range(1, 6):
-        wire.apply(1, index, index - 1)
-    second = wire.append(0, 3, (5, 3), target=1)
-    wire.deliver(second)
-    wire.send(1, 0, "append_entries", second, term=3, success=False)
-
-
 def test_logs_that_agree_at_an_entry_but_not_before_it_are_named():
     wire = Wire()
     wire.append(0, 3, (4, 2), (3, "a"))
@@ -152,7 +140,7 @@ def test_acknowledged_entries_that_are_not_durable_are_named():
         wire.replicate(0, 1, (0, 0), (1, "a"), to=[1])
 
 
-def test_who_is_asked_for_entries_may_have_compacted_what_it_has_applied():
+def test_who_is_asked_for_entries_may_have_compacted_what_its_snapshot_covers():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(5)], to=[1, 2])
     wire.apply_snapshot(1, 5)

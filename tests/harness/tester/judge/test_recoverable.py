@@ -198,12 +198,12 @@ def test_a_copy_may_be_the_first_to_apply_a_command():
     assert (wire.recovered, wire.broken) == ([(1, 5)], [])
 
 
-@pytest.mark.parametrize(("has_applied", "broken"), [(False, [RECOVERABLE]), (True, [])])
-def test_an_opaque_snapshot_may_cover_all_that_the_server_has_applied(has_applied, broken):
+@pytest.mark.parametrize(("has_compacted", "broken"), [(False, [RECOVERABLE]), (True, [])])
+def test_an_opaque_snapshot_may_cover_the_promised_entry(has_compacted, broken):
     wire = Wire(is_opaque=True)
     wire.takes(1, 0, 5, (0, 0), 5, leader_commit=1)
-    if has_applied:
-        wire.apply(1, 1)
+    if has_compacted:
+        wire.compacts(1, 1)
     wire.save(REFUSES)
     assert wire.broken == broken
 

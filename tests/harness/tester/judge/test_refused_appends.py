@@ -77,13 +77,6 @@ def acknowledges_an_old_leaders_entries_late(wire: Wire) -> None:
     wire.refuse(wire.append(2, 3, (9, 2), target=1), 1, 3)
 
 
-def has_compacted_its_log(wire: Wire) -> None:
-    wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[2])
-    for index in range(1, 4):
-        wire.apply(1, index, index - 1)
-    wire.refuse(wire.append(2, 2, (5, 1), target=1), 1, 2)
-
-
 def has_saved_nothing_yet(wire: Wire) -> None:
     wire.has_disks = False
     wire.refuse(wire.append(2, 2, (5, 1), target=1), 1, 2)
@@ -105,7 +98,6 @@ def lost_its_log_in_a_crash(wire: Wire) -> None:
         refuses_while_another_append_cuts_its_log,
         refuses_after_a_snapshot_has_replaced_its_log,
         acknowledges_an_old_leaders_entries_late,
-        has_compacted_its_log,
         has_saved_nothing_yet,
         lost_its_log_in_a_crash,
     ],

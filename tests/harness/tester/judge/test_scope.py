@@ -58,7 +58,7 @@ def test_advice_and_the_rules_of_later_parts_are_waived(scope, rule, is_waived, 
     ("mutant", "rule", "warns", "fails"),
     [
         ("vote-not-saved", "vote-saved", "test_initial_election", "test_persist_basic"),
-        ("append-not-saved", "entries-saved", "test_rejoin", "test_persist_basic"),
+        ("append-not-saved", "entries-saved", "test_fail_agree", "test_persist_basic"),
         ("heartbeats-do-not-count", "timer-reset", "test_even_number", "test_idle"),
     ],
 )

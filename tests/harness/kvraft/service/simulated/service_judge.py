@@ -121,6 +121,13 @@ class UncountedElections(Elections):
         return 0
 
 
+class UnseenSnapshots(Check):
+    """A node's snapshots are files that the judge does not read, so anything that a node has applied may be in one."""
+
+    def on_apply(self, server: str, message: ApplyMsg) -> None:
+        self.logs.may_compact(server, message.index or 0)
+
+
 class Quorums(Check):
     """Checks elections, commitment and changes of members against the voters of the leader's last entry."""
 
@@ -268,7 +275,8 @@ class ServiceJudge(RaftGroup):
         of_the_lab = [
             check(self) for check in (TermsSaved, UncountedElections, UpToDate, LogMatching, Following, Answers)
         ]
-        self.trace.listen([*of_the_lab, self.quorums, self.recovery, AppliedLogs(self, opaque_snapshots=True)])
+        applied = AppliedLogs(self, opaque_snapshots=True), UnseenSnapshots(self)
+        self.trace.listen([*of_the_lab, self.quorums, self.recovery, *applied])
 
 
 def _is_majority(servers: Collection[str], voters: set[str]) -> bool:
