@@ -206,7 +206,7 @@ def test_the_examples_in_the_docs_are_valid(validator):
 
 def test_the_docs_list_exactly_the_fields_of_the_head():
     text = (DOCS / "journal.md").read_text(encoding="utf-8")
-    section = text[text.index("The first line is the head") : text.index("Each further line is an event")]
+    section = text[text.index("The first line is the head") : text.index("Each line after the header is an event")]
     [head] = [json.loads(line) for line in lines(Journal())]
     assert re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE) == list(head)
 
