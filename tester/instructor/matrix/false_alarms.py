@@ -121,9 +121,10 @@ With small jobs, all designs progress evenly, and all workers finish at about th
 _PAGE = """\
 # False positives: the graded tests on correct solutions
 
-A graded test must never fail a correct solution. This page shows instructors and contributors how we check this. We run
-the graded tests on the reference solution and on the other correct solutions in `tests/correct`, which cover a wide
-range of designs. Each run of a test has a *seed*, a number that determines all the random choices in that run.
+A graded test must never fail a correct solution. Such a failure would be a *false positive*. This page shows
+instructors and contributors how we look for false positives. We run the graded tests on the *reference solution* (the
+model answer) and on the other correct solutions in `tests/correct`, which cover a wide range of designs. Each run of a
+test has a *seed*, a number that determines all the random choices in that run.
 
 {seeds} {verdict}
 
@@ -131,11 +132,13 @@ range of designs. Each run of a test has a *seed*, a number that determines all 
 
 Whenever one of these solutions failed a test, we corrected the test. The result above is therefore better than you
 should expect for new code. [How good the tests are](quality.md) gives the results for solutions that we did not use to
-develop the tests. To write this page for your own version of the tests, run the command above with `--out FILE`.
+develop the tests. If you have changed the tests, you can generate a page like this one by running the command above
+with `--out FILE`.
 
 Most solutions implement only some *parts* (assignments). If a solution implements only Raft, it runs with the reference
 solution's key/value store. If it implements only the store, it runs with the reference solution's Raft. In the table, a
-*ticker* is a thread that checks the election timer, and a *clerk* is the client library of the store.
+*ticker* is a thread that checks the election timer, and a *clerk* is the client library of the store. A server of the
+store calls `submit` to add a client's request to the Raft log and wait for the result.
 
 {solutions}
 {lacks}"""
@@ -303,7 +306,7 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
         f"- `{test}` is not run on the solution `{name}`.\n" for name, each in designs.items() for test in each.lacks
     )
     if lacks:
-        lacks = f"\nA few tests also require speed, so they are left out for correct but slow designs:\n\n{lacks}"
+        lacks = f"\nA few tests fail a correct solution if it is too slow, so we skip them for slow designs:\n\n{lacks}"
     rows = [
         [f"`{name}`", designs[name].title, " ".join(part for part in parts if parts[part].seeds), f"{_count(parts):,}"]
         for name, parts in tallies.items()

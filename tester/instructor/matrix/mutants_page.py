@@ -38,12 +38,14 @@ that run.
 {measurement}
 
 Whenever the tests missed a mutant, we tried to improve the tests. The table therefore overstates the share of bugs that
-they catch in new code. [How good the tests are](quality.md) gives the rate for bugs that we did not use to develop the
-tests.
+the tests catch in new code. [How good the tests are](quality.md) measures that share with bugs that we did not use to
+develop the tests.
 
-To measure your own version of the tests, run the command above with `--out FILE`. The file will also list every mutant
-and the tests that catch it. Each mutant is defined by a file in `tests/mutants`. `tester plant NAME DIR` writes a
-solution that contains the mutant's bug.
+If you have changed the tests, you can measure them by running the command above with `--out FILE`. The command writes a
+page like this one, followed by a list of all mutants and the tests that catch them.
+
+Each mutant is defined by a file in `tests/mutants`. To try one yourself, run `tester plant NAME DIR`, which writes a
+solution with the bug of the mutant `NAME` to the folder `DIR`.
 {reports}"""
 
 _REPORTS = """
@@ -62,8 +64,8 @@ mentioned if the report contains one of its lines, or its name together with the
 _REPORT_COLUMNS = "cites", "lines", "functions"
 
 _FIRST_ONLY = """\
-For each mutant, we ran the tests of its part until one test failed. We first ran all these tests with seed 1, then
-with seed 2, and so on up to seed {seeds}."""
+For each mutant, we ran the tests of its part until one test failed. We first ran these tests with seed 1. If they all
+passed, we repeated them with seed 2, and so on up to seed {seeds}."""
 
 _FULL = """\
 On each mutant, every test of its part ran with {seeds} seeds. In the lists of mutants, “seeds” is the number of seeds
