@@ -19,23 +19,24 @@ _PLANTED = ".raftlab/planted"
 _FOLDER = "docs/gallery"
 
 _LEGEND = (
-    "In the timeline, time runs downwards, and each server has a column. A label such as F2 gives the role and the "
-    "term of a Raft server, as far as its messages reveal them. F stands for follower, C for candidate and L for "
-    "leader. The label `-` means that the server is down. An arrow shows a message at the time when it is sent. A `*` "
-    "marks the events that the verdict refers to."
+    "The picture above is the *timeline* of the run. Time runs downwards, and each server has a column. A Raft server "
+    "has a label with its role and its term, such as F2 for a follower in term 2. C stands for candidate, and L for "
+    "leader. The tester infers these labels from the server's messages. The label `-` means that the server is down. "
+    "An arrow shows a message at the time when it is sent. A `*` marks the events that the verdict refers to."
 )
 
 _INDEX = """\
 # A gallery of {count} common mistakes
 
 This gallery shows mistakes that are easy to make in Raft and in the services that are built on it. Use the gallery to
-learn how each mistake looks in a failing test, or to find examples for a lecture. The pages quote the reference
-solution, so the students' copy of the lab does not include them.
+learn how each mistake looks in a failing test, or to find examples for a lecture. The pages quote the *reference
+solution* (the model answer), so they are not among the files that students receive.
 
 Each page shows a *mutant*, which here is the reference solution with one deliberate mistake. The page follows one run
-of a graded test in which the mutant fails. The run has been *shrunk*, which means that unnecessary faults and delays
-have been removed. To practise debugging, first read the *verdict*, which is the tester's description of the failure.
-Then look for the cause in the timeline before you read the explanation.
+of a graded test in which the mutant fails. The run has been *shrunk*, which means that the tester has removed the
+faults and delays that are not needed for the failure. To practise debugging, first read the *verdict*, which is the
+tester's description of the failure. Then look for the cause in the *timeline*, the page's picture of the run, before
+you read the explanation.
 
 {table}
 
@@ -48,12 +49,12 @@ The pages are generated from the runs that are saved in this folder's `.json` fi
 
 _INTRODUCTION = (
     "This page describes a common mistake in part {part}. It shows how a test reports the mistake, and how to fix it. "
-    "The mistake comes from the following misunderstanding:"
+    "Students make this mistake when they wrongly believe the following:"
 )
 
 _MISTAKE = (
-    "The diff below plants this mistake in the correct reference solution. The resulting faulty version {title}. For "
-    "background, see {section}."
+    "The diff below adds this mistake to the *reference solution*, which is the correct model answer. The resulting "
+    "faulty version {title}. For background, see {section}."
 )
 
 _CAUGHT = (
@@ -62,8 +63,9 @@ _CAUGHT = (
 )
 
 _SHRUNK = (
-    "The tester has *shrunk* the run. This means that it removed the faults, commands and random decisions (such as "
-    "delays) that are not needed for the failure. The following summary shows what remains of the original run:"
+    "To make the failure easier to understand, the tester has *shrunk* the run. The original run was shaped by "
+    "faults, commands and random decisions (such as delays). The tester removed those that are not needed for the "
+    "failure. The following summary shows which of them remain:"
 )
 
 _PAGE = """\
@@ -155,7 +157,7 @@ def _details(exhibit: Exhibit) -> str:
     """Returns the Markdown that follows the verdict: later symptoms, warnings and the server's threads, if any."""
     parts = []
     if exhibit.symptoms:
-        parts.append("If the run is allowed to continue, the mistake also has these consequences:")
+        parts.append("If the run continues after this failure, the mistake causes further problems:")
         parts.append("\n".join(f"- {escaped(symptom)}" for symptom in exhibit.symptoms))
     if exhibit.warnings:
         parts.append("The report also contains a warning:")
