@@ -1,8 +1,10 @@
 """Adjusts what `pip install -e .` and uv install. Hatchling, the build backend, runs this file.
 
 An editable installation is a .pth file that names this folder. iCloud flags all files below .venv as hidden, and Python
-skips a hidden .pth file. So each package also gets a forwarder in site-packages, which is an ordinary module. Type
-checkers still follow the .pth file.
+skips a hidden .pth file. So each package also gets a forwarder in site-packages, which is an ordinary module.
+
+Editors look for a package along the `sys.path` that Python reports, and would stop at the forwarder. A second .pth file
+therefore moves this folder before site-packages, so that a forwarder is found only if the .pth files are hidden.
 """
 
 from __future__ import annotations
@@ -13,23 +15,39 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
+_FOLDER = '''"""Puts the folder that was installed as editable on the search path."""
+
+import os
+import sys
+
+FOLDER = {folder!a}
+
+
+def put_before_site_packages():
+    """Moves the folder just before site-packages. Earlier entries keep their priority."""
+    site = os.path.dirname(os.path.abspath(__file__))
+    place = next((number for number, entry in enumerate(sys.path) if os.path.abspath(entry) == site), 0)
+    if FOLDER not in sys.path[:place]:
+        sys.path[place:] = [FOLDER, *(entry for entry in sys.path[place:] if entry != FOLDER)]
+'''
+
+_PTH = "import _raftlab_folder; _raftlab_folder.put_before_site_packages()\n"
+
 _FORWARDER = '''"""Replaces itself by the package of the same name in the folder that was installed as editable."""
 
 import importlib
 import os
 import sys
 
-folder = {folder!a}
-if not os.path.isfile(os.path.join(folder, __name__, "__init__.py")):
+from _raftlab_folder import FOLDER, put_before_site_packages
+
+if not os.path.isfile(os.path.join(FOLDER, __name__, "__init__.py")):
     raise ModuleNotFoundError(
-        f"no module named {{__name__!r}} in {{folder}}; if you have moved that folder, run install.py in it",
+        f"no module named {__name__!r} in {FOLDER}; if you have moved that folder, run install.py in it, or, if you "
+        "use another environment than its .venv, run `pip install -c constraints.txt -e .` in it",
         name=__name__,
     )
-# The folder goes just before site-packages. So no further forwarder is found, and earlier entries keep their priority.
-site = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-others = [entry for entry in sys.path if entry != folder]
-place = next((number for number, entry in enumerate(others) if os.path.abspath(entry) == site), 0)
-sys.path[:] = [*others[:place], folder, *others[place:]]
+put_before_site_packages()
 del sys.modules[__name__]
 importlib.import_module(__name__)
 '''
@@ -41,14 +59,18 @@ class Hook(BuildHookInterface):  # type: ignore[type-arg]
         self._temporary = TemporaryDirectory()
         if version != "editable":
             return
-        place = Path(self._temporary.name, "forwards-to.txt")  # for code that locates a package without importing it
-        place.write_text(self.root, encoding="utf-8", errors="surrogateescape")
-        build_data["force_include_editable"][str(place)] = f"raftlab-{place.name}"
+        files = {
+            "raftlab-forwards-to.txt": self.root,  # for code that locates a package without importing it
+            "_raftlab_folder.py": _FOLDER.format(folder=self.root),
+            "raftlab-folder.pth": _PTH,
+        }
         for name in self.build_config.only_include.values():
             if Path(name).name == name and Path(self.root, name, "__init__.py").is_file():
-                forwarder = Path(self._temporary.name, f"{name}.py")
-                forwarder.write_text(_FORWARDER.format(folder=self.root), encoding="ascii")
-                build_data["force_include_editable"][str(forwarder)] = f"{name}/__init__.py"
+                files[f"{name}/__init__.py"] = _FORWARDER
+        for number, (path, text) in enumerate(files.items()):
+            file = Path(self._temporary.name, str(number))
+            file.write_text(text, encoding="utf-8", errors="surrogateescape")
+            build_data["force_include_editable"][str(file)] = path
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         self._temporary.cleanup()

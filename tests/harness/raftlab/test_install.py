@@ -159,6 +159,24 @@ def test_without_pth_files_each_package_comes_from_the_lab_from_any_folder(relea
     assert "run install.py" in run(tmp_path, moved / ".venv/bin/python", "-c", "import raft", expected=1)
 
 
+@pytest.mark.exhaustive(but=["course"])
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.usefixtures("index")
+def test_an_editor_on_the_folder_above_finds_the_students_own_files(release, kind, tmp_path):
+    lab, python = make_lab(release, kind, tmp_path / "lab"), tmp_path / "lab/.venv/bin/python"
+    run(lab, UV, "venv", "--python", sys.executable)
+    run(lab, UV, "pip", "install", "--python", python, "-c", "constraints.txt", "-e", ".")
+    (lab / "raft/later.py").write_text("TERM = 0")
+    (lab / "kvraft/mine.py").write_text("from raft import Raft\nfrom raft.later import TERM\n")
+
+    assert "0 errors" in run(tmp_path, UV.with_name("pyright"), "--pythonpath", python, "lab/kvraft/mine.py")
+    as_jedi_does = "from importlib.util import find_spec; print(find_spec('raft').origin)"
+    assert run(tmp_path, python, "-c", as_jedi_does) == f"{lab}/raft/__init__.py\n"
+    (tmp_path / "other/raft").mkdir(parents=True)
+    (tmp_path / "other/raft/__init__.py").touch()
+    assert str(tmp_path / "other") in run(tmp_path, python, "-c", as_jedi_does, PYTHONPATH=str(tmp_path / "other"))
+
+
 @pytest.mark.exhaustive
 @pytest.mark.usefixtures("index")
 def test_an_update_and_the_set_up_mend_a_released_lab_that_icloud_has_broken(tmp_path):
