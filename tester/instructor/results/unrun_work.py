@@ -117,6 +117,8 @@ def _import_faults(files: Mapping[str, bytes], packages: Iterable[str]) -> Itera
             is_own = module.partition(".")[0] in known
             if module not in known and (is_own or (imported.is_used and not _is_provided(module))):
                 why = REFUSED.get(module) or f"it is not in the submission{' or the standard library' * (not is_own)}"
+                if (beside := module_of(f"{path.rpartition('/')[0]}/{module}")) in known:
+                    why = f"the full name of that module is {beside}"
                 yield f"{path}:{imported.line} cannot import {module}: {why}"
 
 

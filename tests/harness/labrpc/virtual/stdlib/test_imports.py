@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import re
 import sys
 
 import pytest
@@ -90,6 +91,21 @@ def test_code_can_fall_back_if_a_third_party_package_is_missing(run: Run) -> Non
         "orjson server code may not import orjson: only the standard library, labrpc and your own modules",
         "[]",
     ]
+
+
+@pytest.mark.parametrize(
+    ("statement", "meant"),
+    [
+        ("from messages import TERM; TERM", "raft.messages"),
+        ("import messages; messages.TERM", "raft.messages"),
+        ("from core.log import TERM; TERM", "raft.core.log"),
+        ("from log import TERM; TERM", "raft.core.log"),
+    ],
+)
+def test_an_own_module_without_its_package_is_named_in_full(run: Run, statement: str, meant: str) -> None:
+    files = dict.fromkeys(("raft/messages.py", "raft/core/messages.py", "raft/core/log.py"), "TERM = 0")
+    outcome = run("import raft.node", {**files, "raft/node.py": statement}, expects_reports=True)
+    assert re.findall(r"`from (\S+) import", outcome.reports[0].text) == [meant]
 
 
 @pytest.mark.parametrize("statement", ["from . import {}", "from raft import {}", "import raft.{0} as {0}"])
