@@ -49,7 +49,9 @@ __all__ = [
 ]
 
 _MAIN = "labrpc.fork_server_main"
-_START = "import sys; sys.path.insert(0, {root!r}); from " + _MAIN + " import main; main({descriptor})"
+_START = "import sys; sys.path[:0] = {first!r}; from " + _MAIN + " import main; main({descriptor})"
+_STANDARD_LIBRARY = [os.path.dirname(os.__file__), os.path.join(os.path.dirname(os.__file__), "lib-dynload")]
+"""These folders are searched before the lab and the current folder, which may have a file such as random.py."""
 _START_SANDBOXED = (
     "import sys; sys.path.append({root!r}); from " + _MAIN + " import main; main({descriptor}, view={view!r})"
 )
@@ -80,8 +82,8 @@ class ForkServer:
         self._pinned = 0
         self._affinity: set[int] = set()
         if not sandboxed:
-            root = str(Path(labrpc.__file__).parent.parent)
-            self._start(lambda descriptor: [sys.executable, "-c", _START.format(root=root, descriptor=descriptor)])
+            first = [*_STANDARD_LIBRARY, str(Path(labrpc.__file__).parent.parent)]
+            self._start(lambda descriptor: [sys.executable, "-c", _START.format(first=first, descriptor=descriptor)])
         else:
             self._start_sandboxed()
         self.pid = self._process.pid
@@ -125,7 +127,7 @@ class ForkServer:
 
         def without_bubblewrap(descriptor: int) -> list[str]:
             code = _START_SANDBOXED.format(root=root, descriptor=descriptor, view=reason)
-            return [sys.executable, "-c", code]
+            return [sys.executable, "-c", f"import sys; sys.path[:0] = {_STANDARD_LIBRARY!r}; {code}"]
 
         self._start(without_bubblewrap, bubblewrap.environment())
         if not self._receive_sandbox_report():

@@ -1,6 +1,7 @@
 """Hashes the code that can affect the outcome of runs. A stored run is reused as long as the hashes stay the same.
 
 with_tests(ENTRY, …)      these modules with all that they need for a run (`deciding_code.py`), and the graded tests
+                          with their data (`run_inputs.py`)
 without_tests(ENTRY, …)   the same without the graded tests
 file_of_tests(FILE)       the graded tests in one file
 solution(RAFT, KVRAFT)    the code under test, without the subpackages of kvraft/, such as the service
@@ -20,9 +21,8 @@ from itertools import accumulate
 from pathlib import Path
 
 from labrpc.hosts.code.disk_cache import cached
-from tester.base.course_parts import course_files
-from tester.base.material import LABS, material_root
 from tester.engine.deciding_code import deciding_code, modules_named, own_sources, parse
+from tester.engine.run_inputs import code_of_tests, data_of_tests
 
 __all__ = ["file_of_tests", "forget", "solution", "with_tests", "without_tests"]
 
@@ -31,12 +31,12 @@ _PROGRAMS = "tester.programs."
 
 
 def with_tests(*entries: str) -> str:
-    """Returns a hash of the graded tests, and of all code that can affect their runs.
+    """Returns a hash of the graded tests, of their data, and of all code that can affect their runs.
 
     Args:
         entries: the names of the modules that execute the runs, such as "tester.course.runs.worker".
     """
-    return _with_tests(entries, _files_in_labs())
+    return _with_tests(entries, code_of_tests())
 
 
 def file_of_tests(file: Path) -> str:
@@ -45,8 +45,8 @@ def file_of_tests(file: Path) -> str:
 
 
 def without_tests(*entries: str) -> str:
-    """Like `with_tests`, but ignores the test_*.py files. Helper modules, and what the tests import, still count."""
-    return _without_tests(entries, _files_in_labs())
+    """Like `with_tests`, but ignores the test_*.py files. Helper modules, data and the tests' imports still count."""
+    return _without_tests(entries, code_of_tests())
 
 
 def forget() -> None:
@@ -74,6 +74,9 @@ def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
 
     names = sorted(sources)
     text = cached(hashed, repr((entries, names)).encode(), *(sources[name].code for name in names), *tests).decode()
+    for name, path in data_of_tests():
+        with path.open("rb") as file:
+            text += f"\0{name!a}\0{hashlib.file_digest(file, 'sha256').hexdigest()}"
     return _digest(((path.name, path) for path in labs if not path.match("test_*.py")), text)
 
 
@@ -88,13 +91,6 @@ def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
         *sorted(path for folder in more for path in folder.rglob("*.py")),
     )
     return _digest(((f"{path.parent.name}/{path.name}", path) for path in files), change)
-
-
-def _files_in_labs() -> tuple[Path, ...]:
-    """Returns the Python files in the lab's tests/labs, and the course's own tests."""
-    root = material_root()
-    files = {path.relative_to(root).as_posix(): path for path in (root / LABS).rglob("*.py")} | course_files(LABS)
-    return tuple(files[name] for name in sorted(files))
 
 
 def _imported_by_test(code: bytes) -> Iterable[str]:

@@ -22,7 +22,16 @@ from labrpc.hosts.code.disk_cache import cached
 from tester.engine import canonical_code
 from tester.engine.canonical_code import canonical, is_docstring
 
-__all__ = ["LEFT_OUT", "Source", "deciding_code", "is_left_out", "modules_named", "own_sources", "parse"]
+__all__ = [
+    "LEFT_OUT",
+    "Source",
+    "deciding_code",
+    "is_left_out",
+    "modules_named",
+    "own_sources",
+    "parse",
+    "source_files",
+]
 
 _PACKAGES = ("labrpc", "raftlab", "tester")
 
@@ -39,6 +48,7 @@ LEFT_OUT = frozenset(
         "raftlab",
         # They choose which runs to make, store them, or look them up.
         "tester.engine.code_fingerprint",
+        "tester.engine.run_inputs",
         "tester.course.rules.course_rules",
         "tester.course.runs.grades_database",
         "tester.course.runs.needed_runs",
@@ -72,7 +82,12 @@ def parse(code: bytes) -> ast.Module:
 
 def own_sources() -> dict[str, Source]:
     """Reads the source of every module of the harness, without importing any. Returns the sources by module name."""
-    sources = {}
+    return {name: Source(path.read_bytes(), path.stem == "__init__") for name, path in source_files().items()}
+
+
+def source_files() -> dict[str, Path]:
+    """Returns the file of every module of the harness, by module name."""
+    files = {}
     for package in _PACKAGES:
         spec = importlib.util.find_spec(package)
         if spec is None or spec.origin is None:
@@ -81,8 +96,8 @@ def own_sources() -> dict[str, Source]:
         for path in folder.rglob("*.py"):
             name = ".".join((package, *path.parts[len(folder.parts) :])).removesuffix(".py")
             if all(map(str.isidentifier, name.split("."))):  # not an editor's lock file
-                sources[name.removesuffix(".__init__")] = Source(path.read_bytes(), path.stem == "__init__")
-    return sources
+                files[name.removesuffix(".__init__")] = path
+    return files
 
 
 def deciding_code(sources: Mapping[str, Source], entries: Iterable[str]) -> dict[str, str]:

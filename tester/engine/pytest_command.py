@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.base.child_processes import start_python
+from raftlab.labs import is_lab
+from raftlab.scratch_files import clashing_files
 
 __all__ = ["run_pytest", "start_pytest"]
 
@@ -24,7 +26,9 @@ def start_pytest(
 ) -> subprocess.Popen[Any]:
     """Starts pytest as a child of this process. The `options` are those of `subprocess.Popen`."""
     own = {key: value for key, value in env.items() if not key.startswith(("PYTEST_ADDOPTS", "PYTEST_XDIST"))}
-    return start_python("pytest", "-p", "no:cacheprovider", *arguments, sees_folder=True, env=own, **options)
+    folder = Path(options.get("cwd") or Path.cwd())
+    sees_folder = not (is_lab(folder) and clashing_files(folder))  # the plugin adds a lab's folder itself
+    return start_python("pytest", "-p", "no:cacheprovider", *arguments, sees_folder=sees_folder, env=own, **options)
 
 
 def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:

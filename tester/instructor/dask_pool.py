@@ -25,10 +25,13 @@ from typing import Any
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import VARIABLE, use_inherited_course
+from tester.base.material import LABS
 from tester.course.rules import grading_options
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.worker_pool import Limits, Lost, Task, Worker
+from tester.engine import code_fingerprint
 from tester.engine.result import Result
+from tester.engine.run_inputs import InputWatch
 
 __all__ = ["DaskPool", "do_task"]
 
@@ -51,25 +54,36 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
         suite: the digest of the tester on the machine where the grading began.
 
     Raises:
-        UsageError: this machine has a different version of the tester, or cannot sandbox submissions.
+        UsageError: this machine has a different version of the tester or the tests, one of their files changed
+            during the job, or this machine cannot sandbox submissions.
     """
     use_inherited_course()
-    if grading_options.suite_digest() != suite:
-        raise UsageError(
-            f"{platform.node()} has another version of raftlab than the machine where the grading began; install the "
-            f"same version on both; if the course has tests of its own, set {VARIABLE} there to its course.toml"
-        )
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
     if why_not:
         raise UsageError(f"submissions would not be sandboxed on {platform.node()} ({why_not})")
     worker: Worker | None = getattr(_thread_local, "worker", None)
-    if worker is None or _thread_local.made_for != limits:
+    if worker is None or _thread_local.made_for != (limits, suite) or _thread_local.inputs.changed_files():
         if worker is not None:
             worker.end()
+        _thread_local.worker, _thread_local.inputs = None, InputWatch()
+        _check_suite(suite)
         folder = Path(tempfile.mkdtemp(prefix="raftlab-grade-"))
         worker = _thread_local.worker = Worker(folder, limits=limits)
-        _thread_local.made_for = limits
-    return worker.do(task)
+        _thread_local.made_for = limits, suite
+    result = worker.do(task)
+    _thread_local.inputs.check()
+    return result
+
+
+def _check_suite(suite: str) -> None:
+    """Raises `UsageError` unless the tester and the tests on this machine, as they are now, have the digest `suite`."""
+    code_fingerprint.forget()  # a Dask worker may outlive many versions of the tests
+    if grading_options.suite_digest() != suite:
+        raise UsageError(
+            f"{platform.node()} has another version of raftlab than the machine where the grading began; install the "
+            f"same version on both; if the course has tests of its own, copy the course's whole folder {LABS} and "
+            f"the data that those tests read, and set {VARIABLE} there to its course.toml"
+        )
 
 
 def _connect(distributed: Any, address: str) -> Any:

@@ -34,6 +34,7 @@ from tester.course.runs.scores import Scale, SubmissionScore
 from tester.course.runs.worker_pool import Limits, LocalPool, Pool
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
+from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
 from tester.instructor.cost_of_runs import choices_table
 from tester.instructor.course_defaults import with_course_defaults
@@ -283,6 +284,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             seeded = (replace(submission, original=handles[submission.name]) for submission in submissions)
             plan = list(jobs_of(course, seeded, seeds, store.seeds_before))
             kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
+            inputs = InputWatch()
             with store.transaction():
                 facts.save(store)
                 store.begin(
@@ -297,7 +299,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
                 )
                 file.save(store)
             _print_kept(err, facts, course, download, course.changed_since(earlier))
-            _do(err, store, course, request, submissions)
+            _do(err, store, course, request, submissions, inputs)
         except KeyboardInterrupt:
             say(err, "stopped; the results are kept, and the same command continues from there")
             return STOPPED
@@ -458,7 +460,14 @@ def _print_kept(err: Console, facts: Facts, course: Course, keys: Collection[str
         say(err, f"earlier results are kept for part {', '.join(parts)}")
 
 
-def _do(err: Console, store: Store, course: Course, request: GradeRequest, submissions: Iterable[Submission]) -> None:
+def _do(
+    err: Console,
+    store: Store,
+    course: Course,
+    request: GradeRequest,
+    submissions: Iterable[Submission],
+    inputs: InputWatch,
+) -> None:
     if request.fresh:
         store.forget_outcomes()
     missing, count = needed_jobs(store, course.tests), store.count()
@@ -473,7 +482,7 @@ def _do(err: Console, store: Store, course: Course, request: GradeRequest, submi
         say_reused(err, passed.reuse(missing, wall_limit_s=request.wall_limit), count)
         if missing := needed_jobs(store, course.tests):
             names = _names_by_digest(submissions)
-            with contextlib.closing(_pool(request)) as pool:
+            with contextlib.closing(_pool(request, inputs)) as pool:
                 GradingProgress(err, names, missing).do(store, missing, pool, course, passed)
 
 
@@ -484,10 +493,10 @@ def _names_by_digest(submissions: Iterable[Submission]) -> dict[str, list[str]]:
     return names
 
 
-def _pool(request: GradeRequest) -> Pool:
+def _pool(request: GradeRequest, inputs: InputWatch) -> Pool:
     limits = Limits(wall_s=request.wall_limit)
     if request.scheduler is None:
-        return LocalPool(request.workers or worker_count(), request.out / _WORK, limits=limits)
+        return LocalPool(request.workers or worker_count(), request.out / _WORK, limits=limits, inputs=inputs)
     from tester.instructor.dask_pool import DaskPool
 
     return DaskPool(request.scheduler, allow_unsandboxed=request.allow_unsandboxed, limits=limits)

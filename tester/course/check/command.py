@@ -17,9 +17,11 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, check_no_terminal, name_
 from labrpc.base.systems import CAN_FORK
 from labrpc.errors import UsageError
 from labrpc.virtual.busy_threads import BusyNotes
+from tester.base.material import material_root
 from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course import commands
+from tester.course.check.edited_files import edited_files
 from tester.course.check.github_report import GitHubReport
 from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
@@ -37,6 +39,7 @@ from tester.course.submission.hand_in import write_hand_in
 from tester.course.submission.read_submission import take_file, take_folder, uncommitted
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
+from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
 from tester.parts import PARTS as TITLES
 
@@ -61,7 +64,8 @@ class CheckRequest:
     it only says how many points they are worth.
 
     If a run passes, its result is cached. The run is repeated only after you
-    change something that it depends on, such as your code.
+    change something that it depends on, such as your code. If the graded tests in
+    your lab have been changed, the command says how to restore them.
 
     The autograder isolates the code in a sandbox. In your own lab, most runs of
     this command take place outside the sandbox, as they do under pytest. To check
@@ -144,8 +148,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     known = None if request.seeds is None else read_seeds(request.seeds)
     if runs is None and course_file is None and known is not None:
         runs = known.most
-    warn(err, *check_course_tests(course_file))
-    course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
+    course, edited = _load(err, course_file, commands.names(request.parts), runs)
     course = course.with_all_runs() if request.all_runs else course
     zip_file = None if request.hand_in == STDOUT else request.hand_in
     if folder.is_file():
@@ -165,6 +168,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     warn(err, *(f"note: {note}" for note in submission.notes))
     is_own_code = CAN_FORK and _solution(request.folder) is None and not (request.github or request.sandbox_all)
     with TemporaryDirectory(prefix="raftlab-check-") as temporary, Store(Path(temporary)) as store, stops_on_sigterm():
+        inputs = InputWatch()
         suite = grading_options.suite_here(why_not)
         plan = jobs_of(course, [submission], source)
         store.begin([submission], plan, parts=course.parts, suite=suite, seeds=source.fingerprint)
@@ -179,7 +183,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
             warn(err, _UNCONFINED)
         progress = GradingProgress(err, {submission.digest: [submission.name]}, missing)
         is_stopped = False
-        pool = LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit))
+        pool = LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit), inputs=inputs)
         pool.listen_for_busy_threads(BusyNotes(functools.partial(warn, err)))
         with pool, contextlib.closing(passed):
             for part in course.parts:
@@ -198,8 +202,17 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         say(out, sentence, "yellow")
         if command:
             say(out, f"      {command}", "bold")
+    if edited:
+        say(
+            out,
+            f"your real points may differ, because your instructor grades with the released {some(edited)}; "
+            "the first lines of this output say how to restore your lab",
+            "bold yellow",
+        )
     if request.hand_in and packed:
-        say(out, f"{name_of(request.hand_in)} has the {packed} files that were graded; hand it in", "bold")
+        is_complete = not is_stopped and not any(test.unresolved for test in found.tests)
+        advice = _hand_in_advice(is_complete=is_complete, is_edited=bool(edited))
+        say(out, f"{name_of(request.hand_in)} has the {packed} files {advice}", "bold")
     elif paths := uncommitted(request.folder, submission, course.parts):
         warn(err, f"not committed: {some(paths)}; a course that collects repositories grades only what you push")
     if report is not None:
@@ -209,9 +222,32 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     return 0 if all(test.points == test.of for test in found.tests) else 1
 
 
+def _load(err: Console, file: Path | None, parts: list[str], runs: int | None) -> tuple[Course, list[str]]:
+    """Loads the course's rules and tests. Also returns the lab's files that differ from the release, with a warning."""
+    try:
+        warn(err, *check_course_tests(file))
+        course = load_course(file, parts=parts, runs=runs)
+    except UsageError:  # an edit may be the cause
+        warn(err, *edited_files(material_root(), parts or TITLES, file).values())
+        raise
+    edited = edited_files(material_root(), course.parts, file)
+    warn(err, *edited.values())
+    return course, [*edited]
+
+
+def _hand_in_advice(*, is_complete: bool, is_edited: bool) -> str:
+    if is_edited:
+        return "of your solution; before you submit it, restore your lab and run this command again"
+    if not is_complete:
+        return "of your solution, but the check is incomplete; before you submit it, run this command again"
+    return "that were graded; hand it in"
+
+
 def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:
     part = next(scored for scored in found.parts if scored.part == name)
     title = f"part {part.part}, {TITLES[part.part]}: {shown(part.points)} of {shown(part.of)} points"
+    if pending := sum((test.of for test in part.unresolved), Decimal(0)):
+        title += f" so far; {shown(pending)} points are not decided yet"
     say(out, title, "bold")
     if all(test.absent for test in part.tests):
         say(out, f"  {part.tests[0].sentence}", "red")

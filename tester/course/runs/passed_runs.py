@@ -18,11 +18,9 @@ from pathlib import Path
 import msgspec
 
 from labrpc.hosts.code.disk_cache import cache_folder
-from tester.base.course_parts import course_files
-from tester.base.material import LABS
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.submission.deciding_files import digests_by_part
+from tester.course.submission.deciding_files import digests_by_part, stays_in_its_part
 from tester.course.submission.given_files import as_run
 from tester.course.submission.read_submission import in_child
 from tester.engine.graded import graded_test
@@ -50,8 +48,8 @@ class PassedRuns:
 
     def __init__(self, file: Path | None, store: Store, *, most: int | None = None) -> None:
         self._store, self._most, self._suite = store, most, store.suite
-        self._db = None if file is None else _open(file)
-        self._own_files = course_files(LABS).keys()
+        self._file, self._db = file, None if file is None else _open(file)
+        self._stays_in_its_part = functools.cache(lambda name: stays_in_its_part(graded_test(name)))
         self._digests: dict[str, dict[str, str]] = {}
 
     def reuse(self, jobs: Sequence[Job], *, wall_limit_s: float, may_be_unconfined: bool = False) -> int:
@@ -102,17 +100,29 @@ class PassedRuns:
 
     def _execute(self, statement: str, job: Job, *more: bytes) -> list[tuple[bytes]]:
         if self._db is not None:
-            with contextlib.suppress(sqlite3.Error):
+            try:
                 return self._db.execute(statement, (self._key(job), *more)).fetchall()
+            except sqlite3.OperationalError:  # it is locked, or cannot be written
+                pass
+            except sqlite3.DatabaseError:
+                self._replace_file()
         return []
+
+    def _replace_file(self) -> None:
+        """Starts again with an empty file. Damage that lies deep in a file does not show when the file is opened."""
+        assert self._db is not None
+        assert self._file is not None
+        self._db.close()
+        self._db = None
+        with contextlib.suppress(OSError):
+            self._file.unlink()
+            self._db = _open(self._file)
 
     def _key(self, job: Job) -> bytes:
         if job.digest not in self._digests:  # parsing a submission may take any time and memory
             files = as_run(self._store.files_of(job.digest))
             self._digests[job.digest] = in_child(functools.partial(digests_by_part, files))
-        # A course's own test may start the servers of any part.
-        is_own = graded_test(job.test).file in self._own_files
-        code = job.digest if is_own else self._digests[job.digest].get(job.part, job.digest)
+        code = self._digests[job.digest][job.part] if self._stays_in_its_part(job.test) else job.digest
         return hashlib.sha256(repr((self._suite, code, job.test, job.seed)).encode()).digest()[:16]
 
 

@@ -18,11 +18,13 @@ from msgspec.structs import replace
 import tester
 from labrpc.base.child_processes import start_python
 from raftlab.labs import is_small_lab
+from raftlab.scratch_files import python_path
 from tester.base.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.base.material import material_root
 from tester.course.runs.jobs_and_outcomes import Job, Status, Task
 from tester.engine.pool import Limits, Lost, WorkerProcess, in_parallel
 from tester.engine.result import Result
+from tester.engine.run_inputs import InputWatch
 
 __all__ = ["Limits", "LocalPool", "Lost", "Pool", "Task", "Worker"]
 
@@ -69,7 +71,7 @@ class Worker(WorkerProcess):
     def __init__(self, folder: Path, *, limits: Limits, program: str = "tester.course.runs.worker") -> None:
         roots = [*filter(is_small_lab, [material_root()]), Path(tester.__file__).parent.parent]
         environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
-        environment["PYTHONPATH"] = os.pathsep.join([*map(str, roots), *filter(None, [os.environ.get("PYTHONPATH")])])
+        environment["PYTHONPATH"] = python_path(*roots)
         super().__init__(functools.partial(start_python, program, str(folder)), environment, limits)
         self._folder, self._digest = folder, ""
         self._jobs = self._submissions = 0
@@ -100,15 +102,25 @@ class Worker(WorkerProcess):
 
 
 class LocalPool:
-    """A number of worker processes on this machine, with their files below `folder`; see `Worker`."""
+    """A number of worker processes on this machine, with their files below `folder`; see `Worker`.
+
+    Args:
+        inputs: if a file that it watches has changed, `run` raises `UsageError` instead of yielding another result.
+    """
 
     def __init__(
-        self, workers: int, folder: Path, *, limits: Limits | None = None, program: str = "tester.course.runs.worker"
+        self,
+        workers: int,
+        folder: Path,
+        *,
+        limits: Limits | None = None,
+        program: str = "tester.course.runs.worker",
+        inputs: InputWatch | None = None,
     ) -> None:
         self._workers = [
             Worker(folder / f"worker-{number}", limits=limits or Limits(), program=program) for number in range(workers)
         ]
-        self._folder = folder
+        self._folder, self._inputs = folder, inputs
         shutil.rmtree(folder, ignore_errors=True)  # left by a grading that was killed
 
     @property
@@ -127,6 +139,8 @@ class LocalPool:
     def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
         with contextlib.closing(self.each(tasks, Worker.do)) as results:
             for task, result in results:
+                if self._inputs is not None:
+                    self._inputs.check()
                 yield task.job, result
 
     def each(self, items: Iterable[T], do: Callable[[Worker, T], R]) -> Generator[tuple[T, R]]:

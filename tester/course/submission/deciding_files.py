@@ -9,14 +9,46 @@ from collections.abc import Mapping
 from labrpc.hosts.code.outline import outline_of
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.read_submission import digest_of
-from tester.parts import LAB_PACKAGES, LAB_PARTS
+from tester.engine.graded import GradedTest
+from tester.parts import LAB_PACKAGES, LAB_PARTS, part_of
 
-__all__ = ["digests_by_part"]
+__all__ = ["digests_by_part", "stays_in_its_part"]
 
 _MAY_IMPORT_ANYTHING = re.compile(
     rb"__import__|builtins|importlib|pkgutil|runpy|pydoc|pickle|marshal|logging\.config|import +config|mock"
     rb"|\b(?:exec|eval|compile)\b"
 )
+
+_CLUSTER_OF_FILE = {
+    "test_1a_mapreduce.py": "mapreduce_cluster",
+    "test_2a_election.py": "raft_cluster",
+    "test_2b_log.py": "raft_cluster",
+    "test_2c_persistence.py": "raft_cluster",
+    "test_2d_snapshots.py": "raft_cluster",
+    "test_3a_kvserver.py": "kv_cluster",
+    "test_3b_rsm.py": "rsm_cluster",
+    "test_4a_kvraft.py": "replicated_kv_cluster",
+    "test_4b_snapshots.py": "replicated_kv_cluster",
+    "test_5a_shards.py": "shard_cluster",
+    "test_5b_recovery.py": "shard_cluster",
+    "test_5c_controllers.py": "shard_cluster",
+    "test_6a_commit.py": "txn_cluster",
+    "test_6b_failures.py": "txn_cluster",
+}
+"""The lab's own files of tests, each with a kind of cluster that starts only the packages of the file's part.
+
+The names are listed because, in a students' tree, a course's files lie among the lab's.
+"""
+
+_MAY_START_ANYTHING = re.compile(rb"Cluster\(|\bprogram *=|\.(?:boot|bundle|solution)\b")
+
+
+def stays_in_its_part(test: GradedTest) -> bool:
+    """Whether `test` is known to use only the packages of its part. A test that a course has added may use any."""
+    cluster = _CLUSTER_OF_FILE.get(test.path.name)
+    if cluster is None or part_of(test.file) != test.part or not {*test.arguments} <= {cluster, "lab_run"}:
+        return False
+    return not _MAY_START_ANYTHING.search(test.path.read_bytes())
 
 
 def digests_by_part(files: Mapping[str, bytes]) -> dict[str, str]:

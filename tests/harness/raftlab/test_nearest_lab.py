@@ -133,3 +133,24 @@ def test_a_command_that_ignores_the_clone_one_stands_in_says_so(tmp_path, monkey
     in_the_clone = told.pop(tmp_path / "labrpc")
     assert all(part in in_the_clone for part in (str(ROOT), str(tmp_path), f"python -m tester {command}")) is is_told
     assert set(told.values()) == {""}
+
+
+SCRATCH_COMMANDS = {
+    "pytest": ("pytest", *ELECTION, "-n", "0", "--servers", "processes"),
+    "workers": ("pytest", *ELECTION, "-n", "1"),
+    "check": ("tester", "check", "--parts", "2A", "--runs", "1", "--workers", "1"),
+    "replay": ("tester", "replay", "test_initial_election", "--seed", "1"),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["pytest-other"])
+@pytest.mark.parametrize(("command", "lab"), [*((name, "other") for name in SCRATCH_COMMANDS), ("check", "installed")])
+def test_a_file_with_the_name_of_a_standard_module_is_named_once_and_never_run(tmp_path, command, lab):
+    tree, words = students_tree(tmp_path / "tree"), SCRATCH_COMMANDS[command]
+    (tree / "queue").mkdir()
+    for name in ("random.py", "queue/__init__.py", "notes.py"):
+        (tree / name).write_text("raise SystemExit('a scratch file ran')")
+    told = run(*words, cwd=tree, installed=tree if lab == "installed" else ROOT)
+    assert "is not implemented yet" in told
+    assert [told.count(f"{tree / name} has") for name in ("random.py", "queue", "notes.py")] == [1, 1, 0]

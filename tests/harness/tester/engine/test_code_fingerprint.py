@@ -119,7 +119,7 @@ def hash_of(monkeypatch, tmp_path):
     labs = tmp_path / "tests" / "labs"
     labs.mkdir(parents=True)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    monkeypatch.setattr(fingerprint, "material_root", lambda: tmp_path)
+    monkeypatch.setattr("tester.engine.run_inputs.material_root", lambda: tmp_path)
 
     def hashed(project: dict[str, str]) -> str:
         sources = {name: Source(code.encode()) for name, code in project.items()}

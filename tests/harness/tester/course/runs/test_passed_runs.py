@@ -16,8 +16,9 @@ from tester.course.check import command
 from tester.course.rules import grading_options
 from tester.course.runs import passed_runs
 from tester.course.runs.worker_pool import Worker
-from tester.course.submission.deciding_files import digests_by_part
-from tester.engine.graded import graded_test
+from tester.course.submission.deciding_files import digests_by_part, stays_in_its_part
+from tester.engine import graded
+from tester.engine.graded import all_tests, graded_test
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import changed_reference
 from tests.harness.tester.course.short_parts import ONE, choose
@@ -86,6 +87,27 @@ def test_generated_edits_that_keep_the_digest_keep_the_run(tmp_path, number):
     assert bool(kept) == ("raft.extra" not in EDITS[number])
 
 
+def test_each_test_of_the_lab_stays_in_its_part():
+    assert [test.name for test in all_tests() if not stays_in_its_part(test)] == []
+
+
+@pytest.mark.parametrize(
+    ("file", "part", "code", "stays"),
+    [
+        ("test_2a_election.py", "2A", "(raft_cluster, lab_run): ...", True),
+        ("test_2a_ours.py", "2A", "(raft_cluster): ...", False),
+        ("test_2a_election.py", "2A", "(kv_cluster): ...", False),
+        ("test_2a_election.py", "3A", "(raft_cluster): ...", False),
+        ("test_2a_election.py", "2A", "(lab_run): KVCluster(lab_run)", False),
+        ("test_2a_election.py", "2A", "(raft_cluster): raft_cluster(program='tester.programs.rsm_server')", False),
+    ],
+)
+def test_an_added_test_may_use_the_packages_of_other_parts(tmp_path, file, part, code, stays):
+    (tmp_path / file).write_text(f"from tester.parts import part\n@part({part!r}, points=1)\ndef test_more{code}")
+    [test] = graded.tests_in(tmp_path / file)
+    assert stays_in_its_part(test) is stays
+
+
 class Lab:
     """A student's own lab, with one test of 2A. `sandboxed` says where each run of the latest command was tried."""
 
@@ -136,6 +158,28 @@ def test_nothing_is_reused_on_request_under_another_python_or_from_a_damaged_fil
     assert (len(lab.check()), len(lab.check())) == (3, 0)
     monkeypatch.setattr(grading_options.platform, "python_version", lambda: "3.99.0")
     assert len(lab.check()) == 3
+
+
+@pytest.mark.exhaustive
+def test_a_file_that_is_damaged_after_its_first_page_is_replaced(lab):
+    lab.check()
+    file = passed_runs.file_for(lab.folder)
+    whole = file.read_bytes()
+    file.write_bytes(whole[:4096].ljust(len(whole), b"\xff"))
+    assert (len(lab.check()), len(lab.check())) == (3, 0)
+
+
+@pytest.mark.exhaustive
+def test_an_interrupted_check_does_not_advise_to_hand_in(lab, monkeypatch):
+    def interrupt(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(passed_runs.PassedRuns, "add", interrupt)
+        lab.check("--hand-in", "hand-in.zip", code=130)
+    assert ("hand it in" in lab.printed, "10 points are not decided" in lab.printed) == (False, True)
+    lab.check("--hand-in", "hand-in.zip")
+    assert ("hand it in" in lab.printed, "not decided" in lab.printed) == (True, False)
 
 
 @pytest.mark.exhaustive

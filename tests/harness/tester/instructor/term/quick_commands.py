@@ -65,6 +65,7 @@ def stand_ins() -> Iterator[None]:
         patch.setattr(grades_database, "_connect", _connect)
         patch.setattr(grading_options, "suite_digest", lambda: "suite")
         patch.setattr(grade, "_do", _run)
+        patch.setattr(grade, "InputWatch", object)
         for name in ("_why_not_sandboxed", "points_table", "similar_line"):
             patch.setattr(grade, name, lambda *_: "")
         patch.setattr(write_results, "class_workbook", lambda *_: None)
@@ -150,7 +151,9 @@ def _taken(files: Sequence[File], download: str) -> list[Taken]:
     return sorted(one_for_each_student(read), key=lambda each: each.result.name)
 
 
-def _run(err: object, store: Store, course: object, request: object, submissions: Iterable[Submission]) -> None:
+def _run(
+    err: object, store: Store, course: object, request: object, submissions: Iterable[Submission], inputs: object
+) -> None:
     correct = {each.digest for each in submissions if each.files["raft/work.py"].startswith(b"100 ")}
     with store.transaction():
         for job in store.missing():
