@@ -20,11 +20,18 @@ WORK = {
     "syntax": CORRECT | {"raft/log.py": b"def (\n"},
     "forgot": {path: text for path, text in CORRECT.items() if path != "raft/log.py"},
     "library": {"raft/raft.py": b"import numpy\nnumpy.zeros(3)\n"},
+    "short": {"raft/raft.py": b"from log import Log\nLog()\n", "raft/log.py": b"class Log: ..."},
     "misspelt": {"raft/raft.py": b"Raft = Rfat\n"},
     "unwritten": {"raft/messages.py": skeleton()["raft/messages.py"]},
     "elsewhere": {"kvraft/server.py": b""},
 }
-FORESEEN = {"syntax": "raft/log.py:1", "forgot": "raft.log", "library": "numpy", "elsewhere": "raft/ is not in"}
+FORESEEN = {
+    "syntax": "raft/log.py:1",
+    "forgot": "raft.log",
+    "library": "numpy",
+    "short": "raft.log",
+    "elsewhere": "raft/ is not in",
+}
 CAUSES = FORESEEN | {"syntax": "SyntaxError", "misspelt": "Rfat", "unwritten": "2A: "}
 
 
