@@ -120,7 +120,8 @@ class KVServicer:
         raise NotImplementedError('Method not implemented!')
 
     def TransferLeadership(self, request, context):
-        """Has the leader begin to hand over to another node. Status tells whether that has succeeded.
+        """Has the leader begin to hand over to another node. Status tells whether that has succeeded. Writes go on
+        until that node has caught up; the request is dropped if that takes over 5 s.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

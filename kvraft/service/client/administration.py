@@ -133,14 +133,15 @@ class Administration:
                 async with self._connections.open(node) as channel:
                     stub = rpc.KVStub(channel)
                     # The call itself may take long, so detect a hung node first with a quick status request.
-                    status = await self._unary("Status", pb.StatusRequest(), stub, min(route.patience, seconds))
+                    patience = min(route.patience_with(node), seconds)
+                    status = await self._unary("Status", pb.StatusRequest(), stub, patience)
                     route.learn(status.members)  # a leader that removes itself cannot name its successor
                     answer = await call(stub, max(deadline - time.monotonic(), 0.0))
             except (grpc.aio.AioRpcError, TimeoutError) as error:
                 if isinstance(error, grpc.aio.AioRpcError):
                     raise_if_final(error)
                     if error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
-                        route.be_more_patient()
+                        route.be_more_patient(node)
                 detail = f"{node}: {self._connections.explain(node, error)}"
             else:
                 if answer.err == pb.OK:

@@ -18,6 +18,7 @@ from typing import Any, Generic, TypeVar
 
 from kvraft.service.client.calls import Unavailable
 from kvraft.service.client.forks import check_not_forked, forked_error, wait_before_fork, with_fork_advice
+from kvraft.service.client.green_threads import check_real_threads
 from kvraft.service.process.event_loop import new_event_loop
 from labrpc.errors import UsageError
 
@@ -163,8 +164,9 @@ _locks: dict[int, threading.Lock] = {}
 
 
 def background_loop() -> BackgroundLoop:
-    """Returns this process's loop, and starts it on first use. Raises UsageError as `check_not_forked` does."""
+    """Returns this process's loop, and starts it on first use. Raises UsageError if gRPC cannot work here."""
     check_not_forked()
+    check_real_threads()
     process = os.getpid()
     with _locks.setdefault(process, threading.Lock()):
         if process not in _loops:

@@ -8,10 +8,16 @@ import random
 from collections.abc import Sequence
 from typing import Any
 
-__all__ = ["ATTEMPT_SECONDS", "MOST_PATIENCE_SECONDS", "PAUSE_SECONDS", "Route"]
+__all__ = ["ATTEMPT_SECONDS", "MOST_PATIENCE_SECONDS", "PAUSE_SECONDS", "PROBE_SECONDS", "Route"]
 
 ATTEMPT_SECONDS = 0.5
-"""The initial timeout of an attempt. After it the client tries another node, as the leader may be cut off."""
+"""The shortest time for which a node may be silent. Then the client tries another node, as this one may be cut off."""
+
+PROBE_SECONDS = 0.2
+"""After a node has been silent for this long, the client asks it whether it is still the leader."""
+
+RESPONSE_TIMES = 3
+"""A node may be silent for this multiple of its recent response time, if that is longer than `ATTEMPT_SECONDS`."""
 
 MOST_PATIENCE_SECONDS = 4.0
 """The timeout doubles up to this limit while no node answers: the machine may be busy, or the link slow."""
@@ -25,21 +31,35 @@ class Route:
 
     Attributes:
         target: the node that probably leads.
-        patience: how long a stream may take to open, and a node to answer, in seconds.
     """
 
     def __init__(self, nodes: Sequence[str]) -> None:
         self.nodes = list(nodes)
         self._learnt_at = 0
         self.target = nodes[0]
-        self.patience = ATTEMPT_SECONDS
+        # The timeout that has grown because nodes did not answer, and each node's recent response time, in seconds.
+        self._grown = 0.0
+        self._response_seconds: dict[str, float] = {}
         self._turn = itertools.cycle(nodes)
         self._refusals = 0
 
     @property
     def is_patient(self) -> bool:
-        """Whether the timeout has grown beyond its initial value."""
-        return self.patience > ATTEMPT_SECONDS
+        """Whether the timeout has grown because a node did not answer."""
+        return self._grown > 0
+
+    def patience_with(self, node: str) -> float:
+        """Returns how many seconds `node` may take to open a stream, or to show a sign of life."""
+        usual = min(RESPONSE_TIMES * self._response_seconds.get(node, 0.0), MOST_PATIENCE_SECONDS)
+        return max(ATTEMPT_SECONDS, usual, self._grown)
+
+    def observe(self, node: str, seconds: float) -> None:
+        """Records that `node` took `seconds` to respond.
+
+        A slower response raises the estimate at once, and a faster response lowers it by half of the difference.
+        """
+        seconds = min(seconds, MOST_PATIENCE_SECONDS)
+        self._response_seconds[node] = max(seconds, (self._response_seconds.get(node, 0.0) + seconds) / 2)
 
     def learn(self, members: Any) -> None:
         """Replaces the list of nodes with the members in a `Members` message, unless a newer message was seen.
@@ -60,15 +80,16 @@ class Route:
                 break
 
     def answered(self) -> None:
-        """Resets the timeout and the backoff, because the leader has answered."""
+        """Resets the grown timeout and the backoff, because the leader has answered."""
         self._refusals = 0
-        self.patience = ATTEMPT_SECONDS
+        self._grown = 0.0
 
     def be_impatient(self) -> None:
-        self.patience = ATTEMPT_SECONDS
+        self._grown = 0.0
 
-    def be_more_patient(self) -> None:
-        self.patience = min(2 * self.patience, MOST_PATIENCE_SECONDS)
+    def be_more_patient(self, node: str) -> None:
+        """Doubles the timeout, because `node` has not answered."""
+        self._grown = min(2 * self.patience_with(node), MOST_PATIENCE_SECONDS)
 
     async def pause(self, longest: float = PAUSE_SECONDS[1]) -> None:
         """Counts a refusal. Once all nodes have refused, sleeps with exponential backoff while they elect a leader."""

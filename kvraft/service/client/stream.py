@@ -3,8 +3,9 @@
     calls --send--> OperationBatch --> node
     on_results <---- ResultBatch <----
     on_lost    <---- the stream has ended
+    probe --------> Status ----------> node, on the same connection
 
-A stream is independent of the client: it takes `Call`s, and reports through two callbacks.
+A stream is independent of the client: it takes `Call`s, and reports through callbacks.
 """
 
 from __future__ import annotations
@@ -32,11 +33,15 @@ class Stream:
         on_results: called with (this stream, a `ResultBatch`) when answers come.
         on_lost: called with (this stream, the reason) when the stream has ended. The callback can get the unanswered
             calls from `abandon`.
+        on_response: called with (the node, seconds) when the node has responded to the opening of the stream, to a
+            probe, or to operations.
 
     Attributes:
         calls: the calls that were sent and not yet answered, by operation id.
         is_over: whether the stream has stopped taking operations.
-        heard_at: when the latest answer came, in time.monotonic() seconds.
+        probed_at: when the latest probe was sent, in time.monotonic() seconds.
+        confirmed_at: when a probe last showed that the node is the leader and has a majority.
+        delay: what that probe says about the missing answer, for error messages; "" once an answer has come.
     """
 
     def __init__(
@@ -46,25 +51,35 @@ class Stream:
         metadata: tuple[tuple[str, str], ...],
         on_results: Callable[[Stream, Any], object],
         on_lost: Callable[[Stream, str], object],
+        on_response: Callable[[str, float], object],
     ) -> None:
         self.node = node
         self.calls: dict[int, Call] = {}
         self.is_over = False
-        self.heard_at = 0.0
+        self.probed_at = self.confirmed_at = self._answered_at = 0.0
+        self.delay = ""
         self._connections, self._metadata = connections, metadata
-        self._on_results, self._on_lost = on_results, on_lost
+        self._on_results, self._on_lost, self._on_response = on_results, on_lost, on_response
         # Whether the connection can be reused: the node has answered, even if only to say that it does not lead.
         self._is_sound = False
         self._channel: grpc.aio.Channel | None = connections.take(node)
         self._call: Any = None
         self._reader: asyncio.Task[None] | None = None
+        self._prober: asyncio.Task[None] | None = None
         self._latest = 0
+
+    @property
+    def waits_since(self) -> float:
+        """The time since which the node has owed an answer and has sent none. `calls` must not be empty."""
+        return max(next(iter(self.calls.values())).sent_at, self._answered_at)
 
     async def open(self) -> None:
         """Opens the stream. Raises AioRpcError if the node is unreachable or refuses this client."""
+        began = time.monotonic()
         self._call = rpc.KVStub(self._channel).Pipeline(metadata=(*self._metadata, TAKES_MEMBERS))
         if ADMITTED not in dict(await self._call.initial_metadata() or ()):
             await self._call.read()  # raises an error with the node's reason
+        self._on_response(self.node, time.monotonic() - began)
         self._reader = asyncio.get_running_loop().create_task(self._read())
 
     async def send(self, calls: list[Call]) -> None:
@@ -94,22 +109,41 @@ class Stream:
                 raise
             self._on_lost(self, "it does not read requests")
 
+    def probe(self) -> None:
+        """Asks the node for its status, unless an earlier probe is still unanswered. See `confirmed_at`."""
+        if self._prober is None or self._prober.done():
+            self.probed_at = time.monotonic()
+            self._prober = asyncio.get_running_loop().create_task(self._probe())
+
+    async def _probe(self) -> None:
+        try:
+            status = await rpc.KVStub(self._channel).Status(pb.StatusRequest(), metadata=self._metadata)
+        except grpc.aio.AioRpcError:
+            return
+        now = time.monotonic()
+        self._on_response(self.node, now - self.probed_at)
+        # Even a sick leader is worth waiting for. If another node can serve, this one hands over and says so.
+        if status.role == "leader" and not status.lacks_majority and not self.is_over:
+            self.confirmed_at = now
+            self.delay = f"{self.node} is the leader, but {status.problem or 'it has not finished the operation'}"
+
     def abandon(self, *, is_sound: bool) -> list[Call]:
         """Stops taking operations, and returns the unanswered ones. With `is_sound`, the connection may be reused."""
-        self.is_over, self._is_sound = True, is_sound
+        self.is_over, self._is_sound, self.delay = True, is_sound, ""
         calls, self.calls = list(self.calls.values()), {}
         return [call for call in calls if not call.done.done()]
 
     async def close(self) -> None:
         """Ends the stream, and gives the connection back."""
         self.is_over = True
-        if self._reader is not None and self._reader is not asyncio.current_task():
-            self._reader.cancel()
+        for task in (self._reader, self._prober):
+            if task is not None and task is not asyncio.current_task():
+                task.cancel()
         if self._call is not None:
             self._call.cancel()
         # A failed call forms a reference cycle with this stream. Unless it is broken here, both objects and the
         # connection stay alive until the next garbage collection.
-        self._reader = self._call = None
+        self._reader = self._prober = self._call = None
         channel, self._channel = self._channel, None
         if channel is not None:
             await self._connections.give_back(self.node, channel, is_sound=self._is_sound)
@@ -118,7 +152,12 @@ class Stream:
         detail = "the connection has ended"
         try:
             while (batch := await self._call.read()) is not grpc.aio.EOF:
-                self.heard_at = time.monotonic()
+                now = time.monotonic()
+                # If a probe was answered first, the wait was for the disk or the peers. Counting that wait would only
+                # make the client slower to leave a dead node.
+                if self.calls and (since := self.waits_since) > self.confirmed_at:
+                    self._on_response(self.node, now - since)
+                self._answered_at, self.delay = now, ""
                 self._on_results(self, batch)
             detail = (await self._call.details()) or detail
         except grpc.aio.AioRpcError as error:

@@ -202,6 +202,13 @@ class EventRaft(ProductionRaft):
         can_get_it = (self.transport.is_connected(peer) and not self.progress_of[peer].has_lost_log for peer in behind)
         return self.role is Role.LEADER and not self.killed and any(can_get_it)
 
+    def lacks_majority(self) -> bool:
+        """Whether this server leads, but has heard from no majority for so long that another may have been elected."""
+        with self.mu:
+            if self.role is not Role.LEADER:
+                return False
+            return time.monotonic() > max(self._quorum_heard_at_locked(), self.led_since) + self.election_timeout[0]
+
     def kill(self) -> None:
         super().kill()
         self.election_timer.stop()

@@ -662,6 +662,7 @@ class Node:
             version=_VERSION,
             peers=peers,
             members=self.members.as_message(),
+            lacks_majority=raft.lacks_majority(),
         )
 
 

@@ -112,11 +112,11 @@ def test_an_answer_that_takes_long_is_waited_for():
 
 @pytest.mark.slow
 def test_what_waits_behind_operations_that_had_their_time_is_asked_elsewhere(local, monkeypatch):
-    monkeypatch.setattr("kvraft.service.client.async_client.MOST_UNANSWERED", 2)
+    monkeypatch.setattr("kvraft.service.client.dispatcher.MOST_UNANSWERED", 2)
     cluster = local(1)
     with pretender(lambda _: asyncio.sleep(60)) as deaf, Client([deaf, *cluster.peers]) as client:
         given_up = [client.get_later("a", timeout=0.3) for _ in range(2)]
-        eventually(lambda: client._client._stream is not None and len(client._client._stream.calls) == 2)
+        eventually(lambda: (stream := client._client._dispatcher._stream) is not None and len(stream.calls) == 2)
         assert client.get("a", timeout=5.0)[2] is Err.NO_KEY
         assert all(isinstance(each.exception(), Unavailable) for each in given_up)
 
