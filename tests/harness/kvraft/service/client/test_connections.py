@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import gc
 import socket
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
-import grpc.aio
 import pytest
 
 from kvraft.rpc import Err
 from kvraft.service import Client, Operation, Refused, Unavailable
 from kvraft.service import kvraft_pb2 as pb
-from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.connections import Connections
-from kvraft.service.node.settings import ADMITTED
 from tests.harness.kvraft.conftest import on_loop
+from tests.harness.kvraft.service.client.pretender import pretender
 from tests.harness.waiting import eventually
 
 
@@ -63,29 +60,6 @@ def test_what_is_given_up_is_closed_at_once(opened):
             assert len(opened) > 1
             assert sum(each() is not None for each in opened) <= 1
         eventually(lambda: all(each() is None for each in opened))  # the thread of the event loop releases the last one
-
-
-@contextlib.contextmanager
-def pretender(pipeline: Callable[[Any], Any]) -> Iterator[str]:
-    """Runs a node that calls `pipeline(context)` for each stream of a client, and yields its address."""
-
-    class KV(rpc.KVServicer):
-        async def Pipeline(self, _requests: Any, context: Any) -> None:
-            await context.send_initial_metadata(((ADMITTED, "yes"),))
-            await pipeline(context)
-
-    async def start() -> tuple[Any, int]:
-        server = grpc.aio.server()
-        rpc.add_KVServicer_to_server(KV(), server)
-        port = server.add_insecure_port("127.0.0.1:0")
-        await server.start()
-        return server, port
-
-    server, port = on_loop(start())
-    try:
-        yield f"127.0.0.1:{port}"
-    finally:
-        on_loop(server.stop(0))
 
 
 @pytest.mark.slow

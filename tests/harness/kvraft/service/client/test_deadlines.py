@@ -97,6 +97,64 @@ def test_children_are_answered_after_failed_and_closed_connections(local, unused
     assert output.count("answer ('', 0") == 10, output
 
 
+KEEPS = """
+kept = []
+def keep(call):
+    try:
+        call()
+    except Exception as error:
+        kept.append(error)
+        print(type(error).__name__, flush=True)
+
+async def give_up(node):
+    async with AsyncClient([node]) as client:
+        await asyncio.wait_for(client.change_members(), 0.2)
+
+down = nodes.pop()
+with Client([down], timeout=0.1) as client:
+    keep(lambda: client.status(down, timeout=0.1))
+    keep(lambda: client.get("k"))
+    keep(lambda: client.change_members(remove=1))
+    keep(lambda: next(client.watch("k", timeout=0.1)))
+keep(lambda: asyncio.run(give_up(down)))
+with Client(nodes, timeout=60) as client:
+    keep(lambda: next(client.watch("")))
+    keep(lambda: client.change_members(remove=7))
+    keep(lambda: client.backup("/"))
+    client.put("watched", "v", 0)
+    unread = client.watch("watched")
+    next(unread)
+import kvraft.service.client.forks as forks
+forks.LONGEST_WAIT_SECONDS = 30
+fork(lambda: asyncio.run(get()))
+"""
+
+
+@pytest.mark.slow
+def test_errors_and_watches_that_a_program_keeps_do_not_prevent_a_fork(local, unused_address):
+    *errors, child = output_of(KEEPS, [*local(1).peers, unused_address()]).splitlines()
+
+    assert errors == [*["Unavailable"] * 4, "TimeoutError", "Refused", "Refused", "UsageError"]
+    assert child.startswith("answer ('', 0")
+
+
+@pytest.mark.parametrize(
+    ("module", "function"), [("gevent.monkey", "is_module_patched"), ("eventlet.patcher", "is_monkey_patched")]
+)
+def test_green_threads_are_refused_by_name(unused_address, monkeypatch, module, function):
+    nodes, patched = [unused_address()], set()
+    monkeypatch.setitem(sys.modules, module, SimpleNamespace(**{function: patched.__contains__}))
+
+    async def create():
+        return AsyncClient(nodes)
+
+    Client(nodes).close()  # importing the library does no harm
+    patched.add("threading" if "gevent" in module else "thread")
+    for attempt in (lambda: Client(nodes), lambda: asyncio.run(create())):
+        with pytest.raises(UsageError, match=f"^{module.partition('.')[0]} has replaced Python's threads"):
+            attempt()
+
+
 @pytest.mark.slow
 def test_a_timeout_names_the_fork_only_in_the_child(local, unused_address):
     program = f"""
