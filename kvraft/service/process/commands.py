@@ -28,7 +28,7 @@ from kvraft.service.process.joining import join as ask_to_join
 from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, parse_election, with_access
 from kvraft.service.process.serve import log_to_stderr, serve_as_process
 from kvraft.service.process.signals import end_with_stdin
-from kvraft.service.process.survey import Survey
+from kvraft.service.process.survey import Survey, named
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -447,10 +447,12 @@ def watch(
 def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
     """Show the role, term, log and counters of every node.
 
-    The exit code is 1 if the cluster cannot serve clients. This happens if there
-    is no leader, if the leader cannot reach a majority, or if a backup has been
-    only partly restored. It also happens if the leader is sick, which means that
-    its writes do not reach the disk or are not committed.
+    The command also reports each node that cannot connect to another running node.
+
+    The exit code is 1 if the cluster cannot serve clients on this machine. This
+    happens if no leader answers, if the leader cannot reach a majority, or if a
+    backup has been only partly restored. It also happens if the leader is sick,
+    which means that its writes do not reach the disk or are not committed.
     """
     from google.protobuf.json_format import MessageToDict
 
@@ -469,6 +471,9 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
             for row in survey.rows:
                 if row.status is not None and row.status.problem and row != survey.leader:
                     print(f"kvraft: node {row.id} does not serve: {row.status.problem}", file=sys.stderr)
+            for number, peers in survey.broken_links.items():
+                advice = f"the log of node {number} gives the reason"
+                print(f"kvraft: node {number} cannot connect to {named(peers)}; {advice}", file=sys.stderr)
         if survey.problem:
             raise Unavailable(survey.problem)
 

@@ -55,6 +55,8 @@ def status_table(survey: Survey, rates: Mapping[str, float] | None = None) -> Ta
     for number, address, status in survey.rows:
         if status is None:
             silent = "answers only the leader" if number in survey.with_leader else "does not answer"
+            if (leader := survey.silent_leader) is not None and leader.id == number:
+                silent = "leader, does not answer"
             table.add_row("?" if number is None else str(number), address, silent, style="red")
             continue
         table.add_row(

@@ -5,14 +5,14 @@ A node's number comes from the node itself or from the list of members, never fr
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.client import Client, Refused, Unavailable
 
-__all__ = ["Row", "Survey"]
+__all__ = ["Row", "Survey", "named"]
 
 HEARD_SECONDS = 1.0
 """A node counts as in contact with the leader if it has answered the leader within this time."""
@@ -49,7 +49,10 @@ class Survey:
             self._ask(client, addresses, timeout)
             asked = {"", *self.answers, *self.errors}  # a copy of a cluster does not name the original's addresses
             addresses = [member.address for member in self._silent_members() if member.address not in asked]
-        if (leader := self.leader) is not None and self.errors:  # its answer got old while others timed out
+        # What was said about the leader got old while other nodes timed out.
+        if self.silent_leader is not None:
+            self._ask(client, list(self.answers), timeout)
+        elif (leader := self.leader) is not None and self.errors:
             self._ask(client, [leader.address], timeout)
         for error in self.errors.values():
             if isinstance(error, Refused) and not self.answers:
@@ -95,6 +98,34 @@ class Survey:
         leaders = [row for row in self.rows if row.status is not None and row.status.role == "leader"]
         return max(leaders, key=lambda row: row.status.term, default=None)
 
+    def _leaders_named(self) -> dict[int, Any]:
+        """Maps the number of each node in the latest term that knows a leader to its `PeerStatus` of that leader."""
+        term = max((status.term for status in self.answers.values()), default=0)
+        latest = (status for status in self.answers.values() if status.term == term and status.leader)
+        return {status.id: peer for status in latest for peer in status.peers if peer.address == status.leader}
+
+    @property
+    def silent_leader(self) -> Row | None:
+        """The node that others name as the leader of the latest term, if that node has not answered. Otherwise None."""
+        leaders = {peer.id for peer in self._leaders_named().values()}
+        return next((row for row in self.rows if row.status is None and row.id in leaders), None)
+
+    @property
+    def broken_links(self) -> dict[int, list[int]]:
+        """Maps each member that cannot connect to other running members to the numbers of those members.
+
+        A member counts as running if it has answered, or if another node is connected to it.
+        """
+        members = {member.id for member in self.members.members}
+        answers = [row.status for row in self.rows if row.status is not None and row.id in members]
+        running = {status.id for status in answers}
+        running |= {peer.id for status in answers for peer in status.peers if peer.is_connected} & members
+        links = {
+            status.id: [peer.id for peer in status.peers if peer.id in running and not peer.is_connected]
+            for status in answers
+        }
+        return {node: peers for node, peers in links.items() if peers}
+
     @property
     def with_leader(self) -> set[int]:
         """The numbers of the nodes that are in contact with the leader, including the leader itself.
@@ -109,9 +140,7 @@ class Survey:
 
     def leads(self, node: int) -> bool:
         """Whether some node in the latest term names `node` as its leader. `node` itself need not have answered."""
-        term = max((status.term for status in self.answers.values()), default=0)
-        latest = (status for status in self.answers.values() if status.term == term and status.leader)
-        return any(peer.id == node and peer.address == status.leader for status in latest for peer in status.peers)
+        return any(peer.id == node for peer in self._leaders_named().values())
 
     def obstacle_to_leading(self, node: int) -> str:
         """Returns the reason why leadership should not be transferred to `node` now, or "" if there is none."""
@@ -127,12 +156,27 @@ class Survey:
         """The reason why the cluster cannot serve clients, or "" if it can."""
         if len(clusters := sorted({status.cluster for status in self.answers.values()})) > 1:
             return f"these nodes are of different clusters, {' and '.join(map(repr, clusters))}; correct --nodes"
+        if (silent := self.silent_leader) is not None:
+            return self._explain_silent_leader(silent)
         if self.leader is None:
             return "none of the nodes that answer is the leader" if self.answers else "no node answers"
         voters = {member.id for member in self.members.members if member.is_voter}
         if 2 * len(present := voters & self.with_leader) <= len(voters):
             return f"the leader has no majority: {len(present)} of {len(voters)} voters"
         return f"the leader does not serve: {problem}" if (problem := self.leader.status.problem) else ""
+
+    def _explain_silent_leader(self, leader: Row) -> str:
+        followers = self._leaders_named()
+        text = f"node {leader.id} is the leader according to {named(followers)}, but does not answer this machine"
+        if not any(peer.is_connected for peer in followers.values()):
+            return f"{text}; no follower can connect to it either, so it has just stopped or accepts no connections"
+        return f"{text}; before you replace that node, check the network between this machine and {leader.address}"
+
+
+def named(nodes: Iterable[int]) -> str:
+    """Returns a phrase such as "node 1" or "nodes 0, 1 and 2". `nodes` must not be empty."""
+    *others, last = map(str, sorted(nodes))
+    return f"nodes {', '.join(others)} and {last}" if others else f"node {last}"
 
 
 def _members_of(status: Any) -> Any:

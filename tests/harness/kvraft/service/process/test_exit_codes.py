@@ -13,6 +13,7 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.process import cluster as cluster_command
 from kvraft.service.process.survey import Survey
 from tests.harness.kvraft.conftest import kvraft
+from tests.harness.verdicts import golden
 from tests.harness.waiting import eventually
 
 PEERS = ["a:1", "b:1", "c:1"]
@@ -57,6 +58,44 @@ def client_of(answers):
 )
 def test_whether_clients_are_served(answers, is_served):
     assert (not Survey(client_of(answers), list(answers), 1.0).problem) == is_served
+
+
+def status_command(monkeypatch, client):
+    client.__enter__.return_value = client
+    monkeypatch.setattr("kvraft.service.process.options.Access.connect", lambda *options: client)
+    return kvraft("status", "--nodes", ",".join(PEERS))
+
+
+def test_status_reports_broken_links_and_a_leader_that_only_the_operator_cannot_reach(monkeypatch):
+    cases = {
+        "all is well": [status(0), status(1), status(2)],
+        "a follower can call nobody": [status(0), status(1), status(2, hears=(2,))],
+        "nobody can call the leader": [status(0), status(1, hears=(1, 2)), status(2, hears=(1, 2))],
+        "a follower is down": [status(0, hears=(0, 1)), status(1, hears=(0, 1))],
+        "only the leader reaches a follower": [status(0), status(1, hears=(0, 1))],
+        "the operator is cut off from the leader": [status(1), status(2)],
+        "the operator reaches a deposed leader": [status(1, 1, term=1, hears=(1,)), status(2, hears=(0, 2))],
+        "the leader has just stopped": [status(1, hears=(1, 2)), status(2, hears=(1, 2))],
+    }
+    text = ""
+    for case, answers in cases.items():
+        done = status_command(monkeypatch, client_of({PEERS[answer.id]: answer for answer in answers}))
+        rows = "".join(f"{line.rstrip()}\n" for line in done.stdout.splitlines())
+        text += f"# {case}: exit code {done.returncode}\n{rows}{done.stderr}\n"
+    golden(text)
+
+
+def test_followers_are_asked_again_after_their_leader_has_timed_out():
+    answers = {"b:1": [status(1), status(1, 1, term=3)], "c:1": [status(2), status(2, 1, term=3)]}
+
+    def ask(address, timeout):
+        if address not in answers:
+            raise Unavailable(f"{address} does not answer")
+        return answers[address].pop(0)
+
+    survey = Survey(mock.Mock(status=ask), PEERS, 1.0)
+
+    assert (survey.leader.id, survey.silent_leader, survey.problem) == (1, None, "")
 
 
 def test_a_number_is_never_taken_from_the_place_of_an_address():
