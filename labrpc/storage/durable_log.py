@@ -16,6 +16,7 @@ even if the power fails.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import time
@@ -24,7 +25,7 @@ from collections.abc import Iterable, Iterator
 
 from labrpc.errors import UsageError
 from labrpc.storage import wal
-from labrpc.storage.files import Files, OpenFile
+from labrpc.storage.files import LOST_AND_FOUND, Files, OpenFile
 
 __all__ = ["NO_SNAPSHOT", "DurableLog", "checked_snapshot", "snapshot_name"]
 
@@ -69,7 +70,7 @@ class DurableLog:
         self._log: OpenFile | None = None
         try:
             files.lock(_LOCK)
-            self._names = set(files.list())
+            self._names = set(files.list()) - {LOST_AND_FOUND}
             self._check_names(owner)
         except BaseException:
             files.close()
@@ -202,8 +203,11 @@ class DurableLog:
             self._fsync(file)
             self._files.rename(temporary, name)
             self._files.fsync_directory()
-        except BaseException:
+        except BaseException as error:
             file.close()
+            if isinstance(error, OSError):  # on a full disk, the file would occupy the last free space
+                with contextlib.suppress(OSError):
+                    self._files.unlink(temporary)
             raise
         return file
 

@@ -17,7 +17,10 @@ from typing import Protocol
 
 from labrpc.errors import UsageError
 
-__all__ = ["Files", "OpenFile", "RealFiles", "fsync", "replace_durably", "replacing"]
+__all__ = ["LOST_AND_FOUND", "Files", "OpenFile", "RealFiles", "fsync", "replace_durably", "replacing"]
+
+LOST_AND_FOUND = "lost+found"
+"""The folder that a new file system, such as ext4, already has. A directory that has nothing else counts as empty."""
 
 
 class OpenFile(Protocol):
@@ -194,11 +197,16 @@ def replacing(path: Path) -> Iterator[Path]:
 def replace_durably(path: Path, contents: bytes) -> None:
     """Atomically and durably replaces the contents of the file at `path`. Raises: OSError."""
     temporary = path.with_suffix(".tmp")
-    with open(temporary, "wb") as file:
-        file.write(contents)
-        file.flush()
-        fsync(file.fileno())
-    os.rename(temporary, path)
+    try:
+        with open(temporary, "wb") as file:
+            file.write(contents)
+            file.flush()
+            fsync(file.fileno())
+        os.rename(temporary, path)
+    except OSError:
+        with contextlib.suppress(OSError):
+            temporary.unlink()
+        raise
     handle = os.open(path.parent, os.O_RDONLY)
     try:
         fsync(handle)

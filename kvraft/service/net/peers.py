@@ -118,7 +118,10 @@ class Peers(Listener):
             pieces.put(None if is_whole else b"")
             if not is_whole:
                 installing.cancel()
-        return pb.Frame(payload=await installing)
+        try:
+            return pb.Frame(payload=await installing)
+        except OSError as error:  # the node has logged it, and gRPC would add a traceback
+            await context.abort(grpc.StatusCode.UNAVAILABLE, f"the snapshot cannot be saved: {error.strerror or error}")
 
 
 def _metadata(context: Any, key: str) -> str | None:

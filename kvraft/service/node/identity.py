@@ -15,7 +15,7 @@ from typing import Any
 from kvraft.service.node.seen import SEEN
 from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
-from labrpc.storage.files import RealFiles, replace_durably
+from labrpc.storage.files import LOST_AND_FOUND, RealFiles, replace_durably
 
 __all__ = ["FORMAT", "check_identity", "claim", "joined_with", "mark_format_2", "read_identity"]
 
@@ -92,7 +92,8 @@ def _check_unused(settings: Settings) -> None:
     data, log = settings.data, settings.log_folder
     if (data / "log").is_file() and (data / "format").is_file():
         raise UsageError(f"{data} holds the files of a log, not a node's directory; name the one that contains raft/")
-    has_log = log.exists() and any(log.iterdir()) and not (data / _FIRST_START).exists()
+    has_files = log.exists() and any(path.name != LOST_AND_FOUND for path in log.iterdir())
+    has_log = has_files and not (data / _FIRST_START).exists()
     if has_log or (data / SEEN).exists():
         raise UsageError(
             f"{data} holds {'a log' if has_log else SEEN} and no {_IDENTITY}, which says whose it is; put back all of "

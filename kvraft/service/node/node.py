@@ -31,6 +31,7 @@ from kvraft.service.consensus.transport import Sender
 from kvraft.service.node.admission_control import Intake
 from kvraft.service.node.batch_delay import WAIT_SECONDS, BatchDelay
 from kvraft.service.node.budget import bytes_of
+from kvraft.service.node.full_disk import explain_if_full
 from kvraft.service.node.health import Health
 from kvraft.service.node.identity import FORMAT, check_identity, claim, mark_format_2
 from kvraft.service.node.members import Members
@@ -156,8 +157,10 @@ class Node:
         self.health.start()
         try:
             await asyncio.to_thread(self._open_directory, loop)
-        except BaseException:
+        except BaseException as error:
             self.health.stop()
+            if (explained := explain_if_full(error, settings)) is not error:
+                raise explained from error
             raise
         if self.log_store.dropped:
             log.warning("dropped %d bytes that a crash had cut short; nobody was told of them", self.log_store.dropped)
@@ -239,6 +242,7 @@ class Node:
         """Takes the node out of service because of `error`. It refuses all operations, and `failed` completes."""
         if self.failed.done():
             return
+        error = explain_if_full(error, self.settings)
         log.error("node %d stops: %s", self.settings.id, error)
         self.intake.is_closed = True
         if self.is_started:
@@ -254,7 +258,8 @@ class Node:
             try:
                 await work
             except Exception as error:
-                log.exception("node %d fails", self.settings.id)
+                if not isinstance(error, OSError):  # a traceback helps with a bug, but not with a failing disk
+                    log.exception("node %d fails", self.settings.id)
                 self.fail(error)
 
         self._tasks = [task for task in self._tasks if not task.done()]
