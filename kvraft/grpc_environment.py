@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import importlib
 import os
 
-__all__ = ["grpc_environment"]
+__all__ = ["grpc_environment", "import_grpc_quietly"]
 
 _DEFAULTS = {
     "GRPC_VERBOSITY": "NONE",
@@ -16,3 +17,16 @@ _DEFAULTS = {
 def grpc_environment() -> dict[str, str]:
     """Returns a copy of this process's environment, with our defaults for the gRPC variables that are not set."""
     return {**_DEFAULTS, **os.environ}
+
+
+def import_grpc_quietly() -> None:
+    """Imports gRPC so that it prints only its errors, and not lines such as "Got goaway" when a node fails.
+
+    This changes nothing if the program has set GRPC_VERBOSITY, or has already imported gRPC.
+    """
+    if "GRPC_VERBOSITY" not in os.environ:
+        os.environ["GRPC_VERBOSITY"] = "ERROR"
+        try:
+            importlib.import_module("grpc")
+        finally:
+            os.environ.pop("GRPC_VERBOSITY", None)  # the program's child processes must not inherit it

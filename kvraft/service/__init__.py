@@ -21,6 +21,7 @@ extends `ProductionRaft`, which extends `Raft`. A `Node` does not need gRPC, and
 import importlib
 from typing import TYPE_CHECKING, Any
 
+from kvraft.grpc_environment import import_grpc_quietly
 from kvraft.service.consensus.events import Listener
 from kvraft.service.node import Node, Operation, Transport
 from kvraft.service.node.settings import Limits, Settings, Tls
@@ -34,6 +35,7 @@ else:
         """Imports the names that need gRPC when they are first used."""
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        import_grpc_quietly()
         return getattr(importlib.import_module(".net.server" if name == "Server" else ".client", __name__), name)
 
 
