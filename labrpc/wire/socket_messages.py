@@ -11,6 +11,7 @@ from typing import IO
 __all__ = ["LONGEST", "Splitter", "frame", "read", "read_async", "receive", "send"]
 
 _HEADER = 4
+_PIECE = 1 << 20
 
 LONGEST = 1 << 28
 """The most bytes that a message may have."""
@@ -24,7 +25,15 @@ def read(file: IO[bytes]) -> bytes | None:
     """Reads one message from a buffered file or pipe. Returns None if the input ends before the message is complete."""
     head = file.read(_HEADER)
     size = int.from_bytes(head, "big")
-    return message if len(head) == _HEADER and len(message := file.read(size)) == size else None
+    if len(head) < _HEADER:
+        return None
+    if size <= _PIECE:
+        return message if len(message := file.read(size)) == size else None
+    pieces = []  # `file.read(size)` would allocate all that a damaged header claims, even if the file is short
+    while size and (piece := file.read(min(size, _PIECE))):
+        pieces.append(piece)
+        size -= len(piece)
+    return None if size else b"".join(pieces)
 
 
 async def read_async(read_exactly: Callable[[int], Awaitable[bytes]]) -> bytes | None:
@@ -74,7 +83,7 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
     missing = size - len(parts[0])
     while missing > 0:
         deadline = _check_deadline(deadline, within_s)
-        part = connection.recv(min(missing, 1 << 20))
+        part = connection.recv(min(missing, _PIECE))
         if not part:
             return None
         parts.append(part)

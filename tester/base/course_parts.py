@@ -15,7 +15,6 @@ import json
 import os
 import re
 import sys
-import tomllib
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -23,7 +22,7 @@ from typing import Any
 from labrpc.errors import UsageError
 from raftlab.labs import MARKER, is_lab
 from tester.base.material import LABS, material_root
-from tester.base.stored_files import decoded
+from tester.base.stored_files import decoded, parse_toml
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
 
 __all__ = [
@@ -186,10 +185,10 @@ def read_course(path: Path) -> dict[str, Any]:
     """Parses a course file as TOML. Raises `UsageError` if it cannot be read or parsed."""
     try:
         text = "\n".join(re.split("\r\n?|\n", decoded(path.read_bytes())))
-        return tomllib.loads(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
+        return parse_toml(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
     except UnicodeDecodeError as error:
         raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
-    except tomllib.TOMLDecodeError as error:
+    except ValueError as error:
         raise UsageError(f"{path} is not TOML: {error}") from None

@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import codecs
 import json
+import re
 import tomllib
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import msgspec
 
 from labrpc.errors import UsageError
 
-__all__ = ["decoded", "load"]
+__all__ = ["decoded", "load", "parse_toml"]
 
 T = TypeVar("T")
 
@@ -27,6 +28,9 @@ _MARKS = (
     (codecs.BOM_UTF16_LE, "utf-16"),
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
+_MOST_KEY_PARTS = 100
+_KEY_PART = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
+_LONG_DOTTED_KEY = re.compile(rf"(?:^[ \t\[]*+|[{{,])(?:{_KEY_PART}\.){{{_MOST_KEY_PARTS}}}", re.MULTILINE)
 
 
 def decoded(data: bytes) -> str:
@@ -36,6 +40,16 @@ def decoded(data: bytes) -> str:
         UnicodeDecodeError: `data` is not text in that encoding.
     """
     return data.decode(next((encoding for mark, encoding in _MARKS if data.startswith(mark)), "utf-8"))
+
+
+def parse_toml(text: str) -> dict[str, Any]:
+    """Parses TOML that a user has written. Raises ValueError if the text is not TOML, or is nested too deeply."""
+    if _LONG_DOTTED_KEY.search(text):  # tomllib's memory grows with the square of a key's length
+        raise ValueError(f"a key has more than {_MOST_KEY_PARTS} parts")
+    try:
+        return tomllib.loads(text)
+    except RecursionError:
+        raise ValueError("its brackets are nested too deeply") from None
 
 
 def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given: object) -> T:
@@ -51,7 +65,7 @@ def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given
     language = "TOML" if path.suffix == ".toml" else "JSON"
     try:
         text = decoded(path.read_bytes())
-        data = tomllib.loads(text) if language == "TOML" else json.loads(text)
+        data = parse_toml(text) if language == "TOML" else json.loads(text)
     except OSError as error:
         raise UsageError(f"{path}: {error.strerror or error}") from None
     except UnicodeDecodeError:

@@ -26,6 +26,7 @@ from pathlib import Path
 from typing import Any, BinaryIO, Protocol
 
 from tester.course.submission.submission_names import PACKAGES
+from tester.course.submission.zip_members import read_member
 
 __all__ = [
     "ARCHIVES",
@@ -230,7 +231,10 @@ def archive_source(archive: Path | bytes, *, is_class: bool = False) -> ZipSourc
     size = _size(archive)
     times = CLASS_SIZE if is_class else 1
     if size > MOST_ARCHIVE * times:
-        raise Refused(f"the archive has {size >> 20} MiB; at most {MOST_ARCHIVE * times >> 20} are allowed")
+        allowed = f"at most {MOST_ARCHIVE >> 20} are allowed"
+        if is_class:
+            allowed += f" for one submission, and {MOST_ARCHIVE * times >> 20} for a whole class"
+        raise Refused(f"the archive has {size >> 20} MiB; {allowed}")
     kind = _kind_of_archive(archive)
     if kind is None:
         raise Refused("it is not a zip, tar, tar.gz, tar.xz or tar.bz2, or it is damaged")
@@ -307,8 +311,8 @@ class ZipSource:
             for info in archive.infolist():
                 name = name_of(info)
                 if name in paths:
-                    with _refused_if_damaged("the zip"), archive.open(info) as file:
-                        found[name] = file.read(most + 1)
+                    with _refused_if_damaged("the zip"):
+                        found[name] = read_member(archive, info, most + 1)
         return found
 
     def _open(self) -> zipfile.ZipFile:

@@ -21,6 +21,12 @@ __all__ = ["NOT_CALCULATED", "Sheet", "read_workbook"]
 NOT_CALCULATED = "#UNCALCULATED!"
 """The text that stands in for a formula whose result was not saved in the workbook."""
 
+_MOST_BARE_HEADINGS = 1000
+"""After this many columns, those with nothing but a heading are left out.
+
+Excel writes a heading into all 16,384 columns if somebody formats whole rows as a table.
+"""
+
 
 @dataclass(frozen=True)
 class Sheet:
@@ -66,7 +72,8 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
         spanned = range(area.min_row, area.max_row + 1)
         for row in [at for at in min(spanned, rows, key=len) if text and at in spanned and at in rows]:
             rows[row][area.min_col] = text
-    columns = tuple(sorted({column for cells in rows.values() for column in cells}))
+    headings, *shorter = sorted(rows.values(), key=len, reverse=True) or [{}]
+    columns = tuple(sorted(set(sorted(headings)[:_MOST_BARE_HEADINGS]).union(*shorter)))
     return Sheet({row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}, columns, others)
 
 
