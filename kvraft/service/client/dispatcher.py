@@ -10,7 +10,7 @@ attempt may have succeeded, or may still succeed when the key reaches the expect
 and reports that it never started the operation, the next attempt still counts as the first.
 
 A retry may thus turn a definite result into MAYBE, so a client leaves a node only if the node shows no sign of life.
-While an answer is overdue, the client asks the node for its status, and keeps waiting if the node is still the leader.
+While an answer is overdue, the client asks the node for its status, and keeps waiting if the node is a busy leader.
 """
 
 from __future__ import annotations
@@ -42,12 +42,6 @@ OVER_LIMIT_SECONDS = 0.3
 """How long a client waits before its one retry, when the leader has reached its limit of clients.
 
 The leader may still be counting a stream that was just closed.
-"""
-
-SHORT_BYTES = 4096
-"""A reply resets the client's grown timeout only if fewer bytes than this are under way.
-
-So few bytes cross even a slow link quickly.
 """
 
 MOST_UNANSWERED = 4096
@@ -200,7 +194,7 @@ class Dispatcher:
     def on_results(self, stream: Stream, batch: Any) -> None:
         """Handles a batch of results from `stream`: completes the answered operations, and retries the others."""
         calls = stream.calls
-        if self._route.is_patient and sum(call.size for call in calls.values()) < SHORT_BYTES:
+        if self._route.is_patient and stream.is_light:
             self._route.be_impatient()  # with large values under way, a quick reply would not prove a fast link
         if batch.HasField("members"):
             self._route.learn(batch.members)

@@ -25,6 +25,9 @@ from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
 
 __all__ = ["Stream"]
 
+SHORT_BYTES = 4096
+"""So few bytes cross even a slow link quickly."""
+
 
 class Stream:
     """One `Pipeline` call to `node`.
@@ -40,7 +43,7 @@ class Stream:
         calls: the calls that were sent and not yet answered, by operation id.
         is_over: whether the stream has stopped taking operations.
         probed_at: when the latest probe was sent, in time.monotonic() seconds.
-        confirmed_at: when a probe last showed that the node is the leader and has a majority.
+        confirmed_at: when a probe last showed that the node is the leader, has a majority and is at work.
         delay: what that probe says about the missing answer, for error messages; "" once an answer has come.
     """
 
@@ -72,6 +75,11 @@ class Stream:
     def waits_since(self) -> float:
         """The time since which the node has owed an answer and has sent none. `calls` must not be empty."""
         return max(next(iter(self.calls.values())).sent_at, self._answered_at)
+
+    @property
+    def is_light(self) -> bool:
+        """Whether the unanswered calls are so short that sending them cannot have taken long."""
+        return sum(call.size for call in self.calls.values()) < SHORT_BYTES
 
     async def open(self) -> None:
         """Opens the stream. Raises AioRpcError if the node is unreachable or refuses this client."""
@@ -122,8 +130,10 @@ class Stream:
             return
         now = time.monotonic()
         self._on_response(self.node, now - self.probed_at)
+        # An idle node has lost the calls or their answers, unless a long value is still on its way to the node.
+        is_at_work = not (status.is_idle and self.is_light)
         # Even a sick leader is worth waiting for. If another node can serve, this one hands over and says so.
-        if status.role == "leader" and not status.lacks_majority and not self.is_over:
+        if status.role == "leader" and not status.lacks_majority and is_at_work and not self.is_over:
             self.confirmed_at = now
             self.delay = f"{self.node} is the leader, but {status.problem or 'it has not finished the operation'}"
 

@@ -668,6 +668,7 @@ class Node:
             peers=peers,
             members=self.members.as_message(),
             lacks_majority=raft.lacks_majority(),
+            is_idle=not self.under_way,
         )
 
 

@@ -97,10 +97,16 @@ def test_a_first_put_that_takes_longer_than_the_limit_has_a_definite_result(loca
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "status",
-    [never, saying(role="leader", lacks_majority=True), saying(role="follower"), None],
-    ids=["hangs", "has no majority", "is no leader", "answers with an error"],
+    [
+        never,
+        saying(role="leader", lacks_majority=True),
+        saying(role="leader", is_idle=True),
+        saying(role="follower"),
+        None,
+    ],
+    ids=["hangs", "has no majority", "has lost the put", "is no leader", "answers with an error"],
 )
-def test_a_client_leaves_a_silent_node_unless_it_is_a_leader_with_a_majority(status):
+def test_a_client_leaves_a_silent_node_unless_it_is_a_busy_leader_with_a_majority(status):
     with pretender(never, status) as first, pretender(answer_all) as second, Client([first, second]) as client:
         assert client.put("a", "1", 0, timeout=60) is Err.OK
 
@@ -118,12 +124,14 @@ def test_a_client_leaves_a_slow_leader_that_then_hangs():
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("patient_clients")
-def test_a_timeout_says_what_the_leader_has_reported():
-    with pretender(never, saying(role="leader", problem="its disk hangs")) as node, Client([node]) as client:
+@pytest.mark.parametrize(("value", "is_idle"), [("1", False), ("x" * 5000, True)], ids=["busy", "value on its way"])
+def test_a_timeout_says_what_the_leader_has_reported(value, is_idle):
+    status = saying(role="leader", is_idle=is_idle, problem="its disk hangs")
+    with pretender(never, status) as node, Client([node]) as client:
 
         def error():
             with pytest.raises(Unavailable) as raised:
-                client.put("a", "1", 0, timeout=0.5)
+                client.put("a", value, 0, timeout=0.5)
             return str(raised.value)
 
         eventually(lambda: error() == f"no answer in time: {node} is the leader, but its disk hangs")
