@@ -56,9 +56,9 @@ def register(app: typer.Typer) -> None:
     read_share="The fraction of operations that are get requests, from 0 to 1.",
     reads="How get requests are served: index, lease or log (see kvraft serve --help). By default, the nodes' "
     "own setting applies.",
-    rate="Schedule this many operations per second (an open loop). If all clients are busy, an operation has to "
-    "wait. This waiting time counts as part of its latency. By default, each client sends its next operation as "
-    "soon as it has a reply.",
+    rate="Start this many operations per second, however fast the cluster answers. If all clients are busy, an "
+    "operation has to wait. This waiting time counts as part of its latency. By default, each client sends its "
+    "next operation as soon as it has a reply.",
     seconds="How many seconds to measure.",
     warm_up="How many seconds to run the load before the measurement starts.",
     value_bytes="The size of each value, in bytes.",
@@ -81,8 +81,8 @@ def measure(
         str | None,
         typer.Option(
             envvar=NODES_VARIABLE,
-            help="Measure a running cluster instead. Give its nodes' addresses, each as host:port, separated by "
-            "commas.",
+            help="Measure a running cluster instead of starting a local one. Give its nodes' addresses, each as "
+            "host:port, separated by commas.",
             metavar="ADDRESSES",
         ),
     ] = None,
@@ -91,8 +91,8 @@ def measure(
     data: Annotated[
         Path | None,
         typer.Option(
-            help="The directory for the local cluster's data. By default, the command uses a temporary directory and "
-            "removes it at the end."
+            help="The directory for the local cluster's data. By default, the command uses a temporary directory, "
+            "which it deletes after the benchmark."
         ),
     ] = None,
     node_option: Annotated[
@@ -112,8 +112,9 @@ def measure(
     """Measure the throughput and latency of a cluster.
 
     By default, the command starts 5 nodes on this machine, and 50 clients write
-    to them as fast as they can. If KVRAFT_NODES is set and you do not pass
-    --nodes, it measures that running cluster instead.
+    to them as fast as they can. If the environment variable KVRAFT_NODES lists
+    the addresses of a running cluster, the command measures that cluster instead.
+    To start a local cluster anyway, pass --nodes.
 
     The first example below measures a load that consists mostly of reads. The
     second example sends operations at a fixed rate:
@@ -122,8 +123,8 @@ def measure(
       kvraft bench --rate 2000 --seconds 60
 
     The next example measures a cluster that is already running. The clients write
-    keys with names of the form load-SEED-N, which remain in that cluster
-    afterwards:
+    keys with names such as load-1-0, where 1 is the value of --seed. These keys
+    remain in the cluster afterwards:
 
       kvraft bench --nodes-at a:7000,b:7000,c:7000
 

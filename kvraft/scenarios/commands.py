@@ -44,7 +44,9 @@ def register(app: typer.Typer) -> None:
     keys="The number of keys. With 0, there are four keys for each client, but at least 100.",
     read_share="The fraction of operations that are get requests, from 0 to 1.",
     upgrade_from=typer.Option(
-        help="For the scenario rolling-upgrade, the folder with a checkout of the earlier release.", metavar="DIR"
+        help="A folder that contains the older release of raftlab from which the scenario rolling-upgrade should "
+        "upgrade the nodes.",
+        metavar="DIR",
     ),
     recover_within="How long the cluster may take to answer again after a fault, as a multiple of the longest election "
     "timeout.",
@@ -85,9 +87,11 @@ def scenario(
 
     The command starts a cluster and its clients. It then injects faults according
     to a random plan, which --seed determines. It records the history of all the
-    clients' operations. At the end, it checks that this history is linearizable
-    and that the scenario's other properties held. If you press Ctrl-C, the
-    command checks what has happened so far.
+    clients' operations. At the end, it checks that this history is linearizable,
+    which means that a single server could have given the same answers. It then
+    checks the other properties that the scenario requires, such as a quick
+    recovery after each fault. If you press Ctrl-C, the command checks what has
+    happened so far.
 
     For example:
 

@@ -282,15 +282,17 @@ def check_history_command(
         bool | None,
         _for_jepsen(
             "--keys/--no-keys",
-            "Whether each value is a pair of a key and a value. By default, this is inferred from the history.",
+            "Whether the :value field of each operation is a pair \\[key value], as in histories with several keys. By "
+            "default, this is inferred from the history.",
         ),
     ] = None,
     by_time: Annotated[
         bool | None,
         _for_jepsen(
             "--by-time/--by-line",
-            "Whether to order the events by their :time field, or by their :index or line. By default, this is "
-            "inferred from the history.",
+            "With --by-time, the events are ordered by their :time field. With --by-line, they are ordered by their "
+            ":index field or their position in the file. By default, the command chooses the order that suits the "
+            "history.",
         ),
     ] = None,
     failed_cas_compared: Annotated[
@@ -311,15 +313,16 @@ def check_history_command(
     and ended, and what it returned. The history is linearizable if each operation
     appears to take effect at one instant between its start and its end.
 
-    The command reads histories from Jepsen, Knossos and Maelstrom, as EDN, JSON
-    or log files.
+    The command reads histories from the testing tools Jepsen, Knossos and
+    Maelstrom. A history can be a log file, JSON, or EDN (the data format of
+    Clojure).
 
     For example:
 
       tester check-history jepsen.log --model cas-register --html history.html
 
-    It also reads raftlab's own format, in which a header line is followed by one
-    line for each operation:
+    raftlab has its own format for histories, which the command reads too. In this
+    format, a header line is followed by one line for each operation:
 
     {"format": "raftlab-history", "version": 1, "model": "register"}
     {"client":0,"call":1,"return":5,"input":{"op":"write","value":3},"output":{}}

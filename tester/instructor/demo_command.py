@@ -52,8 +52,8 @@ def demo(
     mutant: Annotated[
         str,
         typer.Option(
-            help="The broken Raft to use. Give the name of a file in tests/mutants, without .toml. The file must "
-            "describe a bug of part 2A."
+            help="The bug to put into the broken Raft. Each file in tests/mutants describes one bug. Give the name of "
+            "such a file, without .toml. The bug must belong to part 2A."
         ),
     ] = "double-vote",
     workers: Annotated[

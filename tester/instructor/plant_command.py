@@ -40,10 +40,10 @@ def plant(
 ) -> None:
     """Create a mutant, a solution with one deliberate bug.
 
-    The command copies a correct solution into the folder, and plants the bug in
-    the copy. Depending on the mutant, the correct solution is the reference
-    solution or one of the other designs in tests/correct. To see the tests detect
-    the bug, pass the folder to pytest with --solution.
+    The command copies a correct solution into the folder that you name, and
+    inserts the bug into the copy. Depending on the mutant, it copies either the
+    reference solution or one of the alternative solutions in tests/correct. To
+    see the tests detect the bug, pass the folder to pytest with --solution.
 
     The files in tests/mutants describe all the bugs. The pages in docs/gallery
     show failing runs for some common bugs.

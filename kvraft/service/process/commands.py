@@ -116,8 +116,9 @@ def serve(
     client_listen: Annotated[
         str | None,
         typer.Option(
-            help="A second address to listen on, for clients. This address has its own limit on connections. Clients "
-            "that use it do not need a TLS certificate."
+            help="A second address to listen on, for clients. --max-connections applies to each address separately, so "
+            "clients cannot use up the connections that other nodes need. Clients that use this address do not "
+            "need a TLS certificate."
         ),
     ] = None,
     dial: Annotated[
@@ -131,12 +132,13 @@ def serve(
     reads: Annotated[
         str,
         typer.Option(
-            help="How the leader serves get requests. With index, the leader first asks a majority whether it is "
-            "still the leader. With lease, the leader skips that step, and relies on the nodes' clocks running at "
-            "similar speeds. With log, the leader adds each request to the Raft log."
+            help="How the leader serves get requests. With index, the leader first asks a majority whether it is still "
+            "the leader. With lease, the leader uses its clock to decide that no other leader can exist yet. This "
+            "is safe only if the nodes' clocks run at similar speeds. With log, the leader adds each request to "
+            "the Raft log."
         ),
     ] = "index",
-    max_key: Annotated[int, typer.Option(help="The maximum size of a key, in bytes.")] = Limits.key_bytes,
+    max_key: Annotated[int, typer.Option(help="The maximum size of a key in the store, in bytes.")] = Limits.key_bytes,
     max_value: Annotated[int, typer.Option(help="The maximum size of a value, in bytes.")] = Limits.value_bytes,
     max_message: Annotated[
         int, typer.Option(help="The maximum size of a message from a client, in bytes.")
@@ -154,8 +156,8 @@ def serve(
     max_clients: Annotated[
         int,
         typer.Option(
-            help="The maximum number of open gRPC streams over which clients send their requests. The same limit "
-            "applies separately to the streams that watch keys."
+            help="The maximum number of gRPC streams (long-running calls) over which clients send their requests. "
+            "Streams that watch keys are counted separately, and have a limit of the same size."
         ),
     ] = Limits.streams,
     max_connections: Annotated[
@@ -182,7 +184,11 @@ def serve(
         int, typer.Option(help="Replace the log with a snapshot when the log reaches this size, in bytes.")
     ] = Settings.snapshot_bytes,
     batches: Annotated[
-        int, typer.Option(help="The maximum number of batches of writes that the leader replicates at the same time.")
+        int,
+        typer.Option(
+            help="The leader combines writes into batches. This is the maximum number of batches that it "
+            "replicates at the same time."
+        ),
     ] = Settings.batches,
     metrics_port: Annotated[
         int,
@@ -261,8 +267,8 @@ def cluster(
     data: Annotated[
         Path | None,
         typer.Option(
-            help="The directory for the nodes' data. By default, the command uses a temporary directory and removes "
-            "it at the end."
+            help="The directory for the nodes' data. By default, the command uses a temporary directory, which it "
+            "deletes when the cluster stops."
         ),
     ] = None,
     reads: Annotated[
@@ -449,7 +455,7 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
 
     The command also reports each node that cannot connect to another running node.
 
-    The exit code is 1 if the cluster cannot serve clients on this machine. This
+    The exit code is 1 if clients on this machine cannot use the cluster. This
     happens if no leader answers, if the leader cannot reach a majority, or if a
     backup has been only partly restored. It also happens if the leader is sick,
     which means that its writes do not reach the disk or are not committed.

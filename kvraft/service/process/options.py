@@ -42,7 +42,10 @@ Nodes = Annotated[
     ),
 ]
 Timeout = Annotated[float, typer.Option(help="How many seconds the operation may take, including retries.")]
-AsJson = Annotated[bool, typer.Option("--json", help="Print the output as JSON, with one object on each line.")]
+AsJson = Annotated[
+    bool,
+    typer.Option("--json", help="Print the result as JSON instead of text. Each JSON object is on a separate line."),
+]
 
 
 @dataclass(frozen=True)
@@ -115,10 +118,16 @@ with_access = with_fields(
         help="The file that contains the cluster's secret token, which clients and nodes must present.",
     ),
     tls_ca=typer.Option(
-        envvar="KVRAFT_TLS_CA", help="The PEM file of the certificate authority that signed the TLS certificates."
+        envvar="KVRAFT_TLS_CA",
+        help="The certificate of the authority (CA) that signed the cluster's TLS certificates, as a PEM file.",
     ),
-    tls_cert=typer.Option(envvar="KVRAFT_TLS_CERT", help="The PEM file of this program's own TLS certificate."),
-    tls_key=typer.Option(envvar="KVRAFT_TLS_KEY", help="The PEM file of the private key for --tls-cert."),
+    tls_cert=typer.Option(
+        envvar="KVRAFT_TLS_CERT",
+        help="The TLS certificate with which this node or client proves its identity, as a PEM file.",
+    ),
+    tls_key=typer.Option(
+        envvar="KVRAFT_TLS_KEY", help="The private key of the certificate in --tls-cert, as a PEM file."
+    ),
 )
 
 

@@ -57,21 +57,24 @@ class CheckRequest:
     """Grade your own work by the rules of your course.
 
     This command uses the same files, rules and tests as your instructor's
-    autograder, but it runs the tests with public seeds. (A seed is the number
-    that decides all random events of a run.) For each test, the command shows
-    your points and how many runs passed. It also shows the first failure, with a
-    command that replays it. The command cannot run your course's secret tests, so
-    it only says how many points they are worth.
+    autograder, but it may use different seeds. (A seed is the number that decides
+    all random events of a run. Your course may keep its seeds secret.) For each
+    test, the command shows your points and how many runs passed. It also shows
+    the first failure, with a command that replays it. If your course has secret
+    tests, the command cannot run them, so it only says how many points they are
+    worth.
 
     If a run passes, its result is cached. The run is repeated only after you
     change something that it depends on, such as your code. If the graded tests in
     your lab have been changed, the command says how to restore them.
 
-    The autograder isolates the code in a sandbox. In your own lab, most runs of
-    this command take place outside the sandbox, as they do under pytest. To check
-    someone else's lab, stay outside their folder and pass the folder as DIR. Do
-    not run this command inside their folder, because their copy of the tests and
-    of the test harness would then run without a sandbox.
+    The autograder runs your code in a sandbox, which isolates the code from the
+    rest of the machine. When you check your own lab, most runs take place without
+    the sandbox, as they do under pytest.
+
+    To check someone else's lab, stay outside their folder and pass the folder as
+    DIR. Do not run this command inside their folder, because you would then run
+    their copy of the tests and of the tester without a sandbox.
 
     For example, to grade part 2A and pack the graded files for uploading:
 
@@ -107,7 +110,13 @@ class CheckRequest:
     workers: Annotated[int | None, WORKERS] = None
     wall_limit: Annotated[float, WALL_LIMIT] = 600.0
     all_runs: Annotated[bool, ALL_RUNS] = False
-    github: Annotated[bool, typer.Option("--github", help="Also report the points to GitHub Actions.")] = False
+    github: Annotated[
+        bool,
+        typer.Option(
+            "--github",
+            help="For use in a GitHub Actions workflow: report the points to GitHub as well as printing them.",
+        ),
+    ] = False
     hand_in: Annotated[
         Path | None,
         typer.Option(

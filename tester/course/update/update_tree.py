@@ -125,13 +125,16 @@ def update_command(
     restore: Annotated[
         bool,
         typer.Option(
-            "--restore", help="Also restore the files that you deleted, and add the parts that your course left out."
+            "--restore",
+            help="During the update, bring back the lab's files that you deleted, and add the parts "
+            "(assignments) that your course left out.",
         ),
     ] = False,
     course: Annotated[
         Path | None,
         typer.Option(
-            help="For instructors: also update the course's own rules, parts and tests from this course.toml file.",
+            help="For instructors: the course.toml file of your course. The update then includes the grading rules, "
+            "parts and tests that this file defines.",
             show_default=False,
         ),
     ] = None,
@@ -139,10 +142,10 @@ def update_command(
     """Update a lab's tests and handouts, keeping your code.
 
     This command copies the graded tests, the handouts and the test harness (the
-    code that runs the tests) from its own version of raftlab into the lab DIR.
-    You must therefore get a newer version of raftlab first. One way is to install
-    a newer raftlab package. The other way is to go to the folder of a newer lab
-    and run this command there:
+    code that runs the tests) into the lab folder DIR. It takes them from the
+    version of raftlab that runs the command, so you must first get a newer
+    version of raftlab. One way is to install a newer raftlab package. The other
+    way is to go to the folder of a newer lab and run this command there:
 
       python -m tester update DIR
 

@@ -38,9 +38,9 @@ def github_command(
 ) -> None:
     """Write a GitHub Actions workflow that grades each push.
 
-    Commit the workflow to the repository that your students copy. The workflow is
-    meant only as feedback, because students know its random seeds and can edit
-    the workflow. For grades that count, use tester grade.
+    Commit the workflow to the repository that your students copy. Use the
+    workflow only to give feedback, because students can edit it and can see the
+    random seeds of its test runs. For grades that count, use tester grade.
 
     For example:
 
@@ -72,9 +72,10 @@ def classroom50_command(
 ) -> None:
     """Write the file autograder.py for Classroom 50.
 
-    This autograder is meant only as feedback, because students know its random
-    seeds, and because it runs the tests in the student's own repository. For
-    grades that count, use tester grade.
+    Classroom 50 is a tool for handing out and grading assignments on GitHub. Use
+    this autograder only to give feedback. Students can see the random seeds of
+    its test runs, and the tests run in each student's own repository. For grades
+    that count, use tester grade.
 
     For example:
 

@@ -65,8 +65,8 @@ def gradescope_command(
         bool,
         typer.Option(
             "--allow-unsandboxed",
-            help="Grade even if the sandbox is not available. A submission can then read the secret and write its "
-            "own result.",
+            help="Grade even if the sandbox, which isolates the students' code, does not work on Gradescope. A "
+            "submission can then read the secret string and forge its own points.",
         ),
     ] = False,
     out: Annotated[Path, typer.Option(parser=output_path, help=f"The zip file to write. {DASH_HELP}")] = Path(
@@ -79,9 +79,9 @@ def gradescope_command(
     docs/course-systems.md describes the other settings on Gradescope.
 
     The zip file contains raftlab, the graded tests and the course's rules, but no
-    solution. It also contains the secret string from --hidden-seed-file, which
-    determines the random seeds of the test runs. You must therefore not share the
-    zip file.
+    solution. Do not share the zip file, because it contains the secret string
+    from --hidden-seed-file. Anyone who knows this string can calculate the random
+    seeds with which the submissions are graded.
 
     For example:
 

@@ -157,10 +157,11 @@ def gallery_command(
     deliberate bug. docs/gallery/entries.toml lists these mutants, each with the
     test that detects its bug.
 
-    A page is generated from a saved run, NAME.json, so that it is the same on
-    every machine. If the saved run no longer fails, the command finds the first
-    seed that does fail. It reduces the new run to the faults that cause the
-    failure, in at most 300 attempts, and saves the result.
+    The page for the mutant NAME is generated from a run that is saved in
+    NAME.json, so that the page is the same on every machine. If the saved run no
+    longer fails, the command finds the first seed that does fail. It reduces the
+    new run to the faults that cause the failure, in at most 300 attempts, and
+    saves the result.
 
     After you change the reference solution, run this command and review the
     changed pages. To add a page, add an entry to entries.toml and run:

@@ -46,7 +46,7 @@ __all__ = ["FalseAlarmsRequest", "false_alarms", "register"]
 class FalseAlarmsRequest:
     """Check that the graded tests pass on correct solutions.
 
-    The command tests the reference solution and the other designs in
+    The command tests the reference solution and the alternative solutions in
     tests/correct. If a run fails, then either that solution has a bug, or a test
     or rule is too strict.
 
@@ -61,7 +61,7 @@ class FalseAlarmsRequest:
     that code. Before the command removes invalid runs from the --record file, it
     saves a copy of that file in .raftlab/false-alarms.
 
-    For example, to test the design called batching on part 2B:
+    For example, to test the solution in tests/correct/batching on part 2B:
 
       tester false-alarms batching --part 2B --runs 100
     """
@@ -95,9 +95,9 @@ class FalseAlarmsRequest:
         bool,
         typer.Option(
             "--carry-over",
-            help="Keep the passing runs in the --record file even though the judge has changed. Use this only if the "
-            "change did nothing except make the judge more lenient. The page that --out writes says how many runs "
-            "were kept.",
+            help="Keep the passing runs in the --record file after a change to the judge, which would normally "
+            "invalidate them. Use this only if the change did nothing except make the judge more lenient. The "
+            "page that --out writes says how many runs were kept.",
         ),
     ] = False
 

@@ -65,8 +65,9 @@ Folder = Annotated[Path | None, typer.Option(help="The folder that holds the mut
 Schedule = Annotated[
     str,
     typer.Option(
-        help="How the simulator switches threads and chooses random faults (see pytest --help). The choices are "
-        f"{', '.join(SCHEDULES)}."
+        help="How the simulator interrupts threads and disturbs the disks and the network. uniform pauses threads at "
+        "random intervals. swarm switches each kind of disturbance on or off at random. pct runs threads by random "
+        "priorities. mix lets the seed choose one of these three. none never interrupts a thread."
     ),
 ]
 
@@ -76,18 +77,19 @@ class MutantsRequest:
     """Measure which graded tests detect which deliberate bugs.
 
     A mutant is a correct solution into which one bug has been planted. That
-    solution is either the reference solution or one of the other designs in
-    tests/correct. Each mutant belongs to one part of the lab. The command runs
+    solution is either the reference solution or one of the alternative solutions
+    in tests/correct. Each mutant belongs to one part of the lab. The command runs
     all tests of that part on the mutant with seed 1, then with seed 2, and so on,
     until a test fails. If no test fails, we say that the mutant survives. A
     surviving mutant reveals a gap in the tests.
 
-    The command also measures the report of the first failure. It records the
-    report's length, how many functions the report mentions, and whether the
-    report points to a line that the mutant changed.
+    For each detected mutant, the command measures how useful the first failure
+    report is. It records the report's length, how many functions the report
+    mentions, and whether the report points to a line that the mutant changed.
 
-    Results are cached in .raftlab/mutants until the mutant or the code changes,
-    so you can stop with Ctrl-C and continue later with the same command.
+    Results are cached in .raftlab/mutants until the mutant or raftlab's code
+    changes. You can therefore stop with Ctrl-C and continue later with the same
+    command.
 
     For example, the following command uses a Raft that votes twice in a term. It
     shows which tests of part 2A detect this bug, and with how many of the 40
@@ -118,7 +120,13 @@ class MutantsRequest:
             "--full", help="Continue after the first failure, to count how many tests and seeds detect each mutant."
         ),
     ] = False
-    all_parts: Annotated[bool, typer.Option("--all-parts", help="Also run the tests of the other parts.")] = False
+    all_parts: Annotated[
+        bool,
+        typer.Option(
+            "--all-parts",
+            help="Run the tests of all parts on each mutant, and not only the tests of the mutant's own part.",
+        ),
+    ] = False
     fresh: Fresh = False
     as_json: Annotated[
         Path | None,
@@ -138,14 +146,17 @@ class MutantsRequest:
             "--schedules", help="Repeat the measurement with every other value of --schedule, and compare the results."
         ),
     ] = False
-    no_reports: Annotated[bool, typer.Option("--no-reports", help="Do not measure the failure reports.")] = False
+    no_reports: Annotated[
+        bool, typer.Option("--no-reports", help="Do not measure how useful the failure reports are.")
+    ] = False
 
 
 def register(app: typer.Typer) -> None:
     app.command(
         "mutants",
-        epilog="Exit codes: 0 if every mutant was detected or is marked as expected to survive, 1 if any other "
-        "mutant survived, 2 for a usage error, 3 for an internal error of raftlab, and 130 after Ctrl-C.",
+        epilog="Exit codes: 0 if no mutant survived unexpectedly, 1 if a mutant survived although its file does not "
+        "say that it is expected to, 2 for a usage error, 3 for an internal error of raftlab, and 130 after "
+        "Ctrl-C.",
     )(as_command(MutantsRequest, kill_matrix))
 
 

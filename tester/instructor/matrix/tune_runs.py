@@ -47,15 +47,16 @@ class TuneRunsRequest:
     The aim is to detect as many bugs as possible in a limited CPU time. The
     command uses the mutants, which are solutions with one deliberate bug each. It
     splits them into two halves by a hash of their names, and measures how often
-    each test fails on the first half. It also measures how much CPU time each
-    test takes on the reference solution in the sandbox.
+    each test fails on the first half. To find the cost of each test, it measures
+    the test's CPU time on the reference solution, in the autograder's sandbox.
 
-    Every test starts with 3 runs, or with 5 runs in parts 1, 5 and 6. The command
+    The command first gives every test 3 runs (5 runs in parts 1, 5 and 6). It
     then adds one run at a time, always to the test that detects the most bugs per
-    second of CPU time. Few of the mutants are hard to detect, so the calculation
-    assumes that every test also detects some bugs that are not among the mutants.
-    Finally, the resulting numbers of runs are evaluated on the second half of the
-    mutants, with new seeds.
+    second of CPU time. Most mutants are easy to detect, so the mutants alone
+    would make extra runs seem useless. The calculation therefore assumes that
+    every test detects some further bugs that are not among the mutants. Finally,
+    the command measures how many mutants of the second half are detected with the
+    chosen numbers of runs, using new seeds.
 
     The command needs a clone of raftlab's repository, and takes about 40 minutes
     of CPU time for all parts. Its result varies a little, because measured CPU

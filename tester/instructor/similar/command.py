@@ -46,15 +46,16 @@ def similar_command(
     teams: Annotated[
         Path | None,
         typer.Option(
-            help="A table of teams, with the columns name,team. It is needed only if tester grade did not know the "
-            "teams.",
+            help="A table of teams, with the columns name and team. You need it only if you did not give the teams to "
+            "tester grade.",
             show_default=False,
         ),
     ] = None,
     course: Annotated[
         Path | None,
         typer.Option(
-            help="The course.toml file, from which the command reads default options and the course's own parts.",
+            help="Your course's settings file, course.toml. The command reads the defaults for its options from this "
+            "file, as well as any parts that your course has added.",
             show_default=False,
         ),
     ] = None,
@@ -73,15 +74,17 @@ def similar_command(
     should read both submissions. It does not change any points, and it does not
     appear in the students' reports.
 
-    For each part, the command compares the part's package and the modules that
-    this package imports. It does not run any code. It ignores names, comments,
-    layout, constants, logging, the order of functions and the starter code.
+    The command compares the submissions separately for each part (assignment). It
+    reads the part's package, such as raft/, and the modules that this package
+    imports. It does not run any code. It ignores names, comments, layout,
+    constants, logging, the order of functions and the starter code.
 
     The comparison uses fingerprints. A fingerprint is a short sequence of
-    consecutive statements from one submission. The sequence ends as soon as its
-    syntax tree has at least 16 nodes. Another submission contains the fingerprint
-    if one of its functions has the same statements in the same order. There may
-    be other code between these statements.
+    consecutive statements from one submission. Statements are added to the
+    sequence until their syntax trees have at least 16 nodes in total. Another
+    submission contains the fingerprint if one of its functions has the same
+    statements in the same order. The statements do not have to be consecutive in
+    that function.
 
     For each submission of a pair, the command calculates the percentage of its
     fingerprints that the other submission contains. The similarity of the pair is

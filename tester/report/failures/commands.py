@@ -38,8 +38,8 @@ def _finite(seconds: float | None) -> float | None:
 RunName = Annotated[
     str | None,
     typer.Argument(
-        help="The run to read. Give the name or folder of a saved failure, the name of a test (for its latest "
-        "failure), or a journal file that pytest --journal wrote.",
+        help="The run to read. Give the name of a test to read its latest failure. You can instead give the name or "
+        "folder of a failure that tester failures lists, or a file that pytest --journal wrote.",
         show_default="the latest failure",
     ),
 ]

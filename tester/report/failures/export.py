@@ -100,7 +100,8 @@ def export_command(
     """Export the events of a run for use in other programs.
 
     The command converts the run's journal (the record of all its events) to JSON
-    Lines or to a Perfetto trace. docs/journal.md describes the JSON Lines format.
+    Lines, or to a file for the trace viewer Perfetto. docs/journal.md describes
+    the JSON Lines format.
 
     For example:
 

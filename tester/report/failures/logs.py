@@ -152,8 +152,8 @@ def logs_command(
     topic: Annotated[
         list[str] | None,
         typer.Option(
-            help="Show only the annotations that have this topic. The topic print selects printed and logged lines. "
-            "You can repeat this option.",
+            help="Show only the annotations that have this topic. Use --topic print to see the lines that your code "
+            "printed or logged. You can repeat this option.",
             metavar="TOPIC",
             show_default=False,
         ),

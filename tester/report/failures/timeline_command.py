@@ -172,8 +172,8 @@ def timeline_command(
         list[str] | None,
         typer.Option(
             metavar="NAME",
-            help="Instead of the timeline, list each change of this field of your code (such as current_term) and "
-            "the line that made the change. You can repeat this option.",
+            help="Instead of the timeline, list each change of this attribute of your servers (such as current_term). "
+            "The list shows which line of code made each change. You can repeat this option.",
             show_default=False,
         ),
     ] = None,

@@ -39,7 +39,11 @@ def dialogues(
     ] = "2D",
     solution: Solution = None,
     seed: Annotated[
-        str | None, typer.Option(help="The random seed of the first dialogue.", show_default="chosen at random")
+        str | None,
+        typer.Option(
+            help="The seed of the first dialogue. A seed is the number that decides all random choices.",
+            show_default="chosen at random",
+        ),
     ] = None,
     runs: Annotated[int, typer.Option(help="How many dialogues to run.")] = RUNS,
     shrink: Annotated[

@@ -53,7 +53,8 @@ def hunt(
         list[str] | None,
         typer.Argument(
             metavar="PART",
-            help="The tests to run. Give parts (such as 2B), names of tests, test files or pytest node IDs.",
+            help="The tests to run. Give parts (such as 2B), names of tests, or test files. To choose one test in a "
+            "file, write FILE::TEST.",
             show_default="all parts that you have implemented, or the tests of your own project",
         ),
     ] = None,
@@ -69,7 +70,8 @@ def hunt(
         int | None,
         typer.Option(
             metavar="K",
-            help="Instead of random faults, try every way of placing up to K faults in a small scenario.",
+            help="Instead of choosing faults at random, try every combination of up to K faults. To keep this "
+            "feasible, each storm is replaced with a small scenario, such as one election.",
             show_default=False,
         ),
     ] = None,
@@ -81,22 +83,27 @@ def hunt(
         ),
     ] = True,
     dialogues: Annotated[
-        bool, typer.Option(help="In parts 2A to 2D, first test a single server, as tester dialogues does.")
+        bool,
+        typer.Option(
+            help="In parts 2A to 2D, begin by testing one server alone, with the tester playing its peers (see "
+            "tester dialogues --help)."
+        ),
     ] = True,
     shrink: Annotated[bool, typer.Option(help="Reduce the failing run to the few faults that it needs.")] = True,
     budget: Annotated[
         str,
         typer.Option(
-            help="The limit for reducing the failing run, as CPU time (60s) or as a number of runs (200runs)."
+            help="How much effort to spend on reducing the failing run. Give a CPU time (60s) or a number of runs "
+            "(200runs)."
         ),
     ] = "60s",
 ) -> None:
     """Try many random seeds to find a run that fails.
 
     A seed is the number that decides all random events of a run, so a rare bug
-    appears only with some seeds. This search is called a hunt. It spends most of
-    its time on storms, which are tests that inject random faults. It spends the
-    remaining time on the other tests.
+    appears only with some seeds. This command searches for such a seed. The
+    search, called a hunt, spends most of its time on storms, which are tests that
+    inject random faults. It spends the remaining time on the other tests.
 
     When a run fails, the hunt reduces the run to the few faults that cause the
     failure, and prints a report. If no run fails, the hunt lists the lines of

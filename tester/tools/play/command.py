@@ -38,8 +38,8 @@ def play(
     failure: Annotated[
         str | None,
         typer.Argument(
-            help="A failing run to open instead of a new cluster. Give the name or folder of a saved failure, or the "
-            "name of a test (for its latest failure).",
+            help="A failing run to open instead of a new cluster. Give the name of a test to open its latest failure. "
+            "You can instead give the name or folder of a failure that tester failures lists.",
             show_default=False,
         ),
     ] = None,
@@ -61,7 +61,11 @@ def play(
     ] = None,
     size: Annotated[int, typer.Option(min=1, max=9, help="The number of servers.", metavar="N")] = 3,
     store: Annotated[
-        bool, typer.Option("--store", help="Run the key/value store of part 4, instead of Raft alone.")
+        bool,
+        typer.Option(
+            "--store",
+            help="Run your key/value servers from parts 4A and 4B on top of your Raft. By default, only Raft runs.",
+        ),
     ] = False,
     snapshots: Annotated[
         int,

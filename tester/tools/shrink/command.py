@@ -18,7 +18,13 @@ from tester.tools.shrink.delta_debugging import parse_budget
 
 __all__ = ["Solution", "Test", "register", "shrink"]
 
-Test = Annotated[str, typer.Argument(help="The name of a graded test, or a pytest node ID.", show_default=False)]
+Test = Annotated[
+    str,
+    typer.Argument(
+        help="The name of a test, such as test_re_election. To choose a test in a particular file, write FILE::TEST.",
+        show_default=False,
+    ),
+]
 Solution = Annotated[
     Path | None,
     typer.Option(help="The folder that contains the solution to test.", show_default="the lab that you are in"),
@@ -41,10 +47,14 @@ def shrink(
     seed: Annotated[str, typer.Option(help="The seed of the failing run.", show_default=False)],
     solution: Solution = None,
     budget: Annotated[
-        str, typer.Option(help="The limit for the search, as CPU time (60s or 2m) or as a number of runs (200runs).")
+        str,
+        typer.Option(
+            help="How much effort to spend on reducing the run. Give a CPU time (60s or 2m) or a number of runs "
+            "(200runs)."
+        ),
     ] = "60s",
     schedule: Annotated[
-        str, typer.Option(help="The value of pytest's --schedule option in the failing run.")
+        str, typer.Option(help="If you passed --schedule to pytest for the failing run, pass the same value here.")
     ] = Options.schedule,
     race: Annotated[bool, typer.Option("--race", help="Detect data races, and fail the run if there is one.")] = False,
 ) -> None:
