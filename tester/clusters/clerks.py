@@ -17,7 +17,7 @@ from labrpc.wire.journal import Booted
 from labrpc.wire.journal_search import call_events
 from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
-from tester.judge.clerk_rules import CERTAIN_NO_KEY, ClerkRules
+from tester.judge.clerk_rules import CERTAIN_NO_KEY, JUSTIFIED_MAYBE, ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked
 from tester.judge.history_clock import HistoryClock, host_of
 from tester.judge.linearizability import NotLinearizable, Refutation, events_of, refutation_of
@@ -55,7 +55,7 @@ Its facts are:
     is_refused: whether the operation is a put that ended in VERSION.
     shard: the shard of the key.
     sent_again_after: for a put that ended in MAYBE, the answer after which the clerk retried it.
-    nothing_failed: set if the run has no faults.
+    nothing_failed: set if the run has no faults. A MAYBE then breaks `JUSTIFIED_MAYBE` instead, with the same facts.
 """
 
 PATIENCE = 30.0
@@ -86,9 +86,9 @@ class Clerk:
     def put(self, key: str, value: str, version: int) -> str:
         """Puts `value` if the key is at `version`, and returns OK, NO_KEY, VERSION or MAYBE.
 
-        A clerk may return MAYBE for a retried put that the server answered with NO_KEY. This method then returns
-        NO_KEY, and the history records NO_KEY. So tests judge the server's answer. Only the rule `certain-no-key`
-        judges the clerk's own result.
+        If a clerk returns MAYBE for a retried put that the server answered with NO_KEY or with OK, this method returns
+        the server's answer, and the history records it. Only the rules `certain-no-key` and `justified-maybe` judge
+        the clerk's own result.
 
         Raises:
             InvariantViolation: the servers' replies do not allow this result.
@@ -236,6 +236,7 @@ class Clerks:
         self.clock = HistoryClock(cluster.coordinator)
         self._retried: list[tuple[Operation, str]] = []
         """(put, the result that its clerk gave) for each retried put that may still take effect after its return."""
+        self._first_in_doubt: Operation | None = None
         self.rules = ClerkRules(cluster.coordinator, unjudged)
         self._applied: AppliedLogs | None = getattr(cluster, "applied", None)
         self._servers = cluster.names
@@ -276,12 +277,16 @@ class Clerks:
         """Checks the result of the get or put at `history[position]`, and records it. Returns the recorded output."""
         begun, recorded = self.history[position], output
         clerk = host_of(begun)
-        if output.err == "MAYBE" and self.rules.found_no_key(clerk, asked):
-            recorded = KvOutput("NO_KEY")
+        answer = self.rules.only_answer(clerk, asked) if output.err == "MAYBE" else ""
+        if answer == "NO_KEY" or (answer == "OK" and only is None):  # with `only`, students design the replies
+            recorded = KvOutput(answer)
+        is_in_doubt = recorded.err == "MAYBE" and self.rules.attempts_at(clerk, asked) > 1
         is_retried = asked.op == "put" and self.rules.requests_in_operation(clerk) > 1
         self.rules.judge(clerk, asked, output, only=only)
         self.history[position] = Operation(clerk, begun.input, begun.call_time, recorded, at)
-        if output.err == "MAYBE" or (output.err == "NO_KEY" and is_retried):
+        if is_in_doubt:
+            self._first_in_doubt = self._first_in_doubt or self.history[position]
+        if recorded.err != "OK" and (output.err == "MAYBE" or (output.err == "NO_KEY" and is_retried)):
             self._retried.append((self.history[position], output.err))
         return recorded
 
@@ -362,7 +367,8 @@ class Clerks:
         call = events_of([operation], story.trace)
         messages = story.retry_of(operation) if _ended_in(operation, "MAYBE") else story.replies_behind(operation)[-1:]
         events = sorted((*call, *(message.order for message in messages)))
-        return RIGHT_RESULT.broken(text, *hosts, events=events, **{"key": asked.key, **fields})
+        rule = JUSTIFIED_MAYBE if _ended_in(operation, "MAYBE") and fields.get("nothing_failed") else RIGHT_RESULT
+        return rule.broken(text, *hosts, events=events, **{"key": asked.key, **fields})
 
     def _read_before(self, put: Operation) -> Operation | None:
         """Returns the get from which the refused `put` took its version, or None.
@@ -377,8 +383,8 @@ class Clerks:
         return read if is_same_key and read.output.version == put.input.version else None
 
     def first_in_doubt(self) -> Operation | None:
-        """Returns the first put that ended in MAYBE, if any."""
-        return next((op for op in self.history if _ended_in(op, "MAYBE")), None)
+        """Returns the first put that was sent more than once and ended in MAYBE, if any."""
+        return self._first_in_doubt
 
     def assert_linearizable(self) -> None:
         """Checks that the history so far is linearizable.

@@ -8,6 +8,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 
 from labrpc import SHARDS, Configuration, shard_of
+from labrpc.errors import UsageError
 from labrpc.wire.journal import Saving
 from labrpc.wire.journal_search import latest
 from tester.clusters.clerks import Clerk
@@ -49,6 +50,7 @@ class Keys:
 
     def check(self, shards: Iterable[int] = range(SHARDS), *, clerk: Clerk | None = None) -> None:
         """Gets the key of each of `shards`, and asserts that it has the value and version of the latest put."""
+        _read_after_old_installs(self._cluster)
         reader = clerk or self.clerk
         for shard in self._among(shards):
             value, version = self._entries[shard]
@@ -64,6 +66,25 @@ class Keys:
 
     def _among(self, shards: Iterable[int]) -> list[int]:
         return [shard for shard in shards if shard in self._entries]
+
+
+def _read_after_old_installs(cluster: ShardCluster) -> None:
+    """Sends a get to each group that has answered an outdated install with OK.
+
+    If the install took effect, the group serves a shard that it has frozen, and the judge sees that in the reply.
+    """
+
+    def read(clerk: Clerk, shard: int) -> None:
+        with contextlib.suppress(UsageError):  # the clerk is stopped, because a correct group refuses it for ever
+            clerk.get(key_in(shard))
+
+    while cluster.rules.old_installs:
+        install = cluster.rules.old_installs.pop()
+        clerk = cluster.misled_clerk(int(install.group))
+        reading = cluster.spawn(read, clerk, install.shard)
+        cluster.wait_until(lambda reading=reading: reading.done, within=1)  # type: ignore[misc]
+        clerk.leave()
+        reading.join()
 
 
 @contextlib.contextmanager

@@ -9,13 +9,15 @@ import contextlib
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from msgspec.structs import replace
+
 from labrpc.base.host_names import host_title, is_clerk
 from labrpc.wire.journal import Delivered, Sent
 from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
 from tester.clusters.commit_cuts import MessageCut
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
-from tester.judge.linearizability import SERIALIZABLE
+from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
 from tester.porcupine.transaction_effects import ENDINGS
@@ -82,13 +84,17 @@ class _TxnClerks(Clerks):
         request = event.reply_to if isinstance(event, Sent) else event.message
         self._longest_ns = max(self._longest_ns, event.at - self._sent_at.get(request, event.at))
 
-    def model(self, unit_ns: float = 1) -> Model:
-        return transaction_model(late=self._longest_ns / unit_ns)
-
     def assert_linearizable(self) -> None:
-        found = self._refutation(self.model(1e9))
-        if found is not None:
-            raise found.verdict(self.story().trace, rule=SERIALIZABLE).error(NotLinearizable)
+        # A needless CONFLICT is reported only once, because after that it would double the cost of every check.
+        is_known = JUSTIFIED_CONFLICT.name in self.coordinator.waived
+        found = self._refutation(transaction_model(late=None if is_known else self._longest_ns / 1e9))
+        if found is None:
+            return
+        trace = self.story().trace
+        if anomaly := self._refutation(transaction_model(late=None)):
+            raise anomaly.verdict(trace, rule=SERIALIZABLE).error(NotLinearizable)
+        verdict = found.verdict(trace, rule=JUSTIFIED_CONFLICT)
+        self.coordinator.rule_broken(replace(verdict, text=f"a commit was aborted without a reason: {found.why}"))
 
 
 class TxnCluster(ShardCluster):
@@ -109,7 +115,7 @@ class TxnCluster(ShardCluster):
         return clerk
 
     def operations(self) -> tuple[Model, Sequence[Operation]] | None:
-        return (self.clerks.model(), self.clerks.checked_history) if self.clerks.history else None
+        return (transaction_model(late=None), self.clerks.checked_history) if self.clerks.history else None
 
     def happens_as_a_round(self, kind: str, sentence: str) -> bool:
         """Whether the test's next round of `kind` takes place. `sentence` describes it in the story of a shrunk run."""

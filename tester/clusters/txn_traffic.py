@@ -9,11 +9,13 @@ from typing import Protocol
 
 from labrpc import shard_of
 from labrpc.base.host_names import host_title
+from labrpc.wire.journal_search import naming
 from tester.clusters.commit_cuts import Cut, MessageCut
 from tester.clusters.shard_cluster import PATIENCE, Steps
 from tester.clusters.shard_traffic import force_snapshots, key_in
 from tester.clusters.txn_cluster import ClerkDied, TxnClerk, TxnCluster
 from tester.judge.graded_rules import COMMITS_IN_TIME
+from tester.judge.linearizability import JUSTIFIED_CONFLICT
 
 __all__ = ["APART_FOR", "GOES_ON_WITHIN", "Bank", "CutOffCommit"]
 
@@ -27,6 +29,7 @@ APART_FOR = 3.0
 
 _BALANCE = 100
 _MOST_STEPS = 40
+_MOST_CONFLICTS = 5
 _AFTERMATH = 0.3
 """Seconds to wait for messages between the groups after a commit has returned. Its second phase may still be going."""
 
@@ -68,8 +71,16 @@ class Bank:
         return {key: self.value(balances[key] + more) for key, more in zip(balances, (-5, 5), strict=False)}
 
     def demand(self, clerk: TxnClerk, expected: Mapping[str, int], writes: Mapping[str, str], outcome: str) -> None:
-        """Commits, and asserts that the result is `outcome`. No other clerk may be using these keys."""
-        found = clerk.commit(expected, writes)
+        """Commits, and asserts that the result is `outcome`. No other clerk may be using these keys.
+
+        A CONFLICT only breaks advice, so the commit is repeated a few times.
+        """
+        for _ in range(_MOST_CONFLICTS):
+            if (found := clerk.commit(expected, writes)) != "CONFLICT":
+                break
+            text = f"{host_title(clerk.name)}'s commit ended in CONFLICT, though no other clerk was using its keys"
+            verdict = JUSTIFIED_CONFLICT.broken(text, clerk.name)
+            self.cluster.coordinator.rule_broken(naming(verdict, self.cluster.journal, self.cluster.latest_call()))
         if found != outcome:
             self.cluster.assert_linearizable()
         with self.cluster.examining():

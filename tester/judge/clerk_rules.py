@@ -2,10 +2,11 @@
 
     Sent, Delivered --observe--> the replies to each clerk during its current operation --judge--> is its result right?
 
-A clerk's result must rest on a reply that the clerk received during the operation. MAYBE is allowed only after more
-than one attempt. If one attempt gets no answer and a later one is refused with VERSION, the first may have taken
-effect, so the result must be MAYBE; see `_is_recognised` for an exemption. After a refusal with NO_KEY, MAYBE is only
-advised: the unanswered attempt may arrive late, when the key exists.
+A clerk's result must rest on a reply that the clerk received during the operation. A get that shows another version
+counts as a refusal of a put. If one attempt gets no answer and a later one is refused with VERSION, the first may have
+taken effect, so the result must be MAYBE, unless the clerk can rule that out; see `_may_take_effect`. After a refusal
+with NO_KEY, MAYBE is only advised: the unanswered attempt may arrive late, when the key exists. A needless MAYBE
+misleads nobody, so it only breaks advice.
 
 Without this rule a clerk could answer from memory, or return MAYBE for every put, and the history would still be
 linearizable.
@@ -60,7 +61,7 @@ TOLD_RESULT = Rule(
 )
 JUSTIFIED_MAYBE = Rule(
     "justified-maybe",
-    "A `put` call returns `MAYBE` only if the clerk has sent the request more than once.",
+    "A `put` call returns `MAYBE` only if the clerk had to send the request again and a server has refused it.",
     "handout 3A",
     kind="advice",
     part="3A",
@@ -73,7 +74,8 @@ CERTAIN_VERSION = Rule(
     part="3A",
     observes="A `put` call that returns `VERSION` although one of its attempts was not answered.",
     infers="That the unanswered attempt may have taken effect. The judge skips this check if the request has an extra "
-    "field by which a server could recognise a repeated request.",
+    "field by which a server could recognise a repeated request, or if replies to `get` requests have shown the clerk "
+    "that the attempt cannot succeed.",
 )
 CERTAIN_NO_KEY = Rule(
     "certain-no-key",
@@ -111,14 +113,32 @@ def is_about(method: str, args: Any, asked: KvInput) -> bool:
 class _Attempt:
     """A request that a clerk sent during its current operation, with the reply if one has arrived."""
 
-    __slots__ = ("args", "event", "message", "method", "reply", "reply_event")
+    __slots__ = ("args", "clerk", "event", "known_version", "message", "method", "reply", "reply_event")
 
-    def __init__(self, message: int, method: str, args: Any, event: int) -> None:
+    def __init__(self, clerk: str, message: int, method: str, args: Any, event: int) -> None:
+        self.clerk = clerk
+        self.known_version = 0
+        """The highest version of the request's key that the clerk had been told when it sent the request."""
         self.event, self.reply_event = event, 0
         self.message = message
         self.method = method
         self.args = args
         self.reply: Any = None
+
+    @property
+    def key(self) -> str | None:
+        key = self.args.fields.get("key") if isinstance(self.args, Record) else None
+        return key if isinstance(key, str) else None
+
+    @property
+    def shown_version(self) -> int | None:
+        """The version that the reply shows the key to have (0 if there is no such key), or None if it shows none."""
+        if self.method not in (_GET, _PUT) or self.key is None or not isinstance(self.reply, Record):
+            return None
+        err, version = err_of(self.reply), (self.reply if self.method == _GET else self.args).fields.get("version")
+        if err == "OK" and type(version) is int:
+            return version + (self.method == _PUT)
+        return 0 if err == "NO_KEY" else None
 
 
 class ClerkRules:
@@ -140,6 +160,8 @@ class ClerkRules:
         """Message number of a request -> its attempt."""
         self._replies: dict[int, tuple[_Attempt, bytes, int]] = {}
         """Message number of a reply in flight -> (the attempt that it answers, its payload, its event number)."""
+        self._versions: dict[tuple[str, str | None], int] = {}
+        """(clerk, key) -> the highest version that a reply has shown to the clerk."""
         self.releasing: dict[str, str] = {}
         """clerk -> the lock that it is releasing."""
         self._puts: dict[int, tuple[str, Record]] = {}
@@ -168,7 +190,9 @@ class ClerkRules:
                     self._puts[event.message] = event.source, body
                 attempts = self._attempts.get(event.source)
                 if attempts is not None:
-                    attempt = _Attempt(event.message, event.method, message_body(event.payload), self._event)
+                    args = message_body(event.payload)
+                    attempt = _Attempt(event.source, event.message, event.method, args, self._event)
+                    attempt.known_version = self._versions.get((event.source, attempt.key), 0)
                     attempts.append(attempt)
                     self._requests[event.message] = attempt
             elif event.reply_to:
@@ -181,6 +205,8 @@ class ClerkRules:
             attempt, payload, number = self._replies.pop(event.message)
             if kind is Delivered:
                 attempt.reply, attempt.reply_event = message_body(payload), number
+                place = attempt.clerk, attempt.key
+                self._versions[place] = max(self._versions.get(place, 0), attempt.shown_version or 0)
         elif kind is Returned:
             self._returns[event.host] = self._event
 
@@ -218,11 +244,15 @@ class ClerkRules:
     def requests_in_operation(self, clerk: str) -> int:
         return len(self._attempts[clerk])
 
-    def found_no_key(self, clerk: str, asked: KvInput) -> bool:
-        """Whether `clerk` has sent its current put more than once, and has received NO_KEY but never OK or VERSION."""
+    def only_answer(self, clerk: str, asked: KvInput) -> str:
+        """Returns OK, NO_KEY or VERSION if `clerk` has retried its current put and received only that one, else ""."""
         attempts = self._attempts_at(clerk, asked)
-        errors = {err_of(attempt.reply) for attempt in _answered(attempts)}
-        return len(attempts) > 1 and errors & {"OK", "VERSION", "NO_KEY"} == {"NO_KEY"}
+        errors = {err_of(attempt.reply) for attempt in _answered(attempts)} & {"OK", "VERSION", "NO_KEY"}
+        return errors.pop() if len(attempts) > 1 and len(errors) == 1 else ""
+
+    def attempts_at(self, clerk: str, asked: KvInput) -> int:
+        """Returns how often `clerk` has sent the request of its current operation `asked`."""
+        return len(self._attempts_at(clerk, asked))
 
     def _attempts_at(self, clerk: str, asked: KvInput) -> list[_Attempt]:
         return [attempt for attempt in self._attempts[clerk] if is_about(attempt.method, attempt.args, asked)]
@@ -235,9 +265,11 @@ class ClerkRules:
         Raises:
             InvariantViolation: the replies that the clerk received do not allow this result.
         """
-        attempts = self._attempts_at(clerk, asked)
+        attempts, gets = self._attempts_at(clerk, asked), self._attempts_at(clerk, KvInput("get", asked.key))
         self.begin(clerk)
-        for rule, text in (_get_violations if asked.op == "get" else _put_violations)(asked, result, attempts):
+        is_get = asked.op == "get"
+        found = _get_violations(asked, result, gets) if is_get else _put_violations(asked, result, attempts, gets)
+        for rule, text in found:
             if only not in (None, rule):
                 continue
             verdict = rule.broken(
@@ -263,23 +295,33 @@ def _get_violations(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) 
         yield TOLD_RESULT, f"{returned}, value {result.value!r}, version {result.version}, but no server told it so"
 
 
-def _put_violations(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
+def _put_violations(
+    asked: KvInput, result: KvOutput, attempts: list[_Attempt], gets: list[_Attempt]
+) -> Iterator[tuple[Rule, str]]:
+    """Judges a put by its `attempts`, and by the `gets` of its key that the clerk has sent during the put."""
     returned = f"put({asked.key!r}, version {asked.version}) returned {result.err}"
     if result.err not in ("OK", "NO_KEY", "VERSION", "MAYBE"):
         yield KNOWN_RESULT, f"{returned}; a put ends in OK, NO_KEY, VERSION or MAYBE"
     errors = [err_of(attempt.reply) for attempt in _answered(attempts)]
-    refusal = "NO_KEY" if "NO_KEY" in errors else "VERSION"
-    basis = refusal if result.err == "MAYBE" else result.err
-    if basis not in errors:
-        yield TOLD_RESULT, f"{returned}, but no server answered {basis}"
-    # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
-    if result.err == "MAYBE" and len(attempts) == 1:
-        yield JUSTIFIED_MAYBE, f"{returned} after its only attempt was refused: it did not take effect"
+    shown = {get.shown_version for get in gets} - {None, asked.version}
+    answers = {*errors, *("VERSION" if version else "NO_KEY" for version in shown)}
     unanswered = [attempt for attempt in attempts if attempt.reply is None]
-    if result.err == "VERSION" and unanswered and not _is_recognised(unanswered[0]):
+    if result.err != "MAYBE":
+        if result.err not in answers:
+            yield TOLD_RESULT, f"{returned}, but no server answered {result.err}"
+    elif not answers & {"OK", "VERSION", "NO_KEY"}:
+        yield TOLD_RESULT, f"{returned}, but no server answered VERSION"
+    elif not answers & {"VERSION", "NO_KEY"}:
+        yield JUSTIFIED_MAYBE, f"{returned}, though a server answered OK and none refused it"
+    # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
+    elif len(attempts) == 1 and errors[:1] in (["VERSION"], ["NO_KEY"]):
+        yield JUSTIFIED_MAYBE, f"{returned} after its only attempt was refused: it did not take effect"
+    elif not attempts:
+        yield JUSTIFIED_MAYBE, f"{returned}, though the clerk never sent the request"
+    if result.err == "VERSION" and unanswered and _may_take_effect(unanswered[0], asked, gets):
         why = "an attempt without an answer may have taken effect (the result must be MAYBE)"
         yield CERTAIN_VERSION, f"{returned}, but {why}"
-    if result.err == "NO_KEY" and unanswered and not _is_recognised(unanswered[0]):
+    if result.err == "NO_KEY" and unanswered and _may_take_effect(unanswered[0], asked, gets):
         why = "an attempt without an answer may still take effect, once the key exists (the result should be MAYBE)"
         yield CERTAIN_NO_KEY, f"{returned}, but {why}"
 
@@ -288,13 +330,24 @@ def _events_of(rule: Rule, attempts: list[_Attempt]) -> Iterator[int]:
     """Yields the latest reply, and the attempt that a verdict of `rule` speaks of."""
     yield max((attempt.reply_event for attempt in attempts), default=0)
     if rule is JUSTIFIED_MAYBE:
-        yield attempts[0].event
+        yield from (attempt.event for attempt in attempts[:1])
     elif rule in (CERTAIN_VERSION, CERTAIN_NO_KEY):
         yield next(attempt.event for attempt in attempts if attempt.reply is None)
 
 
 def _answered(attempts: list[_Attempt]) -> list[_Attempt]:
     return [attempt for attempt in attempts if isinstance(attempt.reply, Record)]
+
+
+def _may_take_effect(attempt: _Attempt, asked: KvInput, gets: list[_Attempt]) -> bool:
+    """Whether an unanswered attempt at a put may take effect or have done so, for all that its clerk has been told.
+
+    The attempt cannot succeed if the key already had a higher version when the attempt was sent, or if one of the
+    `gets` shows that another value has made the next version.
+    """
+    values = [get.reply.fields.get("value") for get in gets if get.shown_version == asked.version + 1]
+    is_beaten = any(value != asked.value for value in values)
+    return not (attempt.known_version > asked.version or is_beaten or _is_recognised(attempt))
 
 
 def _is_recognised(attempt: _Attempt) -> bool:

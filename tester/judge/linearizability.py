@@ -16,6 +16,7 @@ from tester.porcupine.errors import ModelError
 from tester.porcupine.explain import named_in
 
 __all__ = [
+    "JUSTIFIED_CONFLICT",
     "LINEARIZABLE",
     "SERIALIZABLE",
     "NotLinearizable",
@@ -49,6 +50,14 @@ SERIALIZABLE = Rule(
     observes="The calls and the results of all operations.",
 )
 """Verdicts are built as for `LINEARIZABLE`, from the operations that make up the anomaly."""
+
+JUSTIFIED_CONFLICT = Rule(
+    "justified-conflict",
+    "A `commit` call returns `CONFLICT` only if another operation has competed for one of its keys.",
+    "handout 6A",
+    kind="advice",
+    part="6A",
+)
 
 
 class NotLinearizable(AssertionError):

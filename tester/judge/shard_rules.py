@@ -5,6 +5,9 @@
 "Answered" means that a server has sent the reply. A reply may be sent long after its request took effect, and may
 repeat an earlier reply. So the answer to a request is compared only with answers that were sent before the request's
 first attempt. A "number" is the number of the configuration that a freeze, install or delete is for.
+
+A rule of safety is broken only by a request that can take effect, or by a reply that can mislead a clerk. A request
+that its group must ignore, and a wrong code in the reply to a request that changed nothing, only break advice.
 """
 
 from __future__ import annotations
@@ -26,8 +29,10 @@ from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_o
 __all__ = [
     "DELETE_AFTER_INSTALL",
     "FROZEN_REFUSES",
+    "FROZEN_SAYS_SO",
     "INSTALLS_WHAT_FROZE",
     "NO_LOST_PUT",
+    "NO_STRAY_REQUEST",
     "OLD_IS_REFUSED",
     "ONE_OWNER",
     "ONLY_OLD_IS_OLD",
@@ -37,6 +42,10 @@ __all__ = [
 # In a verdict, the hosts are the sender and the receiver of the offending message, and the latest event is its sending.
 # The others are the request that it answers, and the earlier answers that the verdict cites.
 # Facts: `shard`, and the `key` of a get or put.
+_CAN_TAKE_EFFECT = (
+    "That the request can take effect, because the group has not yet accepted a number that makes it ignore the "
+    "request."
+)
 ONE_OWNER = Rule(
     "one-owner",
     "For each shard and configuration number, at most one group is asked to freeze the shard, and at most one group "
@@ -45,6 +54,7 @@ ONE_OWNER = Rule(
     kind="safety",
     part="5A",
     observes="The requests that the controllers send.",
+    infers=_CAN_TAKE_EFFECT,
 )
 INSTALLS_WHAT_FROZE = Rule(
     "installs-what-froze",
@@ -53,6 +63,7 @@ INSTALLS_WHAT_FROZE = Rule(
     kind="safety",
     part="5A",
     observes="An `install` request, and the replies to `freeze` requests.",
+    infers=_CAN_TAKE_EFFECT,
 )
 DELETE_AFTER_INSTALL = Rule(
     "delete-after-install",
@@ -61,21 +72,30 @@ DELETE_AFTER_INSTALL = Rule(
     kind="safety",
     part="5A",
     observes="A `delete` request, and the replies to `install` requests.",
+    infers=_CAN_TAKE_EFFECT,
+)
+NO_STRAY_REQUEST = Rule(
+    "no-stray-request",
+    "A controller sends no request too early, to a second group or with the wrong state, even if the group will ignore "
+    "the request because of its number.",
+    "handout 5B",
+    kind="advice",
+    part="5B",
 )
 ONLY_OLD_IS_OLD = Rule(
     "only-old-is-old",
     "A group answers `OLD` only if it has been sent a newer configuration number.",
     "handout 5A",
-    kind="progress",
+    kind="advice",
     part="5A",
 )
 OLD_IS_REFUSED = Rule(
     "old-is-refused",
-    "After a group has accepted a configuration number for a shard, it does not accept a lower number for that shard.",
+    "After a group has accepted a configuration number for a shard, it does not answer `OK` to a lower number for "
+    "that shard.",
     "handout 5A",
-    kind="safety",
+    kind="advice",
     part="5A",
-    observes="A group's replies.",
 )
 FROZEN_REFUSES = Rule(
     "frozen-refuses",
@@ -84,9 +104,16 @@ FROZEN_REFUSES = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
-    observes="A group that serves a `get` or `put` request which was first sent after the group had answered a "
-    "`freeze` request.",
+    observes="A group that answers `OK` or `NO_KEY` to a `get` or `put` request which was first sent after the group "
+    "had answered a `freeze` request.",
     infers="That the shard is still frozen, because no later `install` request was sent to the group.",
+)
+FROZEN_SAYS_SO = Rule(
+    "frozen-says-so",
+    "A group answers a `put` request for a frozen shard with `WRONG_GROUP`, even if the request has the wrong version.",
+    "handout 5A",
+    kind="advice",
+    part="5A",
 )
 NO_LOST_PUT = Rule(
     "no-lost-put",
@@ -99,6 +126,8 @@ NO_LOST_PUT = Rule(
 )
 
 _GIVEN_FIELDS = {"key", "value", "version"}
+_FIRST_GROUP = "1"
+"""The group that starts with all shards, under number 1."""
 
 
 class _Answer(NamedTuple):
@@ -162,6 +191,8 @@ class ShardRules:
         """(shard, number) -> the states that freezes were answered with."""
         self._installed: set[tuple[int, int]] = set()
         self._deleted: set[tuple[int, int]] = set()
+        self.old_installs: list[Move] = []
+        """The outdated installs that were answered with OK. Only a get shows whether such an install took effect."""
         self._versions: dict[str, _Version] = {}
         """key -> its highest version."""
         self._calls: dict[str, tuple[str, Any]] = {}
@@ -202,6 +233,11 @@ class ShardRules:
         """Whether a group has installed a shard."""
         return bool(self._installed)
 
+    def has_lost_its_state(self, shard: int, number: int) -> bool:
+        """Whether the latest freeze with this number returned another state than the first, as after a delete."""
+        states = self._states.get((shard, number))
+        return bool(states and states[0] != states[-1])
+
     def left_frozen(self) -> list[Move]:
         """Returns the freezes that no delete has followed, as far as the answers show."""
         freezes = (answer.move for groups in self._frozen.values() for answer in groups.values())
@@ -216,16 +252,25 @@ class ShardRules:
 
     def _move_sent(self, move: Move, body: Record, event: Sent) -> None:
         place, change = (move.group, move.shard), (move.shard, move.number)
-        self._moves[event.message] = move, self._highest.get(place)
+        highest = self._highest.get(place)
+        self._moves[event.message] = move, highest
         self._newest[place] = max(self._newest.get(place, 1), move.number)
         sent = f"{host_title(event.source)} sent group {move.group} the {move}"
-        first, group = self._first_sent.setdefault((move.kind, *change), (event.source, move.group))
+        is_ignored = _is_ignored(move, highest)
+
+        def violation(rule: Rule, text: str) -> None:
+            more = "; the group must ignore this request because of its number" * is_ignored
+            self._violation(NO_STRAY_REQUEST if is_ignored else rule, event, move.shard, text, more)
+
+        first, group = self._first_sent.get((move.kind, *change), (event.source, move.group))
+        if not is_ignored:
+            self._first_sent[move.kind, *change] = first, group
         if move.kind != DELETE and group != move.group:
             text = (
                 f"{sent}, which {host_title(first)} had sent to group {group} "
                 "(under one number, a shard is frozen at one group and installed at one)"
             )
-            self._violation(ONE_OWNER, event, move.shard, text)
+            violation(ONE_OWNER, text)
         if move.kind == INSTALL:
             self._installs[place] = max(self._installs.get(place, 0), move.number)
             if body.fields.get("state") not in self._states.get(change, ()):
@@ -233,10 +278,10 @@ class ShardRules:
                     f"{sent} with a state that no freeze under that number had returned "
                     "(a controller installs what a freeze has answered with OK, unchanged)"
                 )
-                self._violation(INSTALLS_WHAT_FROZE, event, move.shard, text)
+                violation(INSTALLS_WHAT_FROZE, text)
         if move.kind == DELETE and change not in self._installed:
             text = f"{sent} before any group had answered its install with OK (until then it is the only copy)"
-            self._violation(DELETE_AFTER_INSTALL, event, move.shard, text)
+            violation(DELETE_AFTER_INSTALL, text)
 
     def _move_answered(self, move: Move, highest: _Answer | None, event: Sent) -> None:
         reply = message_body(event.payload)
@@ -257,14 +302,19 @@ class ShardRules:
                 "(an older number gets OLD, also after a delete or a restart)"
             )
             self._violation(OLD_IS_REFUSED, event, move.shard, text, earlier=[highest.event])
+            if move.kind == INSTALL and self._judges_answers:
+                self.old_installs.append(move)
         answer = _Answer(move, event.at, len(self._coordinator.journal))
         self._answers.setdefault(move.shard, []).append(answer)
         if self._highest.setdefault(place, answer).move.number < move.number:
             self._highest[place] = answer
+        if move.kind == FREEZE:
+            self._states.setdefault(change, []).append(reply.fields.get("state"))
+        if _is_ignored(move, highest):
+            return
         if move.kind == INSTALL:
             self._installed.add(change)
         elif move.kind == FREEZE:
-            self._states.setdefault(change, []).append(reply.fields.get("state"))
             frozen = self._frozen.get(move.shard, {})
             if move.group not in frozen or frozen[move.group].move.number < move.number:
                 self._frozen[move.shard] = {**frozen, move.group: answer}
@@ -295,7 +345,9 @@ class ShardRules:
                 f"{answered} {err}, though it had answered {frozen} "
                 "(from a freeze to the next install, gets and puts of the shard get WRONG_GROUP)"
             )
-            self._violation(FROZEN_REFUSES, event, shard, text, earlier=[frozen.event], key=operation.key)
+            # VERSION is true if the put's version is spent. If it is false, the history is not linearizable.
+            rule = FROZEN_SAYS_SO if err == "VERSION" else FROZEN_REFUSES
+            self._violation(rule, event, shard, text, earlier=[frozen.event], key=operation.key)
         version = 0 if err == "NO_KEY" else (reply if name == "get" else request).fields.get("version")
         if type(version) is not int:
             return
@@ -330,3 +382,9 @@ class ShardRules:
         events = sorted({*earlier, *request, len(journal)})
         verdict = rule.broken(text, event.source, event.target, events=events, shard=shard, **facts)
         self._coordinator.rule_broken(verdict)
+
+
+def _is_ignored(move: Move, highest: _Answer | None) -> bool:
+    """Whether a correct group changes nothing for `move`, given the `highest` answer that it had sent before."""
+    accepted = max(highest.move.number if highest else 0, int(move.group == _FIRST_GROUP))
+    return move.number < max(accepted, 1) or (move.kind == INSTALL and move.number == accepted)

@@ -35,7 +35,7 @@ from tester.porcupine.transaction_effects import TxnInput, claim_of
 __all__ = ["analyse", "legal_beginning"]
 
 
-def analyse(operations: Sequence[Operation], late: float = 0) -> list[int] | Anomaly:
+def analyse(operations: Sequence[Operation], late: float | None = 0) -> list[int] | Anomaly:
     """Returns a serial order of the operations, as indices, or the anomaly that rules out every order.
 
     Args:
@@ -47,7 +47,7 @@ def analyse(operations: Sequence[Operation], late: float = 0) -> list[int] | Ano
     return found
 
 
-def _decide(operations: Sequence[Operation], late: float) -> list[int] | Anomaly:
+def _decide(operations: Sequence[Operation], late: float | None) -> list[int] | Anomaly:
     known = DependencyGraph(operations)
     if anomaly := known.find_writers() or known.find_cycle():
         return anomaly
@@ -55,7 +55,7 @@ def _decide(operations: Sequence[Operation], late: float) -> list[int] | Anomaly
     return choices.add_writers() or choices.add_refusals() or _lone_conflict(operations, late) or choices.settle()
 
 
-def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float) -> Anomaly:
+def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float | None) -> Anomaly:
     """Returns a smaller anomaly from a prefix of the history, if there is one, and otherwise `anomaly`.
 
     The search may blame more operations than necessary. Checking a shorter prefix gets rid of those near the end.
@@ -67,7 +67,7 @@ def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float) -
     return min([anomaly, *others], key=lambda other: len(other.operations))
 
 
-def legal_beginning(operations: Sequence[Operation], late: float = 0) -> list[int]:
+def legal_beginning(operations: Sequence[Operation], late: float | None = 0) -> list[int]:
     """Returns a serial order for the longest legal prefix of an illegal history.
 
     If time runs out, the order may be for a shorter prefix.
@@ -76,7 +76,7 @@ def legal_beginning(operations: Sequence[Operation], late: float = 0) -> list[in
     return next((result for result in reversed(found) if not isinstance(result, Anomaly)), [])
 
 
-def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Time]) -> list[list[int] | Anomaly]:
+def _bisect(operations: Sequence[Operation], late: float | None, instants: Iterable[Time]) -> list[list[int] | Anomaly]:
     """Searches for the first of `instants` at which the history so far is illegal, by bisection.
 
     Returns what each check on the way found: a serial order, or an anomaly.
@@ -275,8 +275,10 @@ def _listed(versions: Iterable[Version]) -> str:
     return " with ".join(f"version {number} of {key!r}" for key, number in versions)
 
 
-def _lone_conflict(operations: Sequence[Operation], late: float) -> Anomaly | None:
+def _lone_conflict(operations: Sequence[Operation], late: float | None) -> Anomaly | None:
     """Returns an anomaly for the first commit that ended in CONFLICT while no other operation ran on its keys."""
+    if late is None:
+        return None
     spans: dict[str, list[tuple[Time, Time]]] = defaultdict(list)
     for txn in operations:
         for key in txn.input.keys:

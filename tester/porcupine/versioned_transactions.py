@@ -26,7 +26,7 @@ _State = frozenset[tuple[str, tuple[str, int]]]
 """The store as a set of (key, (value, version)) pairs."""
 
 
-def transaction_model(*, late: float = 0) -> Model:
+def transaction_model(*, late: float | None = 0) -> Model:
     """Returns the model of versioned keys with gets, puts and commits. Inputs are `TxnInput`, and outputs `KvOutput`.
 
     A commit may end in CONFLICT only if another operation on one of its keys ran at the same time, or never returned.
@@ -34,6 +34,7 @@ def transaction_model(*, late: float = 0) -> Model:
 
     Args:
         late: how long an operation still counts as running after its return, since its requests may be in flight.
+            With None, any commit may end in CONFLICT.
     """
 
     def decide(operations: Sequence[Operation]) -> Decision:
@@ -110,7 +111,7 @@ def _describe(input: TxnInput, output: KvOutput | None) -> str:
     return f"commit({', '.join(keys)}) -> {ending}"
 
 
-def _finding(operations: Sequence[Operation], anomaly: Anomaly, late: float) -> Finding:
+def _finding(operations: Sequence[Operation], anomaly: Anomaly, late: float | None) -> Finding:
     answered = [index for index in anomaly.operations if operations[index].return_time is not None]
     order = legal_beginning(operations, late) if len(operations) > _SHORT else []
     return Finding(order, (answered or anomaly.operations)[-1], _explanation(operations, anomaly))

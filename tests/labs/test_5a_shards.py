@@ -11,6 +11,7 @@ from tester.clusters.storm.shard_storm import shard_storm
 from tester.clusters.subjects import SHARD_DELETED, SHARD_MOVED, about
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.graded_rules import MOVE_ANSWERS, SHARD_WAITS
+from tester.judge.shard_rules import FROZEN_SAYS_SO, OLD_IS_REFUSED, ONLY_OLD_IS_OLD
 from tester.parts import part
 
 MAX_RAFT_STATE = 1000
@@ -333,6 +334,7 @@ def test_waiting_clerk_is_patient(shard_cluster):
 
 
 @part("5A", points=4)
+@about(ONLY_OLD_IS_OLD, OLD_IS_REFUSED, FROZEN_SAYS_SO)
 def test_requests_come_again(shard_cluster):
     """The test itself moves shards away and back, and repeats its requests: at once, after a restart, and too late."""
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
@@ -381,6 +383,10 @@ def test_requests_come_again(shard_cluster):
     move(7, 4, 1, 2)
     move(7, 5, 2, 1)
     keys.check([7])
+
+    demand("OK", "it has the shard", 1, "freeze", 7, 6)
+    cluster.spawn(lambda: keys.clerk.put(key_in(7), "x", 0))  # a frozen shard does not even look at the version
+    cluster.sleep(0.2)
 
 
 @part("5A", points=5)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
-from tester.clusters.subjects import RECOVERY, SHARD_DELETED, SHARD_MOVED, about
+from tester.clusters.subjects import RECOVERY, REPEATED_MOVE, SHARD_DELETED, SHARD_MOVED, about
+from tester.judge.shard_rules import NO_STRAY_REQUEST, ONLY_OLD_IS_OLD
 from tester.parts import part
 
 pytestmark = about(SHARD_MOVED)
@@ -77,7 +78,7 @@ def test_groups_restart_in_a_change(shard_cluster):
 
 
 @part("5B", points=15)
-@about(RECOVERY)
+@about(RECOVERY, ONLY_OLD_IS_OLD)
 def test_controller_dies_at_each_request(shard_cluster):
     """A controller dies before its first request, the next one before its second, and so on, while clerks go on."""
     cluster = shard_cluster()
@@ -102,7 +103,7 @@ def test_controller_dies_at_each_request(shard_cluster):
 
 
 @part("5B", points=5)
-@about(RECOVERY, SHARD_DELETED)
+@about(RECOVERY, SHARD_DELETED, REPEATED_MOVE, NO_STRAY_REQUEST)
 def test_recovery_storm(shard_cluster, lab_run):
     """A storm that also crashes the controller. Its successor recovers, and goes on."""
     shard_storm(shard_cluster, lab_run, they_fail=True)

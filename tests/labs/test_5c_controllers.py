@@ -7,6 +7,7 @@ from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
 from tester.clusters.subjects import RECOVERY, SHARD_MOVED, about
+from tester.judge.shard_rules import OLD_IS_REFUSED
 from tester.parts import part
 
 pytestmark = about(SHARD_MOVED)
@@ -149,7 +150,7 @@ def test_old_controllers_with_clerks_unreliable(shard_cluster):
 
 
 @part("5C", points=15)
-@about(RECOVERY)
+@about(RECOVERY, OLD_IS_REFUSED)
 def test_controller_returns_at_each_request(shard_cluster):
     """A controller is cut off at its first request, the next one at its second, and so on.
 

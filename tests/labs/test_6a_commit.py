@@ -11,6 +11,7 @@ from tester.clusters.storm.txn_storm import txn_storm
 from tester.clusters.subjects import INTERRUPTED_COMMIT, about
 from tester.clusters.txn_traffic import Bank
 from tester.judge.graded_rules import COMMITS_IN_TIME
+from tester.judge.linearizability import JUSTIFIED_CONFLICT
 from tester.parts import part
 
 SHARDS = (0, 7, 11)
@@ -118,7 +119,7 @@ def test_gets_and_puts_beside_transactions(txn_cluster):
 
 
 @part("6A", points=4)
-@about(INTERRUPTED_COMMIT)
+@about(INTERRUPTED_COMMIT, JUSTIFIED_CONFLICT)
 def test_other_keys_do_not_wait(txn_cluster):
     """A commit is cut off at each of its steps in turn. One on other keys of its shards takes under 2 s."""
     cluster = two_groups(txn_cluster)
@@ -172,6 +173,7 @@ def test_contention_ends(txn_cluster):
 
 
 @part("6A", points=6)
+@about(JUSTIFIED_CONFLICT)
 def test_transfers_unreliable(txn_cluster):
     """Commits without a rival, and then transfers, over a network that loses, delays and doubles messages."""
     cluster = two_groups(txn_cluster)

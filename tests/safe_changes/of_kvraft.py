@@ -97,7 +97,7 @@ add(
             if found.version == version + 1 and found.value != value:
                 return Err.VERSION""",
 )
-add("says-maybe-for-every-refusal", DOUBT, answered="if reply.err is Err.VERSION:\n    return Err.MAYBE")
+add("says-maybe-for-every-refusal", DOUBT, answered="if reply.err is not Err.OK:\n    return Err.MAYBE")
 add("says-maybe-after-every-retry", DOUBT, answered="if attempts > 1:\n    return Err.MAYBE")
 add("forgets-the-leader", "Any server may be asked first.", ask="self.leader = random.randrange(len(self.servers))")
 add("server-pauses-before-a-put", SLOW, server="time.sleep(random.uniform(0, 0.02))")

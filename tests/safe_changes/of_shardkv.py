@@ -27,6 +27,7 @@ SHARDS = Family(
     ],
     places={
         "controller": Place(_CONTROLLER, "        self.directory = Directory("),
+        "start": Place(_CONTROLLER, "        for key in (NEXT, CURRENT):"),
         "change": Place(_CONTROLLER, "        for shard in range(SHARDS):"),
         "publish": Place(_CONTROLLER, "        self.directory.write(CURRENT, new, current.version)"),
         "move": Place(_CONTROLLER, '        frozen = source.insist("KV.freeze"'),
@@ -131,6 +132,11 @@ add(
     move='for group in (source, target):\n    group.insist("KV.freeze", FreezeArgs(shard, 0))',
 )
 add("finds-the-leader-with-a-delete", NUMBER_0, move='source.insist("KV.delete", DeleteArgs(shard, 0))')
+add(
+    "installs-the-first-configuration",
+    "Group 1 starts with all shards under number 1, so it ignores the install request.",
+    start='self.directory.owner(first, 7).insist("KV.install", InstallArgs(7, 1, {}))',
+)
 add(
     "publishes-twice",
     "The second put expects a version that is spent, so the store refuses it.",

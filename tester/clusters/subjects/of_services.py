@@ -13,7 +13,7 @@ from tester.clusters.examining import latest_answer, latest_result
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.mapreduce_cluster import MapReduceCluster
 from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
-from tester.clusters.shard_cluster import ShardCluster
+from tester.clusters.shard_cluster import STORE, ShardCluster
 from tester.clusters.shard_traffic import key_in
 from tester.clusters.storm.calm import demand_answers
 from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject
@@ -29,6 +29,7 @@ __all__ = [
     "INTERRUPTED_COMMIT",
     "LOCK_IN_THE_STORE",
     "RECOVERY",
+    "REPEATED_MOVE",
     "SHARD_DELETED",
     "SHARD_MOVED",
     "WORKER_CRASH",
@@ -104,7 +105,13 @@ def _has_followed_a_shard(cluster: ShardCluster) -> bool:
     )
 
 
-def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> None:
+def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False, is_repeated: bool = False) -> None:
+    """Moves a shard that has a key, and reads the key at its new group.
+
+    Args:
+        is_interrupted: whether the controller crashes after its freeze, so that a new controller must recover.
+        is_repeated: whether that crash comes only after the delete, so that the new controller finds nothing to move.
+    """
     target = 2 if cluster.configuration.shards[_SHARD] == 1 else 1
     cluster.start_group(*sorted({1, 2, *cluster.configuration.groups}))
     clerk, key, new = cluster.clerk(), key_in(_SHARD, "moving"), cluster.moved([_SHARD], target)
@@ -114,6 +121,11 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> Non
             cluster.network.cut(cluster.controller.name, server)
         cluster.spawn(cluster.controller.change_to, new)
         cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+        if is_repeated:
+            cluster.network.cut(cluster.controller.name, STORE)
+            for server in cluster.group(target):
+                cluster.network.mend(cluster.controller.name, server)
+            cluster.wait_until(lambda: not cluster.rules.left_frozen(), within=10)
         cluster.crash(cluster.controller.name)
         cluster.take_over(new)
     else:
@@ -129,7 +141,7 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> Non
 def _has_deleted_a_shard(cluster: ShardCluster) -> bool:
     """Whether a freeze was answered with WRONG_GROUP.
 
-    A group gives that answer if a freeze is repeated after the delete. Nothing else shows that the shard is gone.
+    A group gives that answer if a freeze is repeated after the delete. That shows that the shard is gone.
     """
     freezes = (event for event in cluster.journal if type(event) is Sent and event.method == f"KV.{FREEZE}")
     return any(err_of(message_body(freeze.payload)) == "WRONG_GROUP" for freeze in freezes)
@@ -139,7 +151,8 @@ def _delete_a_shard(cluster: ShardCluster) -> None:
     source = cluster.configuration.shards[_SHARD]
     _move_a_shard(cluster)
     number = cluster.configuration.number
-    if cluster.controller.send(source, FREEZE, _SHARD, number)[0] == "OK":
+    err, _ = cluster.controller.send(source, FREEZE, _SHARD, number)
+    if err == "OK" and not cluster.rules.has_lost_its_state(_SHARD, number):
         text = f"configuration {number} has moved shard {_SHARD}, but group {source} answers its freeze with OK again"
         with cluster.examining(latest_answer(cluster.controller.name, "OK"), cluster.latest_call()):
             raise SUBJECT_OCCURS.failed(f"{text} (the freeze of a deleted shard gets WRONG_GROUP)", shard=_SHARD)
@@ -186,6 +199,8 @@ RECOVERY = Subject(
     lambda cluster: _move_a_shard(cluster, is_interrupted=True),
 )
 """A controller finishes a move that another has begun."""
+REPEATED_MOVE = Subject(lambda _: False, lambda cluster: _move_a_shard(cluster, is_interrupted=True, is_repeated=True))
+"""A controller recovers a change whose shard another controller has already moved and deleted."""
 GET_IN_A_COMMIT = Subject(lambda _: False, _read_in_commits)
 """A clerk gets all keys of a commit while only some of them are written."""
 INTERRUPTED_COMMIT = Subject(lambda cluster: cluster.has_interrupted_a_commit, _interrupt_a_commit)

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import RULES, Verdict
 from tester.clusters.clerks import RIGHT_RESULT
+from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.run_elements import Call, Message, RunTrace
@@ -25,7 +26,7 @@ def named_events(trace: RunTrace, verdict: Verdict) -> Iterator[int]:
     calls = {number: call for call in trace.calls for number in (call.order, call.end_order)}
     first = verdict.blamed_event
     for event in sorted(verdict.events, key=lambda event: (event != first, -event)):
-        if verdict.breaks(LINEARIZABLE, RIGHT_RESULT) and (call := calls.get(event)):
+        if verdict.breaks(LINEARIZABLE, RIGHT_RESULT, JUSTIFIED_MAYBE) and (call := calls.get(event)):
             yield from _last_answer(trace, call)
         yield event
 

@@ -75,7 +75,7 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
-@explains(RIGHT_RESULT)
+@explains(RIGHT_RESULT, JUSTIFIED_MAYBE)
 def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that answered WRONG_LEADER, though it applied a command meanwhile and went on as leader."""
     if run.facts.get("sent_again_after") != "WRONG_LEADER":

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from tester.base.text import listed, seconds
+from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
 from tester.judge.progress import APPLIED_IN_TIME
@@ -256,7 +257,7 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
-@explains(STEADY_TERM, RIGHT_RESULT)
+@explains(STEADY_TERM, RIGHT_RESULT, JUSTIFIED_MAYBE)
 def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
     """Finds a follower that started an election because its leader had paused, in a run without faults."""
     if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):

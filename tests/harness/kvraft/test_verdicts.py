@@ -6,6 +6,7 @@ import pytest
 
 from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clusters.clerks import RIGHT_RESULT
+from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
@@ -20,7 +21,7 @@ from tests.harness.verdicts import assert_breaks, golden
         ("says-no-key-when-a-get-fails", "test_one_partition", RIGHT_RESULT),
         ("snapshot-of-what-is-new", "test_snapshot_rpc", RIGHT_RESULT),
         ("clerk-pause-grows-without-end", "test_no_majority", ASSERTION),
-        ("clerk-gives-up-too-early-on-a-busy-leader", "test_speed", RIGHT_RESULT),
+        ("clerk-gives-up-too-early-on-a-busy-leader", "test_speed", JUSTIFIED_MAYBE),
     ],
     ids=lambda value: getattr(value, "name", value),
 )

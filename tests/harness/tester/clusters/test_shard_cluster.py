@@ -19,8 +19,8 @@ from tester.judge.graded_rules import NOT_LEFT_FROZEN
 from tester.judge.shard_rules import (
     DELETE_AFTER_INSTALL,
     FROZEN_REFUSES,
-    INSTALLS_WHAT_FROZE,
     NO_LOST_PUT,
+    NO_STRAY_REQUEST,
     OLD_IS_REFUSED,
     ONE_OWNER,
     ONLY_OLD_IS_OLD,
@@ -40,7 +40,7 @@ from tests.harness.verdicts import assert_breaks, golden
     ("mutant", "test", "rule"),
     [
         ("frozen-shard-answers-gets", "test_requests_come_again", FROZEN_REFUSES),
-        ("refused-freeze-installed", "test_controller_dies_at_each_request", INSTALLS_WHAT_FROZE),
+        ("refused-freeze-installed", "test_recovery_storm", NO_STRAY_REQUEST),
         ("install-again-overwrites", "test_requests_come_again", NO_LOST_PUT),
         ("deleted-before-installed", "test_group_joins", DELETE_AFTER_INSTALL),
         ("number-deleted-with-its-shard", "test_requests_come_again", OLD_IS_REFUSED),

@@ -158,6 +158,71 @@ def test_after_an_attempt_without_answer_a_refusal_is_maybe():
     wire.refuses(PUT, KvOutput("VERSION"), CERTAIN_VERSION)
 
 
+def test_maybe_for_a_put_that_succeeded_only_breaks_advice():
+    wire = Wire()
+    wire.attempt(PUT_ARGS)
+    wire.attempt(PUT_ARGS, PutReply(Err.OK))
+    wire.refuses(PUT, KvOutput("MAYBE"), JUSTIFIED_MAYBE)
+
+
+@pytest.mark.parametrize(
+    ("found", "result", "is_backed"),
+    [
+        (GetReply("w", 2, Err.OK), "VERSION", True),
+        (GetReply("", 0, Err.NO_KEY), "NO_KEY", True),
+        (GetReply("w", 1, Err.OK), "VERSION", False),
+        (GetReply("", 0, Err.NO_KEY), "VERSION", False),
+        (GetReply("", 0, Err.WRONG_LEADER), "NO_KEY", False),
+        (GetReply("v", 2, Err.OK), "OK", False),
+    ],
+)
+def test_a_get_that_shows_another_version_backs_the_refusal_of_a_put(found, result, is_backed):
+    wire = Wire()
+    wire.attempt(GetArgs("k"), found)
+    if is_backed:
+        wire.accepts(PUT, KvOutput(result))
+    else:
+        wire.refuses(PUT, KvOutput(result), TOLD_RESULT)
+
+
+def test_a_clerk_may_read_the_key_instead_of_repeating_an_unanswered_put():
+    wire = Wire()
+    wire.attempt(PUT_ARGS)
+    wire.attempt(GetArgs("k"), GetReply("v", 2, Err.OK))
+    wire.accepts(PUT, KvOutput("MAYBE"))
+
+
+@pytest.mark.parametrize(
+    ("before", "afterwards", "is_certain"),
+    [
+        pytest.param(("w", 2), ("v", 5), True, id="the version was spent before the put"),
+        pytest.param(("w", 1), ("w", 2), True, id="another value has made the next version"),
+        pytest.param(("w", 1), ("v", 2), False, id="the same value has made it"),
+        pytest.param(("w", 1), ("w", 3), False, id="it is overwritten"),
+    ],
+)
+def test_gets_can_show_that_an_unanswered_attempt_has_no_effect(before, afterwards, is_certain):
+    wire = Wire()
+    wire.attempt(GetArgs("k"), GetReply(*before, Err.OK))
+    wire.rules.begin("c0")
+    wire.attempt(PUT_ARGS)
+    wire.attempt(PUT_ARGS, PutReply(Err.VERSION))
+    wire.attempt(GetArgs("k"), GetReply(*afterwards, Err.OK))
+    if is_certain:
+        wire.accepts(PUT, KvOutput("VERSION"))
+    else:
+        wire.refuses(PUT, KvOutput("VERSION"), CERTAIN_VERSION)
+
+
+def test_what_another_clerk_was_told_makes_no_put_certain():
+    wire = Wire()
+    wire.rules.begin("c1")
+    wire.attempt(GetArgs("k"), GetReply("w", 2, Err.OK), clerk="c1")
+    wire.attempt(PUT_ARGS)
+    wire.attempt(PUT_ARGS, PutReply(Err.VERSION))
+    wire.refuses(PUT, KvOutput("VERSION"), CERTAIN_VERSION)
+
+
 def test_a_server_that_knows_its_clients_may_refuse_a_repeated_put():
     """§8: it remembers the last request of each client, so its refusal is that of the first attempt."""
     wire = Wire()
@@ -337,15 +402,15 @@ def test_no_key_is_certain_after_an_unanswered_attempt_only_if_servers_can_recog
 
 
 @pytest.mark.parametrize(
-    ("errors", "is_found"),
-    [([None, Err.NO_KEY], True), ([Err.NO_KEY], False), ([Err.NO_KEY, Err.VERSION], False)],
-    ids=["a repeated put", "one attempt", "the key exists by now"],
+    ("errors", "answer"),
+    [([None, Err.NO_KEY], "NO_KEY"), ([None, Err.OK], "OK"), ([Err.NO_KEY], ""), ([Err.NO_KEY, Err.VERSION], "")],
+    ids=["no key", "success", "one attempt", "the key exists by now"],
 )
-def test_a_put_has_found_no_key_if_it_was_repeated_and_got_no_other_result(errors, is_found):
+def test_a_put_has_an_only_answer_if_it_was_repeated_and_got_no_other_result(errors, answer):
     wire = Wire()
     for err in errors:
         wire.attempt(PUT_ARGS, None if err is None else PutReply(err))
-    assert wire.rules.found_no_key("c0", PUT) == is_found
+    assert wire.rules.only_answer("c0", PUT) == answer
 
 
 def test_a_check_of_one_rule_lets_the_others_pass():

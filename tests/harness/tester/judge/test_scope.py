@@ -59,7 +59,7 @@ def test_advice_and_the_rules_of_later_parts_are_waived(scope, rule, is_waived, 
     [
         ("vote-not-saved", "vote-saved", "test_initial_election", "test_persist_basic"),
         ("append-not-saved", "entries-saved", "test_fail_agree", "test_persist_basic"),
-        ("heartbeats-do-not-count", "timer-reset", "test_even_number", "test_idle"),
+        ("heartbeats-do-not-count", "timer-reset", "test_even_number", "test_busy_servers"),
     ],
 )
 def test_a_rule_warns_once_where_it_costs_no_points(tmp_path, mutant, rule, warns, fails):

@@ -13,8 +13,10 @@ from labrpc.wire.journal import Controlled, Journal, Sent
 from tester.judge.shard_rules import (
     DELETE_AFTER_INSTALL,
     FROZEN_REFUSES,
+    FROZEN_SAYS_SO,
     INSTALLS_WHAT_FROZE,
     NO_LOST_PUT,
+    NO_STRAY_REQUEST,
     OLD_IS_REFUSED,
     ONE_OWNER,
     ONLY_OLD_IS_OLD,
@@ -79,6 +81,21 @@ MOVE = [("freeze", 1, 2), ("install", 2, 2), ("delete", 1, 2)]
         pytest.param([*MOVE, ("delete", 3, 2)], [], id="a delete at another group too"),
         pytest.param([*MOVE, ("install", 3, 2)], [ONE_OWNER], id="an install at another group too"),
         pytest.param([MOVE[0], ("install", 2, 2, "OK", "other data")], [INSTALLS_WHAT_FROZE], id="another state"),
+        pytest.param([*MOVE, ("install", 2, 2, "OK", "")], [NO_STRAY_REQUEST], id="another state after the install"),
+        pytest.param(
+            [MOVE[0], ("install", 2, 2, "WRONG_LEADER"), ("install", 2, 2, "OK", "")],
+            [INSTALLS_WHAT_FROZE],
+            id="another state after a failed install",
+        ),
+        pytest.param([("freeze", 2, 3), ("install", 2, 2, "OLD")], [NO_STRAY_REQUEST], id="an outdated install"),
+        pytest.param([("install", 1, 1)], [NO_STRAY_REQUEST], id="an install of the first configuration"),
+        pytest.param([("install", 2, 1)], [INSTALLS_WHAT_FROZE], id="the same at a new group"),
+        pytest.param([("freeze", 1, 3), ("delete", 1, 2, "OLD")], [NO_STRAY_REQUEST], id="an outdated delete"),
+        pytest.param([*MOVE, ("freeze", 2, 2)], [ONE_OWNER], id="a freeze of what was just installed"),
+        pytest.param(
+            [*MOVE, ("freeze", 2, 3), ("freeze", 2, 2, "OLD")], [NO_STRAY_REQUEST], id="the same when it is outdated"
+        ),
+        pytest.param([("freeze", 2, 3), ("freeze", 2, 2, "OLD"), MOVE[0]], [], id="an ignored freeze names no owner"),
         pytest.param([MOVE[0], MOVE[2]], [DELETE_AFTER_INSTALL], id="no install"),
         pytest.param(
             [MOVE[0], ("install", 2, 2, "WRONG_LEADER"), MOVE[2]], [DELETE_AFTER_INSTALL], id="a failed install"
@@ -130,7 +147,34 @@ def test_a_shard_is_left_frozen_until_it_is_deleted_or_comes_back(moves, numbers
     assert [move.number for move in wire.rules.left_frozen()] == numbers
 
 
+def test_an_ignored_install_is_no_move():
+    wire = Wire()
+    wire.move("install", 1, 1)
+    assert not wire.rules.has_moved()
+    for move in MOVE:
+        wire.move(*move)
+    assert wire.rules.has_moved()
+
+
+@pytest.mark.parametrize(("state", "is_lost"), [("data", False), ("", True)])
+def test_a_repeated_freeze_shows_whether_the_group_still_has_the_state(state, is_lost):
+    wire = Wire()
+    for move in (*MOVE, ("freeze", 1, 2, "OK", state)):
+        wire.move(*move)
+    assert wire.rules.has_lost_its_state(SHARD, 2) == is_lost
+
+
 # ------------------------------------------------------------------ gets and puts
+
+
+@pytest.mark.parametrize(
+    ("err", "rule"), [("OK", FROZEN_REFUSES), ("NO_KEY", FROZEN_REFUSES), ("VERSION", FROZEN_SAYS_SO)]
+)
+def test_a_frozen_shard_that_refuses_the_version_of_a_put_only_breaks_advice(err, rule):
+    wire = Wire()
+    wire.move(*MOVE[0])
+    wire.put(err, 1)
+    assert wire.broken == [rule]
 
 
 @pytest.mark.parametrize(

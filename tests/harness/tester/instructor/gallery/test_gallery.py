@@ -158,7 +158,7 @@ def test_a_mistake_in_another_design_names_that_design(tmp_path):
     [
         ("old-votes-counted", "test_many_elections", 10, "by the votes of a majority"),
         ("applies-on-many-threads", "test_rpc_count", 6, "entries are applied in log order, each once"),
-        ("heartbeats-do-not-count", "test_idle", 8, "after it heard server"),
+        ("heartbeats-do-not-count", "test_idle", 8, "though nothing failed"),
         ("heartbeats-do-not-count", "test_busy_servers", 5, "after it heard server"),
         ("lock-held-across-a-call", "test_re_election", 2, "where it waits for the reply of"),
         ("lock-held-while-applying", "test_snapshot_basic", 1, "where it waits for a free place in a Queue"),

@@ -54,7 +54,7 @@ def compared(solution, test):
     [
         ("vote-not-restored", "test_persist_basic", "Raft.voted_for", ["Raft._restore", "Raft._save_locked"]),
         ("applier-not-woken", "test_basic_agree", "index 1", ["Raft._next_to_apply"]),
-        ("kill-wakes-nobody", "test_rsm_shutdown", "thread peer 1", ["Raft._next_request"]),
+        ("kill-wakes-nobody", "test_rsm_restart_submit", "thread applier", ["Raft._next_to_apply"]),
         ("snapshot-misses-versions", "test_snapshot_rpc", "Store._entries[", ["Store.snapshot", "Store.restore"]),
     ],
 )

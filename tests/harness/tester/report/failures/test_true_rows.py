@@ -41,7 +41,7 @@ CASES = [
     ("delete-thaws-the-shard", "test_group_joins", 1),
     ("empty-reduce-writes-nothing", "test_word_count", 1),
     ("empty-value-not-written", "test_commit_in_one_group", 1),
-    ("frozen-shard-takes-puts", "test_many_clerks_during_changes", 1),
+    ("frozen-shard-takes-puts", "test_one_clerk_during_changes_unreliable", 1),
     ("goes-on-without-the-lock", "test_lock_many_clients", 1),
     ("heartbeat-cuts-the-log", "test_reliable_churn", 1),
     ("higher-number-wins-a-tie", "test_re_election", 1),
