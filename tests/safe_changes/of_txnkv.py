@@ -71,7 +71,9 @@ add("leaves-its-last-key-locked", LEFT, decided="keys = keys[:-1]")
 add(
     "prepares-again-after-the-end",
     LEFT,
-    finished='self._ask("KV.prepare", PrepareArgs(keys[-1], txn, expected[keys[-1]], writes.get(keys[-1])))',
+    finished="""
+        last = max(expected)
+        self._ask("KV.prepare", PrepareArgs(last, txn, expected[last], writes.get(last)))""",
 )
 add(
     "finishes-twice-in-both-orders",
