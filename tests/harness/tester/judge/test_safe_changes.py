@@ -17,10 +17,10 @@ from tests.safe_changes.of_raft import RAFT
 
 
 def sample():
-    """Returns random pairs in which each change occurs once. `make safe-changes` runs many more."""
+    """Returns random pairs that contain half of each family's changes. `make safe-changes` runs all of them."""
     for family in FAMILIES:
         names = random.Random(family.name).sample(list(family.changes), len(family.changes))
-        for pair in (names[first : first + 2] for first in range(0, len(names), 2)):
+        for pair in (names[first : first + 2] for first in range(0, len(names), 4)):
             yield pytest.param(family, pair, id=f"{family.name}:{'+'.join(pair)}")
 
 
