@@ -1,4 +1,4 @@
-"""`make audit`: checks what the reports of all mutants say against their runs."""
+"""`make audit`: compares the failure reports of the mutants with their runs."""
 
 from __future__ import annotations
 
@@ -6,8 +6,10 @@ import argparse
 import os
 import sys
 from collections import Counter
+from collections.abc import Callable, Mapping
 from concurrent.futures import ProcessPoolExecutor
 
+from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.failures import CATCHES, sample
 from tests.harness.audit.whole_report import audit_mutant
 
@@ -16,22 +18,33 @@ _MOST_SHOWN = 5
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("names", nargs="*", help="only these mutants")
-    parser.add_argument("--sample", type=int, default=len(CATCHES), help="only so many, by a seeded draw")
-    parser.add_argument("-n", "--workers", type=int, default=os.cpu_count())
+    parser.add_argument("names", nargs="*", help="Examine only these mutants.")
+    parser.add_argument("--sample", type=int, default=len(CATCHES), help="Examine only this many mutants.")
+    parser.add_argument("-n", "--workers", type=int, default=os.cpu_count(), help="Use this many processes.")
     options = parser.parse_args()
-    names, looks, problems = options.names or sample(options.sample), Counter[str](), 0
     with ProcessPoolExecutor(options.workers) as pool:
-        for name, found in zip(names, pool.map(audit_mutant, names), strict=True):
-            looks.update(found.looks)
-            if not found.looks["failures"]:
-                print(f"{name}: not examined, since it passes under its listed seed; run `make mutants`", flush=True)
-            problems += len(found.problems)
-            for problem in found.problems[:_MOST_SHOWN]:
-                print(f"{name}: {problem}", flush=True)
-    print(*(f"{count:9}  {what}" for what, count in sorted(looks.items())), sep="\n")
-    print(f"{problems} problems in the {looks['failures']} failures of {len(names)} mutants")
-    return int(bool(problems))
+        names = options.names or sample(options.sample)
+        try:
+            return show({name: pool.submit(audit_mutant, name).result for name in names})
+        finally:
+            pool.shutdown(cancel_futures=True)
+
+
+def show(audits: Mapping[str, Callable[[], Audit]]) -> int:
+    """Prints the audit of each mutant. Returns 0 only if every mutant was examined and no check has failed."""
+    looks, problems, examined = Counter[Check](), 0, 0
+    for name, result in audits.items():
+        try:
+            audit = result()
+        except Exception as error:  # the other mutants can still be examined
+            print(f"{name} was not examined: {type(error).__name__}: {error}", flush=True)
+            continue
+        looks, problems, examined = looks + audit.looks, problems + len(audit.problems), examined + 1
+        for check, subject in audit.problems[:_MOST_SHOWN]:
+            print(f"{name} fails the check {check.name}: {subject}", flush=True)
+    print("how often each check has run:", *(f"{looks[check]:9}  {check.value}" for check in Check), sep="\n")
+    print(f"examined {examined} of {len(audits)} mutants, and found {problems} false statements")
+    return int(bool(problems) or examined < len(audits))
 
 
 if __name__ == "__main__":

@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator
-
 from labrpc.wire.journal import Controlled, Delivered, Returned
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.chain import Link
+from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.failures import Failure
 
 
-def problems_of(failure: Failure, looks: Counter[str]) -> Iterator[str]:
+def examine(failure: Failure, audit: Audit) -> None:
     for link in (link for link in failure.report.causes.chain if link.event):
-        is_handled = link.text.startswith("handles ")
-        looks["heading: a message that the call handles" if is_handled else "heading: an event of the call"] += 1
-        if not (_has_arrived if is_handled else _is_inside)(failure, link):
-            yield f"false heading: {link.host} {link.text}, in {link.function} (event {link.event})"
+        heading = f"{link.host} {link.text}, in {link.function} (event {link.event})"
+        if link.text.startswith("handles "):
+            audit.add(Check.HANDLED_MESSAGE, _has_arrived(failure, link), heading)
+        else:
+            audit.add(Check.EVENT_OF_A_CALL, _is_inside(failure, link), heading)
 
 
 def _has_arrived(failure: Failure, link: Link) -> bool:

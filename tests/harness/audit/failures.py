@@ -13,7 +13,7 @@ from typing import Any
 from benchmarks.mutant_reports import catches
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
-from tester.engine.graded import graded_test
+from tester.engine.graded import GradedTest, graded_test
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
@@ -46,6 +46,14 @@ def failure_of(solution: Path, test: str, seed: int) -> Iterator[Failure | None]
         second = second_run(made)
         evidence = Evidence(made.run, made.error, test, f"pytest {test} --seed {seed}", recorder=second.recorder)
         yield Failure(evidence, Report.of(evidence, symptoms=second.symptoms, races=second.races, checks_history=False))
+
+
+@contextlib.contextmanager
+def failed_run(test: GradedTest, seed: int = 1, solution: Path | None = None) -> Iterator[Evidence]:
+    """Runs a `test` that must fail. Yields its verdict and journal, without the cost of a report."""
+    with attempt(test, Run(seed, Options(solution=solution))) as made:
+        assert made.error is not None
+        yield Evidence(made.run, made.error, test.name)
 
 
 def sample(count: int) -> list[str]:

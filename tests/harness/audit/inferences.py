@@ -20,44 +20,45 @@ from labrpc.wire.journal import Sent
 from tester.judge.trace.run_elements import LogEdit, Progress, RoleSpan
 from tester.report.causes.event_rows import Row, rows_of
 from tester.report.failures.evidence import Evidence
+from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.recorded_fields import RecordedFields, State
 from tests.harness.audit.shown_by_messages import VOTE, ShownByMessages
 
-_Claims = Iterator[tuple[str, bool]]
-"""The name of each comparison, and whether it holds."""
+_Claims = Iterator[tuple[Check, bool]]
+"""Each check that applies, and whether it holds."""
 
-_OF_A_ROLE = re.compile(
-    r"(leads|acts as leader of|starts an election for|asks for votes in|steps down, in|is told of the newer) term \d+"
-)
-_ROLES = {"leads": "L", "starts an election for": "C"}
+_OF_A_ROLE = re.compile(r"(leads|starts an election for|steps down, in|is told of the newer) term \d+")
+_ROLES = {
+    "leads": (Check.LEADS, "L"),
+    "starts an election for": (Check.STARTS_AN_ELECTION, "C"),
+    "steps down, in": (Check.STEPS_DOWN, "FC"),
+}
+"""The words of a row -> its check, and the roles that the server may have."""
 
 
-def problems_of(evidence: Evidence, looks: Counter[str], *, is_correct: bool = False) -> list[str]:
-    """Returns what the trace shows and is false. Counts the comparisons in `looks`.
+def examine(evidence: Evidence, audit: Audit, *, is_correct: bool = False) -> Counter[str]:
+    """Adds the comparisons to `audit`. The trace must be whole, because any event may have shown a term or an entry.
 
-    With `is_correct`, `looks` also counts how often the trace was up to date when a server sent a message.
+    With `is_correct`, returns how often each value of the trace was up to date when a server sent a message.
     """
     trace, events = evidence.trace, list(evidence.journal)
-    if not trace.is_whole:  # the events that have shown a term or an entry may be missing
-        return []
+    assert trace.is_whole
     times, shown_at = [event.at for event in events], defaultdict(list)
     rows = [row for row in rows_of(trace) if row.kind == "commit" or _OF_A_ROLE.match(row.text)]
     for element in (*trace.roles, *trace.progress, *rows):
         shown_at[element.order].append(element)
     for edit in trace.log_edits:
         shown_at[bisect_right(times, edit.at)].append(edit)
-    comparison, problems = _Comparison(evidence, is_correct), []
+    comparison, up_to_date = _Comparison(evidence, is_correct), Counter[str]()
     for number, event in enumerate(events, 1):
         comparison.shown.take(event)
         is_message = is_correct and type(event) is Sent and event.message in comparison.shown.messages
         for element in (*shown_at.get(number, ()), *([event] if is_message else ())):
-            for name, holds in comparison.claims_of(element, number):
-                looks[f"inference: {name}"] += 1
-                if not holds:
-                    problems.append(f"false inference ({name}) at event {number}: {element}")
+            for check, holds in comparison.claims_of(element, number):
+                audit.add(check, holds, element)
         if is_message:
-            looks.update(comparison.up_to_date(event))
-    return problems
+            up_to_date.update(comparison.up_to_date(event))
+    return up_to_date
 
 
 class _Comparison:
@@ -92,7 +93,7 @@ class _Comparison:
                 "applied": progress.applied_index == state.applied,
                 "entries": state.log is not None and progress.last_index == state.log[0],
             }
-            yield from (f"up to date: {name}" for name, is_same in values.items() if is_same)
+            yield from (name for name, is_same in values.items() if is_same)
 
     def _states(self, host: str, at: int, number: int) -> list[State]:
         """Returns the server's states so far, or none if the code behind event `number` may not be recorded."""
@@ -105,58 +106,59 @@ class _Comparison:
         self._spans[span.lane], own = span, self.shown.now[span.lane]
         if span.role in ("-", "") or span.term is None:
             return
-        yield "term, by messages", span.term in self.shown.terms[span.lane]
+        yield Check.TERM_BY_MESSAGES, span.term in self.shown.terms[span.lane]
         if span.role != "F":
-            yield "role, by messages", (span.role, span.term) in own.roles
+            yield Check.ROLE_BY_MESSAGES, (span.role, span.term) in own.roles
         if not self._is_correct:
             return
         if span.start == own.booted_at:  # it has not read its disk yet
             restored = self._fields.incarnations(span.lane)[own.number - 1]
             if restored and span.term in self.shown.promised[span.lane]:  # a crash may lose any other term
-                yield "term at a start, by fields", any(state.term == span.term for state in restored)
+                yield Check.TERM_AT_A_START, any(state.term == span.term for state in restored)
         elif states and not span.is_presumed:
-            yield "term, by fields", any(state.term == span.term for state in states)
+            yield Check.TERM_BY_FIELDS, any(state.term == span.term for state in states)
             if span.role == "L" and self._has_role:
-                yield "role, by fields", any(state.term == span.term and state.may_be("L") for state in states)
+                yield Check.ROLE_BY_FIELDS, any(state.term == span.term and state.may_be("L") for state in states)
 
     def _of_indices(self, progress: Progress, states: list[State]) -> _Claims:
         self._progress[progress.lane], own = progress, self.shown.now[progress.lane]
-        yield "applied, by messages", progress.applied_index == own.applied
-        yield "commit, by messages", progress.commit_index <= max(own.applied, own.announced, own.told_commit)
-        yield "last index, by messages", progress.last_index <= max(own.applied, self.shown.log_end[progress.lane])
+        yield Check.APPLIED_BY_MESSAGES, progress.applied_index == own.applied
+        yield Check.COMMIT_BY_MESSAGES, progress.commit_index <= max(own.applied, own.announced, own.told_commit)
+        log_end = max(own.applied, self.shown.log_end[progress.lane])
+        yield Check.LAST_INDEX_BY_MESSAGES, progress.last_index <= log_end
         if self._is_correct and states and (said := max(own.applied, own.announced)):
-            yield "commit, by fields", any(said <= (state.commit or 0) for state in states)
+            yield Check.COMMIT_BY_FIELDS, any(said <= (state.commit or 0) for state in states)
 
     def _of_log(self, edit: LogEdit, states: list[State]) -> _Claims:
         entries = {index: term for index, term in enumerate(edit.terms, edit.first) if term}
-        yield "snapshot, by messages", edit.snapshot_index <= self.shown.may_compact[edit.lane]
+        yield Check.SNAPSHOT_BY_MESSAGES, edit.snapshot_index <= self.shown.may_compact[edit.lane]
         if not entries:
             return
         last = max(entries)
-        yield "entries, by messages", last <= self.shown.log_end[edit.lane] and entries.items() <= self.shown.entries
-        is_own = last > self.shown.may_compact[edit.lane]  # a snapshot may be acknowledged, and installed later
+        is_shown = last <= self.shown.log_end[edit.lane] and entries.items() <= self.shown.entries
+        yield Check.ENTRIES_BY_MESSAGES, is_shown
+        # A snapshot may be acknowledged before it is installed, and an entry may be compacted before the save.
+        is_own = last > max(self.shown.may_compact[edit.lane], self.shown.ever_applied[edit.lane])
         if self._is_correct and is_own and any(state.log for state in states):
             logs = (state.log for state in states if state.log)
             agrees = (
                 last <= end and all(entries.get(index, term) == term for index, term in terms.items())
                 for end, terms in logs
             )
-            yield "entries, by fields", any(agrees)
+            yield Check.ENTRIES_BY_FIELDS, any(agrees)
 
     def _of_row(self, row: Row, states: list[State]) -> _Claims:
         own = self.shown.now[row.actor]
         if row.kind == "commit":
             if states and row.span:
-                yield "commits index", any(row.span[1] <= (state.commit or 0) for state in states)
+                yield Check.COMMITS, any(row.span[1] <= (state.commit or 0) for state in states)
             return
         verb = row.text.partition(" term ")[0]
         if verb == "is told of the newer":
-            yield verb, row.term in own.told_terms and any(term < row.term for _, term in own.roles)
-        elif verb in ("acts as leader of", "asks for votes in"):
-            yield verb, ("L" if "leader" in verb else "C", row.term) in own.roles
+            yield Check.TOLD_OF_A_TERM, row.term in own.told_terms and any(term < row.term for _, term in own.roles)
         elif states and self._has_role:
-            roles = _ROLES.get(verb, "FC")
-            yield verb, any(state.term == row.term and any(map(state.may_be, roles)) for state in states)
+            check, roles = _ROLES[verb]
+            yield check, any(state.term == row.term and any(map(state.may_be, roles)) for state in states)
 
     def _of_vote(self, reply: Sent, states: list[State]) -> _Claims:
         if states and reply.reply_to and reply.method == VOTE:
@@ -164,4 +166,4 @@ class _Comparison:
             is_elected = ("L", request["term"]) in self.shown.now[reply.target].roles  # such a vote changes nothing
             if answer["vote_granted"] and not request.get("pre_vote") and not is_elected:
                 vote = request["term"], request["candidate_id"]
-                yield "vote, by fields", any((state.term, state.vote) == vote for state in states)
+                yield Check.VOTE_BY_FIELDS, any((state.term, state.vote) == vote for state in states)

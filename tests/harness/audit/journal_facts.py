@@ -29,19 +29,6 @@ def fields(event: Any) -> dict[str, Any]:
     return dict(getattr(decode_record(event.payload), "fields", {}))
 
 
-def err(reply: Sent) -> str:
-    value = fields(reply).get("err")
-    return str(getattr(value, "member", value))
-
-
-def last_index(request: Sent) -> int:
-    """Returns the index at which an append or a snapshot ends."""
-    body = fields(request)
-    return int(
-        body["last_included_index"] if request.method == INSTALL else body["prev_log_index"] + len(body["entries"])
-    )
-
-
 def _is(event: Any, kind: type, wanted: dict[str, Any]) -> bool:
     return type(event) is kind and all(getattr(event, name) == value for name, value in wanted.items())
 

@@ -1,13 +1,17 @@
-"""Checks that verdicts name their events: in the code that makes them, and in a failed run."""
+"""Checks that verdicts and clues name their events: in the code that makes verdicts, and in a failed run."""
 
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from labrpc.base.verdict import Verdict
+from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.journal import Delivered
+from tester.report.clues.clue import Clue
+from tests.harness.audit.checks import Audit, Check
+from tests.harness.audit.journal_facts import clock
 from tests.harness.conftest import ROOT
 
 SOURCES = "labrpc/simulation", "tester/clusters", "tester/judge", "tests/labs"
@@ -29,6 +33,7 @@ PLACES_WITHOUT_EVENTS = {
     "tester/clusters/txn_traffic.py:check": "no single get of a sum is wrong, since the history is serializable",
     "tester/judge/convergence.py:lack": _CALLER,
     "tester/judge/data_races.py:verdict_on": "its place in the code locates it",
+    "tester/judge/durability.py:_compares_logs": "it narrows a type",
     "tester/judge/job_output.py:fault_in": _CALLER,
     "tester/judge/replica_records.py:difference": _CALLER,
     "tester/judge/replica_records.py:unrestored": _CALLER,
@@ -73,15 +78,23 @@ def unnamed_in(node: ast.AST, function: ast.FunctionDef | None = None) -> Iterat
         yield from unnamed_in(child, function)
 
 
-def problems_of(verdict: Verdict, journal: Sequence[Any]) -> Iterator[str]:
-    """Yields what is wrong with the events of `verdict`. Their numbers must be those of `journal`."""
-    if not verdict.events:
-        is_listed = verdict.rule == "assertion" and any(
-            place.split("/")[-1].partition(":")[0] == verdict.place.partition(":")[0] for place in PLACES_WITHOUT_EVENTS
-        )
-        if not is_listed and verdict.rule not in RULES_WITHOUT_EVENTS:
-            yield f"no event in verdict: {verdict}"
-    elif verdict.blamed_event not in verdict.events:
-        yield f"event {verdict.blamed_event} is not among {verdict.events} in verdict: {verdict}"
-    elif any(type(journal[number - 1]) is Delivered for number in verdict.events[:-1]):
-        yield f"a delivery in place of its message in verdict: {verdict}"
+def examine_verdict(verdict: Verdict, journal: Sequence[Any], audit: Audit) -> None:
+    """Checks the events of `verdict`. Their numbers must be those of `journal`."""
+    is_listed = verdict.rule == "assertion" and any(
+        place.split("/")[-1].partition(":")[0] == verdict.place.partition(":")[0] for place in PLACES_WITHOUT_EVENTS
+    )
+    if not is_listed and verdict.rule not in RULES_WITHOUT_EVENTS:
+        audit.add(Check.VERDICT_HAS_EVENTS, bool(verdict.events), verdict)
+    if verdict.events:
+        audit.add(Check.BLAMED_EVENT, verdict.blamed_event in verdict.events, verdict)
+        earlier = [type(journal[number - 1]) for number in verdict.events[:-1]]
+        audit.add(Check.MESSAGE_NOT_DELIVERY, Delivered not in earlier, verdict)
+
+
+def examine_clue(clue: Clue, verdict: Verdict, journal: Sequence[Any], audit: Audit) -> None:
+    audit.add(Check.CLUE_HAS_EVENTS, bool(clue.orders), clue)
+    if printed := set(re.findall(r"\b(\d+\.\d{3}) s\b", clue.text)):
+        audit.add(Check.TIMES_OF_A_CLUE, printed <= {clock(journal[number - 1]) for number in clue.orders}, clue)
+    # Only the events of a violation of safety date the failure. A thread's death ends the run, as a timeout does.
+    if verdict.events and RULES[verdict.rule].kind == "safety" and verdict.rule != "threads-survive":
+        audit.add(Check.CLUE_IS_EARLIER, max(clue.orders, default=0) <= max(verdict.events), clue)

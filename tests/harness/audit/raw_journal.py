@@ -75,16 +75,5 @@ def request_of(sentence: Sentence, reply: int) -> int:
     return events(sentence, Sent, message=sentence.event(reply).reply_to)[0]
 
 
-def seconds(sentence: Sentence, begin: int, end: int = NEVER) -> float:
-    """Returns the time from event `begin` to event `end`, or to the end of the run."""
-    until = sentence.failure.evidence.run.clusters[-1].coordinator.now if end == NEVER else sentence.event(end).at
-    return float(until - sentence.event(begin).at) / 1e9
-
-
-def has_lasted(sentence: Sentence, begin: int, shown: str, end: int = NEVER) -> bool:
-    """Whether at least the `shown` seconds lie between these events."""
-    return seconds(sentence, begin, end) >= float(shown) - 1e-6
-
-
 def is_rounded(value: float, shown: str) -> bool:
     return bool(abs(value - float(shown)) <= 0.51 * 10 ** -len(shown.partition(".")[2]))

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labrpc.wire.codec import Record
-from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Sent
+from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Saving, Sent
 from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
 
 OF_LEADERS = "Raft.append_entries", "Raft.install_snapshot"
@@ -56,7 +56,10 @@ class ShownByMessages:
         """server -> the terms in which it has voted or sent as the leader."""
         self.log_end: dict[str, int] = defaultdict(int)
         """server -> the highest index that it has sent, acknowledged, offered or returned from `start`."""
+        self.ever_applied: dict[str, int] = defaultdict(int)
+        """server -> the highest index that any of its incarnations has applied."""
         self.may_compact: dict[str, int] = defaultdict(int)
+        """server -> the highest index that a snapshot may cover, of those that it has saved, sent or accepted."""
         self.entries: set[tuple[int, int]] = set()
         """The (index, term) that any server has shown."""
         self.messages: dict[int, tuple[Sent, dict[str, Any]]] = {}
@@ -76,7 +79,9 @@ class ShownByMessages:
             case Applied():
                 own = self.now[event.host]
                 own.applied = max(own.applied, apply_msg(event.payload).index or 0)
-                self.may_compact[event.host] = max(self.may_compact[event.host], own.applied)
+                self.ever_applied[event.host] = max(self.ever_applied[event.host], own.applied)
+            case Saving() if event.snapshot_size > 0:
+                self.may_compact[event.host] = max(self.may_compact[event.host], self.now[event.host].applied)
             case Controlled():
                 self._calls[event.control] = event.name
             case Returned():

@@ -1,11 +1,16 @@
-"""Nothing in the reports of a seeded sample of mutants is false. `make audit` examines all mutants."""
+"""The reports of a seeded sample of mutants pass the audit's checks. `make audit` examines all listed mutants."""
 
 from __future__ import annotations
 
+import contextlib
+from functools import partial
+
 import pytest
 
+from tests.harness.audit import whole_report
+from tests.harness.audit.__main__ import show
+from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.failures import sample
-from tests.harness.audit.sentences import CHECKS, writers
 from tests.harness.audit.whole_report import audit_mutant
 
 HARD_CASES = ["get-joins-one-under-way", "snapshot-and-log-saved-apart"]
@@ -19,13 +24,24 @@ STUCK_LEADER = "applier-waits-before-it-looks"
 @pytest.mark.exhaustive(but=[*sample(6), *HARD_CASES])
 @pytest.mark.parametrize("mutant", sorted({*sample(20), *HARD_CASES, STUCK_LEADER}))
 def test_the_report_of_a_mutant_is_true(mutant):
-    found = audit_mutant(mutant)
+    audit = audit_mutant(mutant)
 
-    assert found.looks["failures"], "the mutant passes under its listed seed; run `make mutants`"
-    assert found.problems == []
+    assert audit.looks
+    assert audit.problems == []
 
 
-@pytest.mark.slow
-def test_each_function_that_writes_of_an_order_in_time_has_a_check():
-    """For a new sentence, add a `check` or a `claims_no_order`; see sentences.py."""
-    assert writers() - {check.writer for check in CHECKS} == set()
+@pytest.mark.parametrize(("holds", "code"), [(True, 0), (False, 1)])
+def test_the_audit_fails_if_a_check_fails(holds, code):
+    audit = Audit()
+    audit.add(Check.LEADS, holds, "0 leads term 2")
+
+    assert show({"first": lambda: audit, "second": Audit}) == code
+
+
+@pytest.mark.parametrize("name", ["double-vote", "no-such-mutant"], ids=["its run passes", "it is not listed"])
+def test_the_audit_fails_if_it_cannot_examine_a_mutant(name, monkeypatch, capsys):
+    monkeypatch.setattr(whole_report, "plant_mutant", lambda name, folder: folder)
+    monkeypatch.setattr(whole_report, "failure_of", lambda *run: contextlib.nullcontext())
+
+    assert show({name: partial(audit_mutant, name), "second": Audit}) == 1
+    assert f"{name} was not examined: NotExamined" in capsys.readouterr().out

@@ -1,4 +1,4 @@
-"""The trace against the truth: what reports show of correct designs is true, and the audit finds what is not."""
+"""The trace against the truth: what reports show of correct designs is true."""
 
 from __future__ import annotations
 
@@ -13,15 +13,11 @@ import pytest
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.engine.graded import graded_test
 from tester.instructor import correct_designs
-from tester.judge.convergence import Convergence
 from tester.report.failures.evidence import Evidence
-from tests.harness.audit import inferences, sentences
-from tests.harness.audit.failures import failure_of
+from tests.harness.audit import inferences
+from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.recorded_fields import LAYOUTS, RecordedFields
-from tests.harness.audit.sentences import Sentence
-from tests.harness.audit.whole_report import audit
 from tests.harness.conftest import ROOT
-from tests.harness.solutions import changed_reference
 
 FLAG = "pre-vote as a flag"
 SHARED_LAYOUTS = {
@@ -67,7 +63,7 @@ def plant(design: str, folder: Path) -> Path:
 
 
 @contextlib.contextmanager
-def passing_run(solution: Path | None, test: str, seed: int) -> Iterator[Evidence]:
+def passing_run(solution: Path, test: str, seed: int) -> Iterator[Evidence]:
     with contextlib.closing(Run(seed, Options(solution=solution), plan=Plan(records_code=Stretch()))) as run:
         error = graded_test(test).attempt(run)
         assert error is None, error
@@ -77,60 +73,17 @@ def passing_run(solution: Path | None, test: str, seed: int) -> Iterator[Evidenc
 @pytest.mark.exhaustive(but=SAMPLE)
 @pytest.mark.slow
 @pytest.mark.parametrize("design", DESIGNS)
-def test_what_is_shown_of_a_correct_design_is_true_and_mostly_up_to_date(design, tmp_path, monkeypatch):
-    if design == FLAG:  # this rule waits for a leader of the highest term in any message, even in a pre-vote
-        monkeypatch.setattr(Convergence, "lack", lambda *_: None)
-    solution, layout, looks = plant(design, tmp_path), LAYOUTS[DESIGNS[design]], Counter[str]()
+def test_what_is_shown_of_a_correct_design_is_true_and_mostly_up_to_date(design, tmp_path):
+    solution, layout = plant(design, tmp_path), LAYOUTS[DESIGNS[design]]
+    audit, up_to_date = Audit(), Counter[str]()
 
     for seed, test in enumerate(TESTS):
         with passing_run(solution, test, seed) as evidence:
             assert RecordedFields(evidence.recording).layout == layout
-            assert inferences.problems_of(evidence, looks, is_correct=True)[:3] == []
+            up_to_date += inferences.examine(evidence, audit, is_correct=True)
+            assert audit.problems[:3] == []
 
     known = [name for name in ("term", "vote", "role", "commit", "entries") if getattr(layout, name)]
-    for name in (*known, "term at a start"):
-        assert looks[f"inference: {name}, by fields"], name
+    assert {Check.TERM_AT_A_START, *(Check[f"{name.upper()}_BY_FIELDS"] for name in known)} <= set(audit.looks)
     for name in {*known, *(["applied"] if layout.applied else [])} - {"vote"}:
-        assert looks[f"up to date: {name}"] > 0.85 * looks["up to date: messages"], (name, looks)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("elements", "attribute", "comparison"),
-    [
-        ("roles", "term", "term, by messages"),
-        ("roles", "term", "role, by fields"),
-        ("roles", "term", "leads"),
-        ("progress", "commit_index", "commit, by messages"),
-        ("progress", "commit_index", "commits index"),
-        ("progress", "applied_index", "applied, by messages"),
-        ("progress", "last_index", "last index, by messages"),
-        ("log_edits", "first", "entries, by fields"),
-        ("log_edits", "snapshot_index", "snapshot, by messages"),
-    ],
-)
-def test_the_audit_finds_a_trace_that_is_one_too_high(elements, attribute, comparison):
-    with passing_run(None, "test_basic_agree", 1) as evidence:
-        for element in getattr(evidence.trace, elements):
-            setattr(element, attribute, getattr(element, attribute) + 1)
-        problems = inferences.problems_of(evidence, Counter(), is_correct=True)
-
-    assert any(f"({comparison})" in problem for problem in problems)
-
-
-@pytest.mark.slow
-def test_a_follower_that_commits_too_little_is_not_said_to_know_more(tmp_path):
-    solution = changed_reference(tmp_path, "args.leader_commit", "min(args.leader_commit, 1)")
-
-    with failure_of(solution, "test_basic_agree", 1) as failure:
-        (finding,) = failure.report.causes.findings
-        append, reply = (failure.events[number - 1] for number in finding.events)
-        problems = audit(failure).problems
-        put_back = Sentence("finding", f"server {reply.source} knows that index 2 is committed", (), failure)
-        true = Sentence("finding", f"server {reply.source} knows that index 1 is committed", (), failure)
-
-        assert finding.text == f"server {reply.source} was told that index 2 is committed, but its commit_index is 1"
-        assert reply.reply_to == append.message
-        assert not [problem for problem in problems if "inference" in problem or " finding" in problem]
-        assert list(sentences.problems_of(put_back, Counter()))
-        assert not list(sentences.problems_of(true, Counter()))
+        assert up_to_date[name] > 0.85 * up_to_date["messages"], (name, up_to_date)

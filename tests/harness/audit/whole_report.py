@@ -2,59 +2,51 @@
 
 from __future__ import annotations
 
-import re
-from collections import Counter
-from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import NamedTuple
 
-from labrpc.wire.journal import UNHASHED, Applied
-from tester.report.causes.event_rows import rows_of
-from tests.harness.audit import calls, clue_checks, finding_checks, inferences, named_events, sentences, verdict_checks
+from tests.harness.audit import calls, clue_checks, finding_checks, inferences, named_events, verdict_checks
+from tests.harness.audit.checks import Audit
 from tests.harness.audit.failures import CATCHES, Failure, failure_of
-from tests.harness.audit.sentences import ORDER_WORDS, Sentence
+from tests.harness.audit.sentences import Sentence
 from tests.harness.solutions import plant_mutant
 
-__all__ = ["Audit", "audit", "audit_mutant", "clue_checks", "finding_checks", "verdict_checks"]
 
-_OF_THE_USER = (*UNHASHED, Applied)
-"""The rows of these events quote free text: printed lines, annotations, diagnoses and commands."""
-_USERS_WORDS = re.compile(r"""(?<![\w}])(?:'[^']*'|"[^"]*")|\w+(?=[=(])""")
-"""Quoted values, and the names of fields and methods."""
+class NotExamined(Exception):
+    """A mutant has no failure report that the audit could examine. The message says why."""
 
 
-class Audit(NamedTuple):
-    """What is false or unchecked, and how often each check has looked."""
-
-    problems: list[str]
-    looks: Counter[str]
+def examine_sentence(sentence: Sentence, audit: Audit) -> None:
+    for phrase in (*verdict_checks.PHRASES, *finding_checks.PHRASES, *clue_checks.PHRASES):
+        phrase.examine(sentence, audit)
 
 
-def sentences_of(failure: Failure) -> Iterator[Sentence]:
-    report = failure.report
-    yield Sentence("verdict", report.verdict.text, report.verdict.events, failure)
-    for line in report.more:
-        yield Sentence("verdict", line, report.verdict.events, failure)
-    for finding in report.causes.findings:
-        yield Sentence("finding", finding.text, finding.events, failure)
-    for clue in report.causes.clues:
-        yield Sentence("clue", clue.text, clue.orders, failure)
-    for row in rows_of(report.trace):
-        if row.actor and ORDER_WORDS.search(row.text) and type(failure.events[row.order - 1]) not in _OF_THE_USER:
-            yield Sentence("row", _USERS_WORDS.sub("_", row.phrase), (*row.earlier, row.order), failure)
-
-
-def audit(failure: Failure) -> Audit:
-    looks = Counter(failures=1)
-    problems = [*inferences.problems_of(failure.evidence, looks), *calls.problems_of(failure, looks)]
-    if failure.report.trace.is_whole:  # or else the verdict's events may be left out
-        problems += named_events.problems_of(failure.report.verdict, failure.events)
-    for sentence in sentences_of(failure):
-        problems += sentences.problems_of(sentence, looks)
-    return Audit(problems, looks)
+def examine(failure: Failure, audit: Audit) -> None:
+    verdict, causes, trace = failure.report.verdict, failure.report.causes, failure.report.trace
+    calls.examine(failure, audit)
+    sentences = [(finding.text, finding.events) for finding in causes.findings]
+    for clue in causes.clues:
+        named_events.examine_clue(clue, verdict, failure.events, audit)
+        sentences.append((clue.text, clue.orders))
+    if trace.is_whole:  # a very long run loses events, and these checks may need any of them
+        inferences.examine(failure.evidence, audit)
+        named_events.examine_verdict(verdict, failure.events, audit)
+        sentences.append((verdict.text, verdict.events))
+    for text, events in sentences:
+        examine_sentence(Sentence(text, events, failure.events, failure.evidence.recording, trace.end), audit)
 
 
 def audit_mutant(name: str) -> Audit:
-    with TemporaryDirectory() as folder, failure_of(plant_mutant(name, Path(folder, name)), *CATCHES[name]) as failure:
-        return Audit([], Counter()) if failure is None else audit(failure)
+    """Examines the report of the run that benchmarks/mutant_list.md lists for the mutant `name`.
+
+    Raises:
+        NotExamined: no run is listed, or the listed run has no report.
+    """
+    if name not in CATCHES:
+        raise NotExamined("benchmarks/mutant_list.md lists no test that catches it")
+    test, seed = CATCHES[name]
+    with TemporaryDirectory() as folder, failure_of(plant_mutant(name, Path(folder, name)), test, seed) as failure:
+        if failure is None:
+            raise NotExamined(f"{test} gives no failure report with seed {seed}; run `make mutants` to update the list")
+        examine(failure, audit := Audit())
+        return audit

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-from collections import Counter
 from dataclasses import replace
 
 import pytest
@@ -17,6 +16,7 @@ from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
 from tester.report.failures.short_report import short_report
 from tests.harness.audit import calls
+from tests.harness.audit.checks import Audit
 from tests.harness.audit.failures import CATCHES, Failure, failure_of
 from tests.harness.solutions import changed_reference, plant_mutant
 
@@ -80,7 +80,8 @@ def test_the_audit_refutes_a_heading_of_another_call(failure):
 
     def problems(link):
         report = replace(found.report, causes=found.report.causes._replace(chain=[link]))
-        return list(calls.problems_of(Failure(found.evidence, report), Counter()))
+        calls.examine(Failure(found.evidence, report), audit := Audit())
+        return audit.problems
 
     assert not problems(link)
     assert problems(link._replace(function="Raft.start"))

@@ -1,12 +1,6 @@
-"""The audit's checks accept the clues of made-up runs, and refute them if the events come in another order."""
+"""Made-up runs in which raftlab finds a clue. The clue becomes false if two of the events change places."""
 
 from __future__ import annotations
-
-from collections import Counter
-from types import SimpleNamespace
-from typing import Any
-
-import pytest
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import Verdict
@@ -16,19 +10,14 @@ from tester.judge.election_timers import TIMER_RESET
 from tester.judge.elections import MAJORITY
 from tester.judge.trace.journal_reader import read
 from tester.judge.up_to_date import OFFERS_ITS_LOG
-from tester.report.clues.clue import Clue
 from tester.report.clues.find_clues import find_clues
-from tests.harness.audit import clue_checks, sentences  # noqa: F401 (importing it registers the checks)
+from tests.harness.audit.checks import Audit, Check
+from tests.harness.audit.doctored_verdicts import swapped
+from tests.harness.audit.sentences import Sentence
+from tests.harness.audit.whole_report import examine_sentence
 from tests.harness.journals import sent
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, Story, append, vote
 from tests.harness.tester.report.clues.test_relevance import INSTALL, apply, snapshot, wait
-
-
-def problems(events: list[Any], verdict: Verdict, clue: Clue, looks: Counter[str] | None = None) -> list[str]:
-    failure: Any = SimpleNamespace(events=events, report=SimpleNamespace(verdict=verdict))
-    sentence = sentences.Sentence("clue", clue.text, clue.orders, failure)
-    return list(sentences.problems_of(sentence, Counter() if looks is None else looks))
-
 
 # Each function tells a story. It returns the verdict, and two events whose order makes the clue true.
 
@@ -84,35 +73,23 @@ def unanswered(story: Story) -> tuple[Verdict, int, int]:
     return CALLS_RETURN.broken("", "c0"), 6, 7
 
 
-@pytest.mark.parametrize(
-    "tell", [only_snapshots, late_vote, small_last_save, small_save_under_way, refused_and_done, unanswered]
-)
-def test_a_check_accepts_its_clue_and_refutes_it_in_another_order(tell):
-    story, looks = Story(), Counter[str]()
-    verdict, one, other = tell(story)
-    [clue, *_] = find_clues(read(story.events), verdict, "raft")
-    assert problems(story.events, verdict, clue, looks) == []
-    assert len(looks) > 1, "a check of its own has looked, besides that of all clues"
-
-    events, moved = list(story.events), {one: other, other: one}
-    events[one - 1], events[other - 1] = events[other - 1], events[one - 1]
-    if tell is only_snapshots:  # its claim is about times
-        events[one - 1].at, events[other - 1].at = events[other - 1].at, events[one - 1].at
-    assert problems(events, verdict, Clue(clue.text, tuple(moved.get(order, order) for order in clue.orders)))
+STORIES = {
+    Check.ONLY_SNAPSHOTS: only_snapshots,
+    Check.LATE_VOTE: late_vote,
+    Check.LAST_SAVE: small_last_save,
+    Check.SAVE_UNDER_WAY: small_save_under_way,
+    Check.REFUSED_AND_APPLIED: refused_and_done,
+    Check.UNANSWERED_REQUEST: unanswered,
+}
+CHECKS = set(STORIES)
 
 
-@pytest.mark.parametrize(
-    ("clue", "count"),
-    [
-        (Clue("it sent at 0.001 s", (6,)), 0),
-        (Clue("it sent"), 1),
-        (Clue("it sent at 0.002 s", (6,)), 1),
-        (Clue("it arrived at 0.002 s", (7,)), 1),
-        (Clue("it never sent", (6,)), 1),
-    ],
-    ids=["true", "no event", "another time", "later than the verdict", "a word of order without a check"],
-)
-def test_what_is_checked_of_every_clue(clue, count):
+def examine(check: Check, audit: Audit, *, is_doctored: bool) -> None:
     story = Story()
-    story.send("0", "1", APPEND, **append(1, 0))
-    assert len(problems(story.events, MAJORITY.broken("", "0", events=[6]), clue)) == count
+    verdict, one, other = STORIES[check](story)
+    [clue, *_] = find_clues(read(story.events), verdict, "raft")
+    sentence = Sentence(clue.text, clue.orders, story.events)
+    if is_doctored:
+        # That clue finds its request by the time, so the time must move with the request.
+        sentence = swapped(sentence, one, other, moves_times=check is Check.UNANSWERED_REQUEST)
+    examine_sentence(sentence, audit)
