@@ -22,7 +22,7 @@ from pathlib import Path
 
 from labrpc.hosts.code.disk_cache import cached
 from tester.engine.deciding_code import deciding_code, modules_named, own_sources, parse
-from tester.engine.run_inputs import code_of_tests, data_of_tests
+from tester.engine.run_inputs import code_of_tests, hashes_of_data
 
 __all__ = ["file_of_tests", "forget", "solution", "with_tests", "without_tests"]
 
@@ -30,13 +30,14 @@ _PROGRAMS = "tester.programs."
 """The prefix of the programs that hosts load with the code under test. No import leads to them."""
 
 
-def with_tests(*entries: str) -> str:
+def with_tests(*entries: str, with_data: bool = True) -> str:
     """Returns a hash of the graded tests, of their data, and of all code that can affect their runs.
 
     Args:
         entries: the names of the modules that execute the runs, such as "tester.course.runs.worker".
+        with_data: if False, the hash covers only code.
     """
-    return _with_tests(entries, code_of_tests())
+    return _with_tests(entries, code_of_tests(), with_data)
 
 
 def file_of_tests(file: Path) -> str:
@@ -46,7 +47,7 @@ def file_of_tests(file: Path) -> str:
 
 def without_tests(*entries: str) -> str:
     """Like `with_tests`, but ignores the test_*.py files. Helper modules, data and the tests' imports still count."""
-    return _without_tests(entries, code_of_tests())
+    return _without_tests(entries, code_of_tests(), with_data=True)
 
 
 def forget() -> None:
@@ -56,12 +57,13 @@ def forget() -> None:
 
 
 @functools.cache
-def _with_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
-    return _digest(((path.name, path) for path in labs if path.match("test_*.py")), _without_tests(entries, labs))
+def _with_tests(entries: tuple[str, ...], labs: tuple[Path, ...], with_data: bool) -> str:
+    tests = ((path.name, path) for path in labs if path.match("test_*.py"))
+    return _digest(tests, _without_tests(entries, labs, with_data=with_data))
 
 
 @functools.cache
-def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
+def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...], with_data: bool) -> str:
     sources = own_sources()  # includes this file, so changing how hashes are made invalidates the cache
     tests = [path.read_bytes() for path in labs]
 
@@ -74,9 +76,8 @@ def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
 
     names = sorted(sources)
     text = cached(hashed, repr((entries, names)).encode(), *(sources[name].code for name in names), *tests).decode()
-    for name, path in data_of_tests():
-        with path.open("rb") as file:
-            text += f"\0{name!a}\0{hashlib.file_digest(file, 'sha256').hexdigest()}"
+    if with_data:
+        text += "".join(f"\0{name!a}\0{digest}" for name, digest in hashes_of_data())
     return _digest(((path.name, path) for path in labs if not path.match("test_*.py")), text)
 
 

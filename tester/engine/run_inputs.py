@@ -4,15 +4,17 @@
     the rest of the course's folder                   the files and folders that a test names in a string
 
 Results are stored under a hash of these files and of the harness (see `code_fingerprint`). That hash is taken once, but
-workers read the files again and again, so a result counts only if `InputWatch` has seen no change since.
+workers read the files again and again, so a result may be reused only if `InputWatch` has seen no change since.
 """
 
 from __future__ import annotations
 
 import ast
+import contextlib
+import hashlib
 import os
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from labrpc.errors import UsageError
@@ -22,7 +24,7 @@ from tester.base.shell_words import relative
 from tester.base.text import some
 from tester.engine.deciding_code import parse, source_files
 
-__all__ = ["InputWatch", "code_of_tests", "data_of_tests"]
+__all__ = ["InputWatch", "code_of_tests", "data_of_tests", "hashes_of_data"]
 
 _LEFT_BY_TOOLS = re.compile(r"\..*|#.*#|.*~|__pycache__|Thumbs\.db|[Dd]esktop\.ini")
 _MAY_READ_FILES = re.compile(rb"__file__|\b(?:open|Path)\(")
@@ -48,6 +50,15 @@ def data_of_tests() -> list[tuple[str, Path]]:
     )
 
 
+def hashes_of_data() -> list[tuple[str, str]]:
+    """Returns the name and the SHA-256 hash of each file of `data_of_tests`."""
+    hashes = []
+    for name, path in data_of_tests():
+        with contextlib.suppress(FileNotFoundError), path.open("rb") as file:  # a running test may have removed it
+            hashes.append((name, hashlib.file_digest(file, "sha256").hexdigest()))
+    return hashes
+
+
 class InputWatch:
     """Watches the tests, their data and the harness. Create it before you hash them, and before any worker starts.
 
@@ -58,19 +69,34 @@ class InputWatch:
         self._places = [place for _, place in _places(code_of_tests())]
         self._harness = [*map(str, source_files().values())]
         self._before = self._states()
+        self.changed_data: set[str] = set()
+        """The data files that are known to have changed, as they are shown to the user."""
+        self.on_changed_data: Callable[[], None] = lambda: None
+        """Called once, when the first file is added to `changed_data`."""
 
     def changed_files(self) -> list[str]:
         """Returns the paths of the files that were written, added or removed since this object was created."""
         return sorted({file for file, _ in self._states().items() ^ self._before.items()})
 
     def check(self) -> None:
-        """Raises `UsageError` if a file has changed. The results that have arrived since the last call do not count."""
-        if changed := [relative(Path(file)) for file in self.changed_files()]:
+        """Adds the data files that have changed to `changed_data`. Call it before you store a result.
+
+        Raises:
+            UsageError: a Python file has changed, so the results that have arrived since the last call do not count.
+        """
+        changed = [relative(Path(file)) for file in self.changed_files()]
+        if code := [file for file in changed if file.endswith(".py")]:
             raise UsageError(
-                f"stopped, because {some(changed)} changed while the tests were running, and the results would mix two "
-                "versions of the tests; finish your edits, and then run the same command again (if a test writes "
-                "that file, let it write to a temporary folder instead)"
+                f"stopped, because {some(code)} changed while the tests were running, and the results would mix two "
+                "versions of the tests; finish your edits, and then run the same command again"
             )
+        self.add_changed_data(changed)
+
+    def add_changed_data(self, names: Iterable[str]) -> None:
+        new = set(names)
+        if new and not self.changed_data:
+            self.on_changed_data()
+        self.changed_data |= new
 
     def _states(self) -> dict[str, tuple[int, int, int]]:
         states = {}
@@ -132,6 +158,10 @@ def _files_in(place: Path, above: frozenset[str] = frozenset()) -> Iterator[Path
     if os.path.isfile(place):
         yield place
     elif os.path.isdir(place) and (real := os.path.realpath(place)) not in above:
-        for path in place.iterdir():
+        try:
+            paths = [*place.iterdir()]
+        except FileNotFoundError:  # a running test has removed it
+            return
+        for path in paths:
             if not _LEFT_BY_TOOLS.fullmatch(path.name):
                 yield from _files_in(path, above | {real})

@@ -21,7 +21,7 @@ import time
 from collections.abc import Coroutine, Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import VARIABLE, use_inherited_course
@@ -31,7 +31,7 @@ from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.worker_pool import Limits, Lost, Task, Worker
 from tester.engine import code_fingerprint
 from tester.engine.result import Result
-from tester.engine.run_inputs import InputWatch
+from tester.engine.run_inputs import InputWatch, hashes_of_data
 
 __all__ = ["DaskPool", "do_task"]
 
@@ -47,15 +47,29 @@ _JOBS_PER_THREAD = 2
 _thread_local = threading.local()
 
 
-def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> Result | Lost:
+class _Answer(NamedTuple):
+    """The result of a job, and the data that the tests had on the Dask worker's `machine`.
+
+    Attributes:
+        data: the `hashes_of_data` before the job.
+        changed: the data files that changed during the job.
+    """
+
+    result: Result | Lost
+    machine: str
+    data: list[tuple[str, str]]
+    changed: set[str]
+
+
+def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> _Answer:
     """Runs one job inside a Dask worker. Each Dask thread starts one worker process, and reuses it for later jobs.
 
     Args:
-        suite: the digest of the tester on the machine where the grading began.
+        suite: the digest of the tester and the tests, without their data, on the machine where the grading began.
 
     Raises:
-        UsageError: this machine has a different version of the tester or the tests, one of their files changed
-            during the job, or this machine cannot sandbox submissions.
+        UsageError: this machine has a different version of the tester or the tests, one of their Python files
+            changed during the job, or this machine cannot sandbox submissions.
     """
     use_inherited_course()
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
@@ -67,18 +81,19 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
             worker.end()
         _thread_local.worker, _thread_local.inputs = None, InputWatch()
         _check_suite(suite)
+        _thread_local.data = hashes_of_data()
         folder = Path(tempfile.mkdtemp(prefix="raftlab-grade-"))
         worker = _thread_local.worker = Worker(folder, limits=limits)
         _thread_local.made_for = limits, suite
     result = worker.do(task)
     _thread_local.inputs.check()
-    return result
+    return _Answer(result, platform.node(), _thread_local.data, _thread_local.inputs.changed_data)
 
 
 def _check_suite(suite: str) -> None:
     """Raises `UsageError` unless the tester and the tests on this machine, as they are now, have the digest `suite`."""
     code_fingerprint.forget()  # a Dask worker may outlive many versions of the tests
-    if grading_options.suite_digest() != suite:
+    if grading_options.suite_digest(with_data=False) != suite:
         raise UsageError(
             f"{platform.node()} has another version of raftlab than the machine where the grading began; install the "
             f"same version on both; if the course has tests of its own, copy the course's whole folder {LABS} and "
@@ -107,12 +122,22 @@ def _connect(distributed: Any, address: str) -> Any:
 class DaskPool:
     """A pool that runs jobs on a Dask cluster. `address` is the address of the cluster's scheduler.
 
+    Args:
+        inputs: as for `LocalPool`. It is also told of each data file that differs or changes on a worker's machine.
+
     Raises:
         UsageError: `distributed` is not installed, there is no scheduler at `address`, or the scheduler has no workers.
             `size` and `run` also raise this error if the scheduler exits or stops answering.
     """
 
-    def __init__(self, address: str, *, allow_unsandboxed: bool = False, limits: Limits | None = None) -> None:
+    def __init__(
+        self,
+        address: str,
+        *,
+        allow_unsandboxed: bool = False,
+        limits: Limits | None = None,
+        inputs: InputWatch | None = None,
+    ) -> None:
         try:
             import distributed
         except ImportError:
@@ -121,7 +146,8 @@ class DaskPool:
             f"the Dask scheduler at {address} was lost; the results are kept, and the same command continues from "
             "there, with a running scheduler or without --scheduler"
         )
-        self._suite = grading_options.suite_digest()
+        self._inputs = inputs or InputWatch()
+        self._suite, self._data = grading_options.suite_digest(with_data=False), hashes_of_data()
         self._allow_unsandboxed = allow_unsandboxed
         self._limits = limits or Limits()
         self._numbers = itertools.count()
@@ -165,11 +191,18 @@ class DaskPool:
                     raise error
                 if error:
                     self._threads()  # raises if the scheduler is the cause
-                yield under_way.pop(done), Lost(f"Dask gave up the job: {error}") if error else done.result()
+                result = Lost(f"Dask gave up the job: {error}") if error else self._result_of(done.result())
+                yield under_way.pop(done), result
         finally:
             for future in under_way:
                 with contextlib.suppress(RuntimeError):  # the pool is closed already
                     future.cancel()
+
+    def _result_of(self, answer: _Answer) -> Result | Lost:
+        self._inputs.check()
+        differing = {name for name, _ in set(answer.data) ^ set(self._data)}
+        self._inputs.add_changed_data(f"{name} on {answer.machine}" for name in differing | answer.changed)
+        return answer.result
 
     async def _do(self, task: Task) -> Any:
         key = f"raftlab-{os.getpid()}-{next(self._numbers)}-{task.job.test}"

@@ -23,6 +23,7 @@ from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
+from tester.course.runs.changed_data import watching_data
 from tester.course.runs.grades_database import FILE as GRADES
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
@@ -482,7 +483,7 @@ def _do(
         say_reused(err, passed.reuse(missing, wall_limit_s=request.wall_limit), count)
         if missing := needed_jobs(store, course.tests):
             names = _names_by_digest(submissions)
-            with contextlib.closing(_pool(request, inputs)) as pool:
+            with contextlib.closing(_pool(request, inputs)) as pool, watching_data(err, inputs, store, passed):
                 GradingProgress(err, names, missing).do(store, missing, pool, course, passed)
 
 
@@ -499,7 +500,7 @@ def _pool(request: GradeRequest, inputs: InputWatch) -> Pool:
         return LocalPool(request.workers or worker_count(), request.out / _WORK, limits=limits, inputs=inputs)
     from tester.instructor.dask_pool import DaskPool
 
-    return DaskPool(request.scheduler, allow_unsandboxed=request.allow_unsandboxed, limits=limits)
+    return DaskPool(request.scheduler, allow_unsandboxed=request.allow_unsandboxed, limits=limits, inputs=inputs)
 
 
 # ------------------------------------------------------------------ results

@@ -28,6 +28,7 @@ from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.seeds import PublicSeeds, read_seeds
+from tester.course.runs.changed_data import watching_data
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
 from tester.course.runs.jobs_and_outcomes import Outcome
@@ -194,7 +195,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         is_stopped = False
         pool = LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit), inputs=inputs)
         pool.listen_for_busy_threads(BusyNotes(functools.partial(warn, err)))
-        with pool, contextlib.closing(passed):
+        with pool, contextlib.closing(passed), watching_data(err, inputs, store, passed):
             for part in course.parts:
                 try:
                     jobs = [job for job in missing if job.part == part]

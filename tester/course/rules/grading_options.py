@@ -65,9 +65,9 @@ def graded_here(part: str) -> list[GradedTest]:
     return [test for test in graded_tests(part) if test.runs_in(world)]
 
 
-def suite_digest() -> str:
+def suite_digest(*, with_data: bool = True) -> str:
     """Hashes the graded tests and all code that can affect their results. The hash is the same on every Python."""
-    return fingerprint.with_tests(*ENTRIES) + "+races" * (course_races() == "fail")
+    return fingerprint.with_tests(*ENTRIES, with_data=with_data) + "+races" * (course_races() == "fail")
 
 
 def suite_here(why_not: str) -> str:

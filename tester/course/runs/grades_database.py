@@ -17,6 +17,7 @@ import contextlib
 import json
 import sqlite3
 import sys
+import uuid
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -77,6 +78,7 @@ _ADDED_COLUMNS = (
 """The (table, column) pairs that older files may lack. `details` is the verdict in JSON; `verdict` is its text."""
 
 _KEY = "digest = ? AND suite = ? AND test = ? AND run = ? AND seed = ?"
+_PLANNED = "(digest, suite, test, run, seed) IN (SELECT digest, suite, test, run, seed FROM plan WHERE place > ?)"
 
 
 class Store:
@@ -288,12 +290,18 @@ class Store:
 
     def forget_outcomes(self) -> None:
         """Removes the outcomes of the current grading's jobs, so that all are missing."""
-        planned = (
-            "(digest, suite, test, run, seed) IN (SELECT digest, suite, test, run, seed FROM plan WHERE place > ?)"
-        )
         with self.transaction():
             for table in ("outcomes", "artefacts"):
-                self._db.execute(f"DELETE FROM {table} WHERE {planned}", (int(self.fact("after", "0")),))
+                self._db.execute(f"DELETE FROM {table} WHERE {_PLANNED}", (int(self.fact("after", "0")),))
+
+    def prevent_reuse(self) -> None:
+        """Gives the current grading a `suite` that no other grading has. Its outcomes still count for its points."""
+        suite, after = f"{self.suite} once {uuid.uuid4().hex}", int(self.fact("after", "0"))
+        with self.transaction():
+            for table in ("outcomes", "artefacts"):
+                self._db.execute(f"UPDATE {table} SET suite = ? WHERE {_PLANNED}", (suite, after))
+            self._db.execute("UPDATE plan SET suite = ? WHERE place > ?", (suite, after))
+            self.set_fact("suite", suite)
 
     def count(self) -> int:
         """Returns the number of jobs in the current grading."""

@@ -51,6 +51,8 @@ class PassedRuns:
         self._file, self._db = file, None if file is None else _open(file)
         self._stays_in_its_part = functools.cache(lambda name: stays_in_its_part(graded_test(name)))
         self._digests: dict[str, dict[str, str]] = {}
+        self._added: list[Job] = []
+        self._may_add = True
 
     def reuse(self, jobs: Sequence[Job], *, wall_limit_s: float, may_be_unconfined: bool = False) -> int:
         """Stores the outcome of each of `jobs` that has passed before. Returns their number.
@@ -74,11 +76,17 @@ class PassedRuns:
 
     def add(self, outcome: Outcome) -> None:
         """Remembers `outcome` if it is a pass, and otherwise forgets any earlier pass of its job."""
-        if outcome.status is not Status.PASSED:
+        if outcome.status is not Status.PASSED or not self._may_add:
             self.forget([outcome.job])
             return
         result = Result(**{name: getattr(outcome, name) for name in Result.__struct_fields__})
         self._execute("REPLACE INTO passed VALUES (?, ?)", outcome.job, msgspec.msgpack.encode(result))
+        self._added.append(outcome.job)
+
+    def prevent_reuse(self) -> None:
+        """Forgets the passes that this object has added, and remembers no further passes."""
+        self._may_add = False
+        self.forget(self._added)
 
     def forget(self, jobs: Iterable[Job]) -> None:
         for job in jobs:

@@ -105,7 +105,7 @@ class LocalPool:
     """A number of worker processes on this machine, with their files below `folder`; see `Worker`.
 
     Args:
-        inputs: if a file that it watches has changed, `run` raises `UsageError` instead of yielding another result.
+        inputs: `run` calls its `check` method before it yields each result.
     """
 
     def __init__(

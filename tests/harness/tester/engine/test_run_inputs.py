@@ -1,9 +1,12 @@
-"""A stored result never outlives a change to a test's data, and no result is stored while the tests are changing."""
+"""A stored result never outlives a change to a test's data, and a change to a test's code stops the command."""
 
 from __future__ import annotations
 
+import contextlib
 import os
+import platform
 import shutil
+import sqlite3
 import subprocess
 import sys
 from pathlib import Path
@@ -11,10 +14,11 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import use_course
+from tester.base.course_parts import VARIABLE, use_course
 from tester.course.rules.grading_options import suite_digest
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.runs.passed_runs import FILE as PASSED_RUNS
 from tester.course.runs.worker_pool import Limits, Task, Worker
 from tester.engine import code_fingerprint
 from tester.engine.result import Result
@@ -22,6 +26,7 @@ from tester.engine.run_inputs import InputWatch
 from tester.instructor import dask_pool
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
+from tests.harness.tester.instructor.dask_cluster import DaskCluster
 
 OURS = Path("tests/labs/test_2a_ours.py")
 READS = """
@@ -53,9 +58,9 @@ def course(tmp_path, monkeypatch) -> None:
     use_course(Path("course.toml"))
 
 
-def digest() -> str:
+def digest(*, with_data: bool = True) -> str:
     code_fingerprint.forget()
-    return suite_digest()
+    return suite_digest(with_data=with_data)
 
 
 def edit(file: Path) -> None:
@@ -92,19 +97,34 @@ def test_an_edit_that_was_undone_is_noticed():
 
 
 def test_an_edit_of_the_harness_is_noticed(monkeypatch):
-    monkeypatch.setattr("tester.engine.run_inputs.source_files", lambda: {"tester.judge": Path("notes.txt")})
+    monkeypatch.setattr("tester.engine.run_inputs.source_files", lambda: {"tester.judge": Path("judge.py")})
+    Path("judge.py").touch()
     watch = InputWatch()
-    edit(Path("notes.txt"))
-    assert watch.changed_files() == ["notes.txt"]
+    edit(Path("judge.py"))
+    with pytest.raises(UsageError, match=r"judge\.py"):
+        watch.check()
+
+
+def test_changed_data_is_collected_and_announced_once():
+    watch, calls = InputWatch(), []
+    watch.on_changed_data = lambda: calls.append("changed")
+    watch.check()
+    assert calls == []
+    Path("tests/labs/log.txt").touch()
+    watch.check()
+    Path("tests/labs/log.txt").unlink()
+    edit(Path("data/deep/a.txt"))
+    watch.check()
+    assert (calls, watch.changed_data) == (["changed"], {"tests/labs/log.txt", "data/deep/a.txt"})
 
 
 @pytest.mark.slow
 def test_a_dask_worker_follows_the_tests_from_one_grading_to_the_next(monkeypatch, tmp_path):
     def do(suite: str) -> object:
         task = Task(Job("d", "2A", "test_more", 0, 1), {})
-        return dask_pool.do_task(task, limits=Limits(), suite=suite, allow_unsandboxed=True)
+        return dask_pool.do_task(task, limits=Limits(), suite=suite, allow_unsandboxed=True).result
 
-    workers, first = [], digest()
+    workers, first = [], digest(with_data=False)
     monkeypatch.setattr(dask_pool, "_thread_local", type(dask_pool._thread_local)())
     monkeypatch.setattr(dask_pool.tempfile, "tempdir", str(tmp_path / "results"))
     monkeypatch.setattr(Worker, "do", lambda worker, _: workers.append(worker) or Result())
@@ -112,7 +132,7 @@ def test_a_dask_worker_follows_the_tests_from_one_grading_to_the_next(monkeypatc
     edit(OURS)
     with pytest.raises(UsageError, match="another version"):
         do(first)
-    second = digest()
+    second = digest(with_data=False)
     assert do(second) == Result()
     assert [worker is workers[0] for worker in workers] == [True, True, False]
     monkeypatch.setattr(Worker, "do", lambda *_: edit(OURS))
@@ -120,7 +140,7 @@ def test_a_dask_worker_follows_the_tests_from_one_grading_to_the_next(monkeypatc
         do(second)
 
 
-EDITS_ITS_DATA = """
+EDITS_A_FILE = """
 from pathlib import Path
 from tester.parts import part
 
@@ -129,22 +149,68 @@ def test_before(lab_run): ...
 
 @part("2A", points=1)
 def test_during(lab_run):
-    Path(__file__).with_name("cases.json").write_text("[]")
+    Path(__file__).with_name("{name}").write_text("[]")
+
+@part("2A", points=1)
+def test_after(lab_run): ...
 """
+GRADE = "grade ann --out results/2a --seeds seeds --allow-unsandboxed"
+
+
+def prepare(edited: str) -> None:
+    OURS.write_text(EDITS_A_FILE.format(name=edited))
+    shutil.copytree(ROOT / "raft", "ann/raft")
+    Path("seeds").write_text("1")
+
+
+def run(command: str) -> subprocess.CompletedProcess[str]:
+    tests = "test_before", "test_during", "test_after"
+    main = f"from tests.harness.tester.course.short_parts import main; exec(main({tests}))"
+    options = "--course course.toml --parts 2A --runs 1" + " --workers 1" * ("--scheduler" not in command)
+    variables = outside_of_pytest() | {"PYTHONPATH": str(ROOT)}
+    words = [sys.executable, "-P", "-c", main, *command.split(), *options.split()]
+    return subprocess.run(words, env=variables, capture_output=True, text=True, check=False)
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("command", ["grade ann --out results/2a --seeds seeds --allow-unsandboxed", "check ann"])
-def test_a_command_stops_at_the_first_result_after_a_change(command):
-    OURS.write_text(EDITS_ITS_DATA)
-    shutil.copytree(ROOT / "raft", "ann/raft")
-    Path("seeds").write_text("1")
-    main = "from tests.harness.tester.course.short_parts import main; exec(main(('test_before', 'test_during')))"
-    options = "--course course.toml --parts 2A --runs 1 --workers 1"
-    variables = outside_of_pytest() | {"PYTHONPATH": str(ROOT)}
-    words = [sys.executable, "-P", "-c", main, *command.split(), *options.split()]
-    done = subprocess.run(words, env=variables, capture_output=True, text=True, check=False)
-    assert (done.returncode, "tests/labs/cases.json changed" in done.stderr) == (2, True), done.stderr
-    if command.startswith("grade"):
+@pytest.mark.parametrize("command", [GRADE, "check ann"], ids=["grade", "check"])
+def test_a_command_stops_at_the_first_result_after_a_change_of_code(command):
+    prepare("helper.py")
+    done = run(command)
+    assert (done.returncode, "tests/labs/helper.py changed" in done.stderr) == (2, True), done.stderr
+    if command == GRADE:
         with Store(Path("results/2a")) as store:
-            assert [job.test for job in store.missing()] == ["test_during"]
+            assert [job.test for job in store.missing()] == ["test_during", "test_after"]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("command", [GRADE, "check ann"], ids=["grade", "check"])
+def test_a_command_finishes_after_a_change_of_data_and_its_results_are_not_reused(command):
+    prepare("cases.json")
+    for _ in range(2):
+        Path("tests/labs/cases.json").write_text("")
+        done = run(command)
+        assert (done.returncode, "tests/labs/cases.json" in done.stderr) == (0, True), done.stderr
+        assert ("runs are" in done.stderr, Path("tests/labs/cases.json").read_text()) == (False, "[]")
+
+    OURS.write_text(OURS.read_text().replace("write_text", "with_name"))  # a control, in which no test writes
+    assert ["runs are" in run(command).stderr for _ in range(2)] == [False, True]
+
+
+@pytest.mark.exhaustive
+def test_data_that_changes_or_differs_only_on_a_dask_worker_is_not_reused(tmp_path_factory, monkeypatch):
+    pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
+    prepare("log.txt")
+    Path("elsewhere/loop").unlink()
+    copy = shutil.copytree(".", tmp_path_factory.mktemp("worker") / "course")
+    edit(copy / "tests/labs/cases.json")
+    with contextlib.closing(DaskCluster(tmp_path_factory.mktemp("cluster"))) as cluster:
+        with monkeypatch.context() as patch:
+            patch.setenv(VARIABLE, str(copy / "course.toml"))
+            cluster.start_worker()
+        done = run(f"{GRADE} --scheduler {cluster.address}")
+
+    assert done.returncode == 0, done.stderr
+    assert all(f"tests/labs/{name} on {platform.node()}" in done.stderr for name in ("cases.json", "log.txt"))
+    with contextlib.closing(sqlite3.connect(Path("results/2a", PASSED_RUNS))) as passes:
+        assert passes.execute("SELECT * FROM passed").fetchall() == []

@@ -119,6 +119,19 @@ def test_outcomes_of_another_judge_or_of_another_plan_are_not_read(tmp_path):
         assert store.missing() == []
 
 
+def test_outcomes_that_must_not_be_reused_count_only_for_their_own_grading(tmp_path):
+    before, after = failed(PLAN[0]), failed(PLAN[1])
+    with Store(tmp_path) as store:
+        for _ in range(2):
+            begin(store)
+            assert store.missing() == PLAN
+            store.add(before)
+            store.prevent_reuse()
+            store.add(after)
+            assert [outcome.job for outcome in store.outcomes(before.job.digest)] == PLAN[:2]
+            assert (store.missing(), store.artefacts(before.job)) == (PLAN[2:], before.artefacts)
+
+
 def test_seeds_may_be_more_or_fewer_but_not_others(tmp_path):
     with Store(tmp_path) as store:
         begin(store)
