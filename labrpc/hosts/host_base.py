@@ -11,6 +11,7 @@ import contextlib
 import functools
 import itertools
 import posixpath
+import textwrap
 import traceback
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -32,6 +33,7 @@ from labrpc.wire.codec import CodecError, Registry, decode, encode
 __all__ = ["HostBase", "HostEnd"]
 
 _LIBRARY_FRAMES = 3
+_LONGEST_ERROR = 160
 
 
 class HostBase:
@@ -309,6 +311,14 @@ class HostBase:
         if site and (kind, site) not in self._warned:
             self._warned.add((kind, site))
             self.report(kind, text(), site)
+
+    def warn_of_caught(self, error: BaseException, text: str) -> None:
+        """Warns, once for each line that raises it, of an exception that a library has hidden from the test."""
+        site = self._site_of(error) or self.running_site()
+        if ("error", site) not in self._warned:
+            self._warned.add(("error", site))
+            described = textwrap.shorten(_describe(error), _LONGEST_ERROR, placeholder=" …")
+            self.report("error", f"{text}: {described}", site, self._traceback(error), error_type=type(error).__name__)
 
     def misuse(self, text: str) -> None:
         """Reports that server code misuses the lab. This fails the test, even if the code catches the exception."""

@@ -21,7 +21,7 @@ from typing import Any
 from labrpc.simulation.rpcs import Carrier
 from labrpc.simulation.run_state import Node
 from labrpc.wire.codec import encode
-from labrpc.wire.frames import Consumed, Packet
+from labrpc.wire.frames import GRPC_SEGMENT, Consumed, Packet
 from labrpc.wire.journal import Delivered, Dropped, Sent
 
 __all__ = ["Packets"]
@@ -135,9 +135,8 @@ class Packets:
     def _flush(self, flow: _Flow) -> None:
         while flow.waiting and not flow.lost:
             packet = flow.waiting.popleft()
-            if packet.kind == "data" and (
-                cut := self._coordinator.network.split(flow.source.name, flow.target, len(packet.data))
-            ):
+            may_split = packet.kind == "data" and packet.port != GRPC_SEGMENT
+            if may_split and (cut := self._coordinator.network.split(flow.source.name, flow.target, len(packet.data))):
                 flow.waiting.appendleft(Packet(0, packet.peer, "data", packet.flow, data=packet.data[cut:]))
                 packet = Packet(0, packet.peer, "data", packet.flow, data=packet.data[:cut])
             flow.sent += 1

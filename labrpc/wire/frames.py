@@ -14,6 +14,7 @@ import msgspec
 from labrpc.wire.races import Race
 
 __all__ = [
+    "GRPC_SEGMENT",
     "LEAST_OUTPUT",
     "LONGEST_PATH",
     "Annotation",
@@ -162,6 +163,10 @@ class Dump(_Frame, omit_defaults=True):
     overdue: str = ""
 
 
+GRPC_SEGMENT = 1
+"""Marks a TCP segment that holds one frame of `labrpc.wire.grpc_frames`. The network does not split such a segment."""
+
+
 class Packet(_Frame):
     """A unit of socket traffic. As an effect it goes to host `peer`; as an inbox item it comes from `peer`.
 
@@ -169,7 +174,7 @@ class Packet(_Frame):
     `address` qualifies `port` if it is a loopback address other than 127.0.0.1. The values of `kind` are:
 
     - TCP: `connect`, `accept`, `data`, `window` (`port` more bytes were read), `close`, `reset` and `timeout`. `flow`
-      names the connection.
+      names the connection. In `data`, `port` is 0 or `GRPC_SEGMENT`.
     - UDP: `datagram`.
     - `listen` and `bind`, which register a TCP or a UDP port of the host with the coordinator.
     """

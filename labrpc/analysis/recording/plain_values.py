@@ -9,6 +9,8 @@ from itertools import islice
 from types import MemberDescriptorType
 from typing import Any
 
+from labrpc.wire.protobuf_values import fields_of, is_protobuf_list, is_protobuf_message
+
 __all__ = ["MAPPING", "OBJECT", "PLAIN", "SEQUENCE", "SET", "TOOL", "PlainValues"]
 
 PLAIN, SEQUENCE, MAPPING, SET, OBJECT, TOOL = range(6)
@@ -21,12 +23,21 @@ _LONGEST_STRING = 60
 
 
 class PlainValues:
-    """Classifies, copies and formats the values of one host. `modules` names the modules under test."""
+    """Classifies, copies and formats the values of one host.
 
-    def __init__(self, modules: Collection[str]) -> None:
+    Args:
+        modules: the names of the modules under test.
+        protobuf_fields: a dict to which the field names of each type of protobuf message are added when it is seen.
+    """
+
+    def __init__(self, modules: Collection[str], protobuf_fields: dict[str, list[str]] | None = None) -> None:
         self._modules = modules
+        self._protobuf_fields = {} if protobuf_fields is None else protobuf_fields
         self._classes: dict[type, tuple[int, Any]] = {}
-        """A cache of each class's kind, paired with its builtin base class or, for an `OBJECT`, with its slots."""
+        """A cache of each class's kind, paired with its builtin base class or, for an `OBJECT`, with its slots.
+
+        A protobuf message is an `OBJECT` that is paired with None.
+        """
 
     def kind(self, value: object) -> int:
         return (self._classes.get(type(value)) or self._learn(type(value)))[0]
@@ -36,6 +47,11 @@ class PlainValues:
         is_record = "__dataclass_fields__" in vars(cls) or (base is tuple and hasattr(cls, "_fields"))
         if issubclass(cls, enum.Enum):
             known: tuple[int, Any] = PLAIN, enum.Enum
+        elif is_protobuf_message(cls):
+            known = OBJECT, None
+            self._protobuf_fields[cls.__name__] = list(cls.DESCRIPTOR.fields_by_name)  # type: ignore[attr-defined]
+        elif is_protobuf_list(cls):
+            known = SEQUENCE, cls
         elif is_record or (base is None and (cls.__module__ in self._modules or cls.__name__ == "SimpleNamespace")):
             members = (member for parent in cls.__mro__ for member in vars(parent).values())
             known = OBJECT, [member for member in members if type(member) is MemberDescriptorType]
@@ -53,6 +69,8 @@ class PlainValues:
             return dict(dict.items(value)) if type(value) is not dict else value.copy()
         if kind == SET:
             return dict.fromkeys(base.__iter__(value))
+        if base is None:
+            return fields_of(value)
         if issubclass(type(value), tuple):
             return dict(zip(type(value)._fields, tuple.__iter__(value), strict=False))
         try:

@@ -20,11 +20,13 @@ class Received(NamedTuple):
     Attributes:
         value: the `id` of the received copy, or 0 for bytes from a socket.
         is_applied: whether it is a request that came from Raft's log, and not from the network.
+        is_grpc: whether it came through gRPC, whose own threads may have passed it on without a trace.
     """
 
     value: int
     origin: Origin
     is_applied: bool = False
+    is_grpc: bool = False
 
 
 class Seen(Struct, gc=False):

@@ -33,6 +33,7 @@ from labrpc.wire.journal import (
 )
 from tester.judge.trace.annotations import End, OpenAnnotations
 from tester.judge.trace.faults import NOT_DRAWN, Fault, fault_of
+from tester.judge.trace.grpc_messages import GrpcMessages
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
 from tester.judge.trace.raft_history import RaftHistory
@@ -78,6 +79,7 @@ class Reader:
         self._run_trace = RunTrace()
         self._traces: dict[str, RaftTrace] = {}
         self._holdings = ShardHoldings(self._run_trace)
+        self._grpc = GrpcMessages()
         self._open_bands: dict[tuple[Fault, tuple[str, ...]], Band] = {}
         """(fault, its hosts) -> the band that has not ended."""
         self._open_calls: dict[int, Call] = {}
@@ -143,7 +145,7 @@ class Reader:
         run_trace = self._run_trace
         own = replace(run_trace, roles=[*map(replace, run_trace.roles)], holdings=[*map(replace, run_trace.holdings)])
         own.intervals = [*run_trace.intervals]
-        shared = self._take, self._open_bands, self._open_calls, self._traces
+        shared = self._take, self._open_bands, self._open_calls, self._traces, self._grpc
         return copy.deepcopy(self, {id(run_trace): own, **{id(table): table for table in shared}}).finish(end)
 
     def finish(self, end: int = 0) -> RunTrace:
@@ -236,6 +238,7 @@ class Reader:
             self._holdings.sent(message)
         elif body is None:
             message.body = value_of(event.payload)
+            self._grpc.take(message)
 
     def _delivered(self, event: Delivered) -> None:
         message = self._run_trace.messages.get(event.message)

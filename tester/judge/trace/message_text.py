@@ -19,7 +19,7 @@ from tester.base.text import shortened
 from tester.judge.trace.packet_text import packet_of, packet_text
 from tester.judge.trace.payload_decoding import member_name
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
-from tester.judge.trace.run_elements import Message
+from tester.judge.trace.run_elements import GRPC, Message
 
 __all__ = ["KINDS", "call_text", "fields_of", "kind_of", "label_of", "request_text", "result_text", "words"]
 
@@ -120,6 +120,8 @@ def _as_call(request: Message, most: int) -> str:
     body = request.body
     if packet := packet_of(request.method, body):
         return packet_text(packet[0], *packet[2:], most)
+    if request.service == GRPC:
+        return words(body, most)  # the body has the name of the method
     args = body if isinstance(body, tuple) else [body]
     return call_text(request.method.rpartition(".")[2], [] if body is None else args, most)
 

@@ -8,9 +8,11 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from labrpc.wire.frames import GRPC_SEGMENT
+from labrpc.wire.grpc_frames import Frame, frame_in
 from tester.base.text import shortened
 
-__all__ = ["SOCKET", "packet_of", "packet_sentence", "packet_text"]
+__all__ = ["SOCKET", "grpc_frame_of", "packet_of", "packet_sentence", "packet_text"]
 
 SOCKET = "Socket"
 
@@ -37,8 +39,15 @@ def packet_of(method: str, body: Any) -> tuple[str, int, int, bytes] | None:
     return None
 
 
+def grpc_frame_of(kind: str, port: int, data: bytes) -> Frame | None:
+    """Returns the frame of simulated gRPC that a packet holds, or None for any other packet."""
+    return frame_in(data) if kind == "data" and port == GRPC_SEGMENT else None
+
+
 def packet_text(kind: str, port: int, data: bytes, most: int = 100) -> str:
     """Returns a short label for a packet, such as `connect to port 80` or `'GET / HTTP/1.1'`."""
+    if frame := grpc_frame_of(kind, port, data):
+        return shortened(_grpc_text(frame), most)
     if kind in ("data", "datagram"):
         return _shown(data, most)
     return (
@@ -52,7 +61,23 @@ def packet_text(kind: str, port: int, data: bytes, most: int = 100) -> str:
 
 def packet_sentence(kind: str, number: int, port: int, data: bytes) -> str:
     """Returns a phrase such as "closes connection 3 to {targets}". The caller fills in the placeholder `{targets}`."""
-    return _SENTENCES[kind].format(targets="{targets}", number=number, port=port, data=_shown(data, 100))
+    return _SENTENCES[kind].format(targets="{targets}", number=number, port=port, data=packet_text(kind, port, data))
+
+
+def _grpc_text(frame: Frame) -> str:
+    name = frame.method_name
+    match frame:
+        case Frame("hello" | "goaway"):
+            return f"the gRPC server is {'ready' if frame.kind == 'hello' else 'shutting down'}"
+        case Frame("window"):
+            return f"more of the stream {name} may be sent"
+        case Frame("cancel", status=status) if status is not None:
+            return f"{name} is cancelled with {status.code.name}"
+        case Frame(message=None, status=None, is_last=True):
+            return f"the stream of requests to {name} ends"
+        case Frame(message=None, status=None):
+            return f"the metadata of {name}"
+    return f"a gRPC {frame.kind} of {name}"
 
 
 def _shown(data: bytes, most: int) -> str:

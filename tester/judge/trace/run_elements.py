@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 __all__ = [
+    "GRPC",
     "LEFT_OUT",
     "RAFT",
     "STORE",
@@ -27,6 +28,9 @@ __all__ = [
 
 RAFT, STORE = "Raft", "KV"
 """The names of the lab's RPC services. Timelines can interpret their messages."""
+
+GRPC = "gRPC"
+"""The service of all gRPC requests and replies, whatever their service is called in the `.proto` file."""
 
 LEFT_OUT = "left-out"
 """The `kind` of the `Reported` event that replaces the middle of a shortened journal."""
@@ -56,6 +60,8 @@ class Message:
     """The target's term when the message first arrived; 0 if it is unknown."""
     sender_term: int = -1
     """The term that the sender must have entered, judging by this message; -1 if unknown, as for a pre-vote."""
+    is_retransmitted: bool = False
+    """Whether TCP, and not the program, is sending a gRPC message again. The receiver gets only one copy."""
 
     @property
     def service(self) -> str:

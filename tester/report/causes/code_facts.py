@@ -163,14 +163,17 @@ class Code:
 
 
 class CodeFacts:
-    """An index of all statements in `sources`, which maps paths such as "raft/raft.py" to the files' texts."""
+    """An index of all statements in `sources`, which maps paths such as "raft/raft.py" to the files' texts.
 
-    def __init__(self, sources: Mapping[str, str]) -> None:
+    `fields` has the field names of message classes that are not defined in `sources`, by the name of the class.
+    """
+
+    def __init__(self, sources: Mapping[str, str], fields: Mapping[str, Iterable[str]] | None = None) -> None:
         self.lines = SourceLines(sources)
         self.at: dict[str, Code] = {}
         """The statement at each site (`file:line`). A statement of several lines is listed under each of them."""
         self.constants: dict[str, list[Code]] = {}
-        self._fields: dict[str, list[str]] = {}
+        self._fields = {name: list(names) for name, names in (fields or {}).items()}
         self._functions: dict[str, list[Code]] = {}
         self._bodies: dict[ast.AST | None, list[Code]] = {}
         self._may_change: dict[str, frozenset[str]] = {}

@@ -124,7 +124,8 @@ class Dependencies:
             if type(key) is str and other > own:
                 made = steps.trail[other]
                 maker = self.step_of(made.origin) if type(made) is Received else steps.before(other + 1)
-                if maker is not None and self.source.field_value(maker.code, key) is not None:
+                is_grpc = type(made) is Received and made.is_grpc
+                if maker is not None and (is_grpc or self.source.field_value(maker.code, key) is not None):
                     explained.add(key)
                     yield Edge.MESSAGE, Question(maker, None, key)
                     continue

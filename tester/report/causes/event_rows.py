@@ -21,7 +21,7 @@ from labrpc.base.host_names import group_of, is_clerk
 from labrpc.wire.codec import Record
 from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import call_text, kind_of, request_text, result_text, words
-from tester.judge.trace.packet_text import SOCKET, packet_of, packet_sentence
+from tester.judge.trace.packet_text import SOCKET, grpc_frame_of, packet_of, packet_sentence
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, pre_vote_term
 from tester.judge.trace.raft_run import MessageArrival
@@ -239,6 +239,10 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
         weight, text = ROUTINE if trace.has_raft else DETAIL, _plain(message, request)
         if is_clerk(message.source) and message.arrivals and message.service != SOCKET:
             weight = ROUTINE  # the answer's row shows the request too
+        if (packet := packet_of(message.method, message.body)) and grpc_frame_of(packet[0], *packet[2:]):
+            weight = ROUTINE  # gRPC's requests and replies are not packets, and a note shows each failed call
+        if message.is_retransmitted:
+            weight, text = weight if message.arrivals else ROUTINE, f"{text} (retransmitted by TCP)"
     shard = None
     if trace.holdings and request is not None and group_of(message.source) and is_clerk(message.target):
         shard = shard_in(request.body)

@@ -244,6 +244,8 @@ class Steps:
                     owners[position] = step
                 elif type(entry) is Received:
                     received = entry
+                    for frame in stack[-1:] if entry.is_grpc else ():  # a handler has just been given its request
+                        frame.received = entry
             elif entry == LEAVE:
                 for frame in stack[-1:]:
                     frame.end = position

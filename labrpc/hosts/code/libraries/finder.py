@@ -14,9 +14,9 @@ from typing import Any
 
 from labrpc.hosts.code.allowed_modules import ALLOWED, OVERLAYS
 from labrpc.hosts.code.host_modules import adapt_package
-from labrpc.hosts.code.libraries import adapted, real_machine, refused
+from labrpc.hosts.code.libraries import adapted, grpcio, real_machine, refused
 from labrpc.hosts.code.libraries.quiet_refusals import QuietRefusals
-from labrpc.hosts.code.project import Project, is_within
+from labrpc.hosts.code.project import Project, is_generated, is_within
 
 __all__ = ["Libraries"]
 
@@ -111,6 +111,8 @@ class Libraries:
         if top in refused.ABSENT:
             text = f"a host has no module {top}: its native code cannot be simulated; do without it if its import fails"
             raise ModuleNotFoundError(text, name=top)
+        if top == "grpc":
+            return grpcio.replacement(self._host, full)
         if top in refused.ADVICE:
             return refused.inert(self._host, self.real(full))
         return adapted.replacement(self._host, full)
@@ -176,6 +178,7 @@ class Libraries:
 
     def complete(self, full: str, module: ModuleType) -> None:
         adapted.complete(self._host, full, module)
+        grpcio.complete(self._host, full, module)
 
 
 class _Source(SourceFileLoader):
@@ -189,7 +192,7 @@ class _Source(SourceFileLoader):
 def _classified(file: str, folders: tuple[str, ...]) -> tuple[str, bool]:
     """Returns the path by which to load `file`, and whether the file belongs to the project."""
     path = Path(file).resolve()
-    is_own = any(map(path.is_relative_to, folders)) and not real_machine.is_library(file)
+    is_own = any(map(path.is_relative_to, folders)) and not (real_machine.is_library(file) or is_generated(path))
     return str(path) if is_own else file, is_own
 
 

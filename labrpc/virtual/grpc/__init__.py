@@ -1,0 +1,17 @@
+"""gRPC on a virtual host. This package replaces grpcio's native module, and grpcio's Python code runs unchanged on it.
+
+    stub -> grpc._channel -> Channel -> Connection == simulated TCP == Connection -> Server -> grpc._server
+
+cygrpc.py        builds the host's module `grpc._cython.cygrpc` from the classes in the other files
+python_layer.py  watches grpcio's Python code for the messages that it serializes and the exceptions that it catches
+core.py          the one thread that serves all connections and timers of a host
+operations.py    what grpcio asks a call to do, and the queue through which it learns that this is done
+calls.py         one end of a call: its deadline, cancellation and flow control
+connections.py   carries the frames of `labrpc.wire.grpc_frames`
+channels.py      connects to a server, and reconnects with back-off
+servers.py       accepts connections and calls, and shuts down
+settings.py      reads addresses and options
+aio_channels.py, aio_servers.py   the same for `grpc.aio`
+
+The code in this package needs no locks, because the host switches threads in it only where a thread waits.
+"""

@@ -1,0 +1,79 @@
+"""Reads the addresses and options that a program gives to gRPC, and reports those that are not simulated."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from labrpc.virtual.grpc.core import refuse
+from labrpc.virtual.grpc.operations import text_of
+from labrpc.virtual.kernel import current_host
+from labrpc.virtual.sockets.endpoints import Address
+
+__all__ = ["GivenOptions", "Options", "address_of"]
+
+GivenOptions = Iterable[tuple[str | bytes, object]] | None
+
+_NUMBERS = {
+    "grpc.initial_reconnect_backoff_ms": 1000,
+    "grpc.max_reconnect_backoff_ms": 120_000,
+    "grpc.min_reconnect_backoff_ms": 20_000,  # despite its name, this is how long an attempt to connect may take
+    "grpc.max_receive_message_length": 4 << 20,
+    "grpc.max_send_message_length": -1,
+    "grpc.use_local_subchannel_pool": 0,
+}
+"""The numeric options that are simulated, with their defaults."""
+_USER_AGENTS = "grpc.primary_user_agent", "grpc.secondary_user_agent"
+_WITHOUT_EFFECT = (
+    "grpc.default_compression_algorithm",
+    "grpc.enable_http_proxy",
+    "grpc.enable_retries",
+    "grpc.lb_policy_name",
+    "grpc.so_reuseport",
+)
+"""These options need no warning, because a host has no proxy and no retry policy, and each name has one address."""
+
+_OTHER_SCHEMES = "google-c2p:", "ipv6:", "unix:", "unix-abstract:", "vsock:", "xds:"
+_IPV6 = {"[::]": "0.0.0.0", "[::1]": "127.0.0.1"}
+
+
+class Options:
+    """The options of one channel or server. The constructor warns of those that the simulator ignores."""
+
+    def __init__(self, given: GivenOptions) -> None:
+        self._given: dict[str, object] = {}
+        for key, value in given or ():
+            self._given.setdefault(text_of(key), value)
+        if "grpc.service_config" in self._given:
+            refuse("the gRPC option grpc.service_config", "leave it out in the test, and retry calls in your own code")
+        if ignored := [key for key in self._given if key not in (*_NUMBERS, *_USER_AGENTS, *_WITHOUT_EFFECT)]:
+            names = f"option{'s' * (len(ignored) > 1)} {', '.join(ignored)}"
+            current_host().warn("native", lambda: f"the simulator ignores the gRPC {names}")
+
+    def number(self, name: str) -> int:
+        value = self._given.get(f"grpc.{name}")
+        return value if isinstance(value, int) else _NUMBERS[f"grpc.{name}"]
+
+    @property
+    def user_agent(self) -> bytes:
+        names = (self._given.get(key) for key in _USER_AGENTS)
+        return " ".join(text_of(name) for name in names if isinstance(name, str | bytes)).encode()
+
+    @property
+    def identity(self) -> object:
+        """A value that is equal for channels that may share a connection."""
+        if self.number("use_local_subchannel_pool"):
+            return self
+        return tuple(sorted((key, value) for key, value in self._given.items() if isinstance(value, str | bytes | int)))
+
+
+def address_of(target: str) -> Address | None:
+    """Returns the host's name and the port in a target such as `dns:///store:5000`, or None if the port is invalid."""
+    if target.startswith(_OTHER_SCHEMES) or "," in target:
+        refuse(f"the gRPC address {target}", "use a single address of the form host:port in the test")
+    rest = target.rpartition("/")[2] if target.startswith("dns://") else target.removeprefix("ipv4:").lstrip("/")
+    if rest.startswith("dns:") and rest.count(":") > 1:
+        rest = rest.removeprefix("dns:")
+    name, _, port = rest.rpartition(":") if ":" in rest and not rest.endswith("]") else (rest, "", "443")
+    if not (port.isascii() and port.isdigit() and int(port) <= 65535):
+        return None
+    return _IPV6.get(name, name), int(port)
