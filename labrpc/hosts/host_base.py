@@ -456,4 +456,6 @@ def _memory_limit_prefix(error: BaseException) -> str:
 
 def _describe(error: BaseException) -> str:
     text = str(error)
+    if type(error).__module__.startswith("grpc.") and hasattr(error, "code") and hasattr(error, "details"):
+        text = f"{error.code().name}: {error.details()}"  # the text of a failed gRPC call has several lines
     return f"{type(error).__name__}: {text}" if text else type(error).__name__

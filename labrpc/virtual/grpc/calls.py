@@ -207,13 +207,15 @@ class ClientCall(Call):
         super().__init__(core, options, events, core.new_call_name(), method, deadline)
         self._target = target
         self._first: Frame | None = None
+        self.why_unsent = ""
+        """Explains for the timeline why the call gets no connection."""
 
     def next_event(self) -> ops.Event:
         assert isinstance(self.events, ops.CompletionQueue)
         return self.events.poll()
 
     def begin(self, connection: Connection) -> None:
-        self.connection, connection.calls[self.name] = connection, self
+        self.connection, connection.calls[self.name], self.why_unsent = connection, self, ""
         if self.deadline is not None:
             self._unsent[0].timeout = self.deadline - self._core.time()
         while self._unsent:
@@ -232,7 +234,7 @@ class ClientCall(Call):
             request = decode_record(self._first.shown) if self._first and self._first.shown else None
             text = repr(Record(self.method.rpartition("/")[2], request.fields if request else {}))
             text = text if len(text) <= _MOST_SHOWN else f"{text[: _MOST_SHOWN - 2]}…)"
-            self._core.note(f"{text} to {self._target} fails with {code.name}: {details.rpartition(': ')[2]}")
+            self._core.note(f"{text} to {self._target} fails with {code.name}: {self.why_unsent or details}")
         super().abort(code, details)
 
 

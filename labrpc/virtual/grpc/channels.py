@@ -114,7 +114,7 @@ class _Subchannel:
 
     def _fail(self, reason: str) -> None:
         self._drop_connection()
-        self.error = f"failed to connect to all addresses; last error: {reason}"
+        self.error = reason
         pause = self._next_attempt - self._core.time()
         self._timer = self._core.after(pause, lambda: self._become(ConnectivityState.idle))
         self._become(ConnectivityState.transient_failure)
@@ -196,6 +196,8 @@ class Channel:
         for operations, tag in batches:
             call.operate(operations, tag)
         self._calls[call] = bool(batches[0][0][0].flags & ops.WAIT_FOR_READY)
+        if self.state is ConnectivityState.transient_failure and self._subchannel is not None:
+            call.why_unsent = f"the channel has not reconnected since an attempt failed ({self._subchannel.error})"
         self._connect()
         self._dispatch()
         return call
@@ -242,4 +244,6 @@ class Channel:
                 self._fail_soon(call, subchannel.error)
 
     def _fail_soon(self, call: ClientCall, error: str) -> None:
-        self._core.after(_FAILING_S, lambda: call.abort(Code.UNAVAILABLE, error))
+        call.why_unsent = call.why_unsent or error
+        details = f"failed to connect to all addresses; last error: {error}"
+        self._core.after(_FAILING_S, lambda: call.abort(Code.UNAVAILABLE, details))

@@ -12,6 +12,7 @@ from labrpc.virtual.kernel import current_host
 from labrpc.virtual.sockets.endpoints import Endpoint
 from labrpc.virtual.sockets.stack import stack_of
 from labrpc.virtual.stdlib.time import HostTime
+from labrpc.wire.grpc_frames import NOTE_TAG
 
 __all__ = ["Core", "Timer", "current_core", "refuse"]
 
@@ -62,7 +63,7 @@ class Core:
         self._watched: dict[Endpoint, tuple[Callable[[], object], Callable[[], object]]] = {}
         self._noted: dict[str, int] = {}
         self._room_for_notes = host.settings.output_limit // _SHARE_OF_OUTPUT
-        self._thread = host.spawn("lab runs gRPC", self._run)
+        self._thread = host.spawn("lab gRPC", self._run)
 
     def new_call_name(self) -> str:
         return f"{self.host.name}/{self.host.settings.incarnation}/{next(self._call_numbers)}"
@@ -93,7 +94,9 @@ class Core:
         if self._room_for_notes > 0 and now - self._noted.get(text, -_QUIET_NS) >= _QUIET_NS:
             self._noted[text] = now
             self._room_for_notes -= len(text)
-            self.host.annotate("gRPC", text if self._room_for_notes > 0 else "too many calls have failed to list more")
+            self.host.annotate(
+                NOTE_TAG, text if self._room_for_notes > 0 else "too many calls have failed to list more"
+            )
 
     def _run(self) -> None:
         host, timers = self.host, self._timers
@@ -103,7 +106,7 @@ class Core:
                 self._run_timer()
             elif not self._serve_sockets():
                 deadline = host.deadline((timers[0][0] - host.monotonic_ns()) / 1e9) if timers else None
-                host.park(deadline, "waits for gRPC's connections and timers")
+                host.park(deadline, "waits for connections and timers")
 
     def _run_timer(self) -> None:
         if (action := heapq.heappop(self._timers)[2].action) is not None:

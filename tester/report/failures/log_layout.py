@@ -114,7 +114,7 @@ class LogList:
             text = f"{line.prefix} {text}"
         else:
             label = line.label if self._width is None else _clipped(line.label, self._label)
-            start += self._paint.label(label, line) + " " * (self._label - cell_len(label) + 2)
+            start += self._paint.label(label, line) + " " * (max(self._label - cell_len(label), 0) + 2)
             indent += self._label + 2
         parts = [text] if self._width is None else _wrapped(text, self._width - indent)
         for nth, part in enumerate(parts):

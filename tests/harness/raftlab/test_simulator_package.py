@@ -193,6 +193,21 @@ def test_the_guide_works_as_written(source, layout, wheel, clone, tmp_path):
 
 
 @pytest.mark.exhaustive
+def test_the_grpc_example_needs_only_the_simulator_and_grpcio(wheel, tmp_path):
+    folder = Path(shutil.copytree(DOCS / "examples" / "grpc_register", tmp_path / "project"))
+    guide = GUIDES / "grpc.md"
+    [line] = re.findall(r"^    pip install (.+)$", guide.read_text(), re.MULTILINE)
+    uv("venv", "-q", "--python", sys.executable, folder=folder)
+    uv("pip", "install", "-q", "--python", ".venv", wheel, *shlex.split(line), folder=folder)
+
+    activated = {"PATH": f"{folder}/.venv/bin:/usr/bin:/bin", "PYTHONPATH": "", "PYTEST_ADDOPTS": "-n 0"}
+    for block in (block for block in blocks_of(guide) if block.mark == "project"):
+        if block.said.endswith("fix.diff"):
+            run("git", "apply", "fix.diff", folder=folder)
+        check(folder, block, added=activated)
+
+
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("installer", ["pip", "uv"])
 def test_each_form_replaces_the_other_and_uninstalls_whole(installer, wheel, whole_wheel, tmp_path):
     own = OwnProject(tmp_path, "src", wheel)

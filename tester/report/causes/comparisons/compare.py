@@ -7,6 +7,7 @@ from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETUR
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Finding
+from tester.report.causes.comparisons.failed_grpc_calls import failed_grpc_call
 from tester.report.causes.comparisons.restarts import lost_in_a_restart
 from tester.report.causes.comparisons.source_facts import SourceFacts
 from tester.report.causes.comparisons.state_machines import diverged_replicas, lost_in_a_snapshot
@@ -20,8 +21,10 @@ def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> lis
 
     The finding about state is the first of these that exists: a field that Raft lost in a restart, a field that the
     service lost in a snapshot, a field that differs between replicas. Only a `recorder` captures fields, so without one
-    only stuck work can be found.
+    only stuck work can be found. If a thread has died of a failed gRPC call, the only finding is about that call.
     """
+    if call := failed_grpc_call(trace, verdict):
+        return [call]
     if recorder is None:
         stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}), ())
         return [stuck] if stuck else []

@@ -146,7 +146,9 @@ def metadata():
         context.send_initial_metadata([("first", "1")])
         context.set_trailing_metadata([("last-bin", b"\xff")])
         given = [(key, value[:11]) for key, value in context.invocation_metadata()]
-        return repr((sorted(given), context.peer().rpartition(":")[0], 0 < context.time_remaining() < 2 * LONG)).encode()
+        return repr(
+            (sorted(given), context.peer().rpartition(":")[0], 0 < context.time_remaining() < 2 * LONG)
+        ).encode()
 
     with Served(service(go=handle)) as it:
         reply, call = it.go.with_call(b"", metadata=[("k", "v"), ("k", "w"), ("k-bin", b"\0")], timeout=LONG)

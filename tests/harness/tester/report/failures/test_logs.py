@@ -71,6 +71,11 @@ def test_lines_are_in_order_with_their_server_topic_and_duration(show):
     assert err == ""
 
 
+def test_a_long_topic_is_set_apart_from_its_text_in_a_pipe(show):
+    out, _ = show([Printed(0, "0", "ThreadPoolExecutor-0_0", "votes")], terminal=False)
+    assert out.split()[-1] == "votes"
+
+
 def test_a_narrow_terminal_shows_the_topic_before_the_text(show):
     out, _ = show(EVENTS, width=40)
     golden(out)

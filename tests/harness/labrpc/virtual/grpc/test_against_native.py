@@ -1,0 +1,45 @@
+"""A program sees the same on a host as on native grpcio, with the installed, the oldest and the newest version."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from labrpc.hosts.code.libraries.grpcio import NEWEST_TESTED, OLDEST_TESTED
+from tests.harness.conftest import ROOT
+from tests.harness.raftlab.test_lowest_versions import run, uv
+
+CASES = Path(__file__).with_name("cases.py")
+
+
+def compare(python: str | Path, unused_port: Callable[[], int]) -> None:
+    ports = [str(unused_port()) for _ in range(3)]
+    # Native gRPC would send its calls to a proxy if the environment named one.
+    native = subprocess.run([python, CASES, *ports], env={}, capture_output=True, text=True, check=False)
+    simulated = run(python, CASES.with_name("on_a_host.py"), *ports, PYTHONPATH=str(ROOT)).splitlines()
+
+    assert simulated == native.stdout.splitlines(), native.stderr
+    assert len(simulated) == len(re.findall(r"^@(?:aio_)?case$", CASES.read_text("utf-8"), re.MULTILINE)) + 1
+
+
+@pytest.mark.slow
+def test_a_host_prints_what_native_grpcio_prints(unused_port):
+    compare(sys.executable, unused_port)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("version", [OLDEST_TESTED, NEWEST_TESTED], ids=["oldest", "newest"])
+def test_it_does_so_with_other_versions_of_grpcio(version, unused_port, tmp_path):
+    if version == OLDEST_TESTED and (sys.version_info >= (3, 12) or sys.platform != "linux"):
+        pytest.skip(f"grpcio {version} is tested only with Python 3.11 on Linux, for which it has a wheel")
+    python = tmp_path / "bin" / "python"
+    uv("venv", "--python", sys.executable, tmp_path)
+    uv("pip", "install", "--python", python, "--only-binary", ":all:", "-r", "pyproject.toml", f"grpcio=={version}")
+    assert run(python, "-c", "import grpc; print(grpc.__version__)").strip() == version
+
+    compare(python, unused_port)
