@@ -54,6 +54,11 @@ class Fields:
         """The shadows of each object by its `id`, one for each place where the state refers to the object."""
         self._parts: dict[str, _Shadow] = {}
         self._texts: dict[str, str] = {}
+        self._replaced: list[Any] = []
+
+    def release(self) -> None:
+        """Lets go of the values that were replaced, so that their finalizers run now and not during a comparison."""
+        self._replaced = []
 
     def update(self, value: object) -> bool:
         """Reports the changes in `value` since it was last seen. Returns whether `value` is tracked at all."""
@@ -86,6 +91,7 @@ class Fields:
         """Updates `shadow`. For a part, reports the changed fields. Otherwise returns the first few changed items."""
         old, new = shadow.contents, self._values.contents(shadow.value)
         shadow.contents, items = new, list[str]()
+        self._replaced.append(old)
         for key, before, value in _differences(old, new):
             if type(before) is type(value) and type(value) in (int, float, str) and before == value:
                 continue

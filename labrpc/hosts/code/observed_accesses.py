@@ -54,7 +54,7 @@ N = TypeVar("N", bound=ast.AST)
 _SCOPES = ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda
 _MAY_BE_SHARED = ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp, ast.NamedExpr, ast.Await
 _NOT_READING = frozenset({"float", "int", "isinstance", "len", "range", "super", "type"})
-_FINALIZING = frozenset({"__del__", "weakref", "open", "fdopen", "tempfile", "socket", "sqlite3"})
+_FINALIZING = frozenset({"__del__", "weakref", "open", "fdopen", "tempfile", "socket", "sqlite3", "grpc"})
 
 
 def observe_accesses(tree: ast.Module, source: bytes, file: str) -> ast.Module:

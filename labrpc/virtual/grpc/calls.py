@@ -68,6 +68,7 @@ class Call:
 
     def operate(self, operations: Sequence[ops.Operation], tag: object) -> bool:
         """Starts a batch of operations. When all of them are complete, an event with `tag` is put into `events`."""
+        self._core.charge(sum(len(each.data) for each in operations if isinstance(each, ops.SendMessageOperation)))
         self._batches.append(_Batch(operations, list(operations), tag))
         if self.status is None and any(each.kind <= ops.OperationType.send_status_from_server for each in operations):
             self._send(operations)

@@ -14,7 +14,7 @@ import errno
 import socket
 from collections.abc import Callable, Sequence
 
-from labrpc.storage.file_system.descriptors import O_NONBLOCK
+from labrpc.storage.file_system.constants import O_NONBLOCK
 from labrpc.virtual.grpc import operations as ops
 from labrpc.virtual.grpc.calls import ClientCall
 from labrpc.virtual.grpc.connections import Connection

@@ -17,9 +17,6 @@ from labrpc.wire.socket_messages import Splitter
 
 __all__ = ["Connection"]
 
-_FRAME_STEPS, _BYTES_PER_STEP = 20, 100
-"""The CPU time of sending or receiving a frame, in preemption points."""
-
 
 class _Call(Protocol):
     def receive(self, frame: Frame) -> None: ...
@@ -55,9 +52,7 @@ class Connection:
 
     def send(self, frame: Frame) -> None:
         if not self._tcp.has_sent_all:
-            segment = segment_of(frame)
-            self._core.host.charge(_FRAME_STEPS + len(segment) // _BYTES_PER_STEP)
-            self._tcp.send("data", GRPC_SEGMENT, segment)
+            self._tcp.send("data", GRPC_SEGMENT, segment_of(frame))
 
     def forget(self, call: str) -> None:
         """Removes a call that has ended."""
@@ -81,6 +76,7 @@ class Connection:
             self._on_close(self, error)
 
     def _read(self) -> None:
+        self._core.charge(len(self._tcp.received))
         self._core.host.synchronize(self._tcp)
         data, has_all = bytes(self._tcp.received), self._tcp.has_all
         if data:
@@ -90,7 +86,6 @@ class Connection:
             frames = [decode_frame(message) for message in self._splitter.feed(data)]
         except ValueError:  # the peer speaks another protocol
             frames, has_all = [], True
-        self._core.host.charge(_FRAME_STEPS * len(frames) + len(data) // _BYTES_PER_STEP)
         for frame in frames:
             if frame.call in self.calls:
                 self.calls[frame.call].receive(frame)

@@ -16,6 +16,8 @@ from labrpc.wire.grpc_frames import NOTE_TAG
 
 __all__ = ["Core", "Timer", "current_core", "refuse"]
 
+_FIXED_STEPS, _BYTES_PER_STEP = 20, 100
+"""The CPU time of a batch of operations or of a read, in preemption points."""
 _QUIET_NS = 1_000_000_000
 """A note is left out if it repeats one that is younger than this. A leader may call a dead peer very often."""
 _SHARE_OF_OUTPUT = 4
@@ -67,6 +69,13 @@ class Core:
 
     def new_call_name(self) -> str:
         return f"{self.host.name}/{self.host.settings.incarnation}/{next(self._call_numbers)}"
+
+    def charge(self, size: int) -> None:
+        """Charges the running thread for handling `size` bytes.
+
+        The race detector may run finalizers here, and they may close channels. So call this before changing any state.
+        """
+        self.host.charge(_FIXED_STEPS + size // _BYTES_PER_STEP)
 
     def after(self, seconds: float, action: Callable[[], object]) -> Timer:
         """Runs `action` on the core's thread when the host's clock has advanced by `seconds`."""

@@ -193,6 +193,11 @@ def test_an_abort_gives_no_warning_but_a_method_without_a_handler_does(shop):
     assert "_pb2" not in warning
 
 
+def test_a_solution_of_the_lab_cannot_import_grpc(lab):
+    with pytest.raises(CodeFault, match="may not import grpc"):
+        lab("import grpc\n\nclass Server:\n    codes = grpc.StatusCode\n").sleep(1)
+
+
 def test_the_real_clock_is_refused(shop):
     with pytest.raises(CodeFault, match="grpc on the real clock is not simulated"):
         shop(clock="real")[0].server(0).counts()

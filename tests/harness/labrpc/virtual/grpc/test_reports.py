@@ -47,6 +47,12 @@ def test_request(start):
     cluster.server(0).audit()
 
 
+def test_dropped(start):
+    _, customer = start("Shop")
+    customer.drop_channels_and_calls()
+    customer.blocking(10)
+
+
 def test_aborted(start):
     start("Shop")[1].blocking(-1)
 
@@ -86,12 +92,12 @@ def causes(shop_project, tmp_path_factory):
     (folder / "pytest.ini").write_text("[pytest]\n")
     (folder / "test_shops.py").write_text(FAILING)
     printed, _ = run(ROOT, "pytest -n 0 --seed 1", folder=folder)
-    assert "6 failed" in printed, printed
+    assert "7 failed" in printed, printed
     files = folder.glob(".raftlab/failures/test_*/cause.json")
     return {file.parent.name.partition("-")[0]: json.loads(file.read_text("utf-8")) for file in files} | {"": printed}
 
 
-@pytest.mark.parametrize("test", ["test_blocking", "test_future", "test_aio"])
+@pytest.mark.parametrize("test", ["test_blocking", "test_future", "test_aio", "test_dropped"])
 def test_the_chain_follows_a_value_through_a_reply(causes, test):
     chain = json.dumps(causes[test], ensure_ascii=False)
 

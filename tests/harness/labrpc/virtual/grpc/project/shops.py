@@ -93,6 +93,15 @@ class Customer:
         async with grpc.aio.insecure_channel("0:5000") as channel:
             self.check(await shop_pb2_grpc.ShopStub(channel).Buy(shop_pb2.Order(count=doubled)))
 
+    def drop_channels_and_calls(self):
+        for _ in range(3):
+            Customer().attempt(1)
+            self.helper = Customer()
+            self.helper.attempt(1)
+            calls = []
+            calls.append(self.stub.Buy.future(shop_pb2.Order(count=1)))
+            calls = None
+
     def check(self, bill):
         if bill.price > 30:
             raise ValueError("too expensive")
