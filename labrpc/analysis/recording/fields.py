@@ -11,6 +11,7 @@ A field is an attribute of a part. Locals and globals are not tracked.
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Callable, Iterable
 from itertools import compress, count, islice
 from operator import is_not
@@ -39,6 +40,25 @@ class _Shadow:
         self.below: dict[Any, _Shadow] = {}
         self.name = ""
         """The name of the part, or "" if this object is not a part but lies inside a field."""
+
+
+class _WeakShadow(_Shadow):
+    """The shadow of a part that it does not keep alive. When the part dies, `on_death` gets the shadow and its `id`."""
+
+    __slots__ = ("_on_death", "_reference")
+
+    def __init__(self, value: Any, on_death: Callable[[_Shadow, int], None]) -> None:
+        self._on_death = on_death
+        super().__init__(value, OBJECT, None, None)
+
+    @property
+    def value(self) -> Any:
+        return self._reference()
+
+    @value.setter
+    def value(self, value: Any) -> None:
+        key = id(value)
+        self._reference = weakref.ref(value, lambda _: self._on_death(self, key))
 
 
 class Fields:
@@ -73,8 +93,8 @@ class Fields:
                     items = [self._step(shadow, key) + item for item in items]
         return bool(shadows)
 
-    def adopt(self, value: object) -> None:
-        """Tracks `value` as a part.
+    def adopt(self, value: object, *, may_keep: bool = True) -> None:
+        """Tracks `value` as a part. Without `may_keep`, it is tracked only as long as the code under test keeps it.
 
         If a part of the same class exists already, `value` replaces it. But if that part is an attribute of another
         part, it stays, and `value` is ignored.
@@ -83,7 +103,8 @@ class Fields:
             return
         earlier = self._parts.get(type(value).__name__)
         if earlier is None:
-            self._compare(self._new(value, OBJECT, None, None))
+            is_weak = not may_keep and bool(type(value).__weakrefoffset__)
+            self._compare(self._add(_WeakShadow(value, self._drop) if is_weak else _Shadow(value, OBJECT, None, None)))
         elif earlier.parent is None:
             self._replace(earlier, value)
 
@@ -133,15 +154,15 @@ class Fields:
             return None
         if part is not None:
             self._forget(part)
-        parent.below[key] = shadow = self._new(value, kind, parent, key)
+        parent.below[key] = shadow = self._add(_Shadow(value, kind, parent, key))
         self._compare(shadow)
         return None
 
     def _part_of(self, value: object) -> _Shadow | None:
         return next((shadow for shadow in self._shadows.get(id(value), ()) if shadow.name), None)
 
-    def _new(self, value: object, kind: int, parent: _Shadow | None, key: Any) -> _Shadow:
-        shadow = _Shadow(value, kind, parent, key)
+    def _add(self, shadow: _Shadow) -> _Shadow:
+        value, kind, parent, key = shadow.value, shadow.kind, shadow.parent, shadow.key
         self._shadows.setdefault(id(value), []).append(shadow)
         if kind == OBJECT and (parent is None or parent.name):
             name = type(value).__name__
@@ -170,6 +191,16 @@ class Fields:
             keys, shadow.contents, shadow.below = shadow.contents, {}, {}
             for key in keys:
                 self._report(shadow, key, [])
+
+    def _drop(self, shadow: _Shadow, key: int) -> None:
+        """Stops tracking the object whose `id` is `key`, and what it contains, without reporting any change."""
+        if places := [other for other in self._shadows.pop(key, ()) if other is not shadow]:
+            self._shadows[key] = places
+        if self._parts.get(shadow.name) is shadow:
+            del self._parts[shadow.name]
+        children, shadow.contents, shadow.below = shadow.below.values(), {}, {}
+        for child in children:
+            self._drop(child, id(child.value))
 
     def _report(self, part: _Shadow, attribute: str, items: list[str]) -> None:
         field, value = f"{part.name}.{attribute}", part.contents.get(attribute, _GONE)

@@ -55,6 +55,12 @@ class AioShop(shop_pb2_grpc.ShopServicer):
         return shop_pb2.Bill(price=price)
 
 
+class Errand:
+    def run(self):
+        self.stubs = [shop_pb2_grpc.ShopStub(grpc.insecure_channel("0:5000", [("grpc.use_local_subchannel_pool", 1)]))]
+        self.stubs[0].Buy(shop_pb2.Order(count=1))
+
+
 class Customer:
     def __init__(self):
         self.stub = shop_pb2_grpc.ShopStub(grpc.insecure_channel("0:5000"))
@@ -101,6 +107,9 @@ class Customer:
             calls = []
             calls.append(self.stub.Buy.future(shop_pb2.Order(count=1)))
             calls = None
+            thread = threading.Thread(target=Errand().run)
+            thread.start()
+            thread.join()
 
     def check(self, bill):
         if bill.price > 30:
