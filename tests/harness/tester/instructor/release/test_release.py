@@ -292,7 +292,8 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     said = strangers(manifest, tree)
     assert "raft/log.py is in the tree, but release.toml does not release it" in said
     assert "kvraft/rpc.py is missing from the tree" in said
-    assert "kvraft/clerk.py:12 imports kvraft.rpc, which is not in the tree" in missing_modules(tree)
+    line = tree["kvraft/clerk.py"].split(b"from kvraft.rpc")[0].count(b"\n") + 1
+    assert f"kvraft/clerk.py:{line} imports kvraft.rpc, which is not in the tree" in missing_modules(tree)
     with pytest.raises(UsageError, match="nothing was released") as caught:
         check_tree(manifest, tree)
     for each in said:
