@@ -30,6 +30,9 @@ ACTIVATE = rf"{ENVIRONMENT}\Scripts\activate" if os.name == "nt" else f". {ENVIR
 _READY = "ready"
 """The file in the environment that records for what it was set up."""
 
+_FOR_DEMO = b" for the demo"
+"""Follows the hash in that file if only the demo's packages were installed."""
+
 _INSTALLED_FILES = (_READY, "pyvenv.cfg", "bin", "Scripts", "include", "Include", "lib64", "lib", "Lib", "share")
 
 _SETTINGS = ("pyproject.toml", "constraints.txt", "hatch_build.py", "setup.py")
@@ -47,10 +50,17 @@ print(ascii([metadata.version("raftlab"), raftlab.__file__]))
 
 
 class Environment:
-    """The environment of the lab in `folder`. With `only_this_python`, it must have the running Python's version."""
+    """The environment of the lab in `folder`.
 
-    def __init__(self, folder: Path, *, only_this_python: bool = False) -> None:
+    Args:
+        only_this_python: whether the environment must have the running Python's version.
+        for_demo: whether the demo's packages are enough. A complete environment is ready for the demo too, but an
+            environment that was set up for the demo is not ready for anything else.
+    """
+
+    def __init__(self, folder: Path, *, only_this_python: bool = False, for_demo: bool = False) -> None:
         self._folder = folder
+        self._suffix = _FOR_DEMO if for_demo else b""
         self._only_this_python = only_this_python
         self.place = folder / ENVIRONMENT
         self.python = self.program("python")
@@ -64,7 +74,7 @@ class Environment:
             recorded = (self.place / _READY).read_bytes()
         except OSError:
             return False
-        return not self._why_python_is_unfit() and recorded == self._state()
+        return not self._why_python_is_unfit() and recorded.removesuffix(self._suffix) == self._state()
 
     def set_up(self, install: Callable[[], None]) -> None:
         """Makes the environment anew if it is unusable, and calls `install` to fill it.
@@ -93,7 +103,7 @@ class Environment:
         install()
         state = self._state()
         if state is not None:
-            (self.place / _READY).write_bytes(state)
+            (self.place / _READY).write_bytes(state + self._suffix)
         return state is not None
 
     def _state(self) -> bytes | None:

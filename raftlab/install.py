@@ -34,12 +34,15 @@ def main(folder: Path) -> None:
     )
     add_python_option(parser)
     parser.add_argument("--quiet", action="store_true", help="do not print the commands to run next")
-    options = parser.parse_args()
     is_project = (folder / "tester" / "instructor").is_dir()
-    environment = Environment(folder, only_this_python=options.this_python)
+    parser.set_defaults(for_demo=False)
+    if is_project:
+        parser.add_argument("--for-demo", action="store_true", help="install only the packages that the demo needs")
+    options = parser.parse_args()
+    environment = Environment(folder, only_this_python=options.this_python, for_demo=options.for_demo)
 
     def install() -> None:
-        arguments = ["-c", "constraints.txt", "-e", ".[dev]" if is_project else "."]
+        arguments = ["-c", "constraints.txt", "-e", ".[dev]" if is_project and not options.for_demo else "."]
         if not (is_project and _uv_installs(environment, arguments)):
             environment.pip_install(*arguments)
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from raftlab import environment as module
+from raftlab import install as installer
 from raftlab.environment import Environment
 from raftlab.find_python import SetUpError
 
@@ -109,3 +110,22 @@ def test_a_file_in_the_way_is_named_and_kept(tmp_path):
     with pytest.raises(SetUpError, match="is a file"):
         set_up(tmp_path)
     assert (tmp_path / ".venv").read_text() == "mine"
+
+
+@pytest.mark.exhaustive(but=["demo first"])
+@pytest.mark.parametrize(
+    ("commands", "expected"),
+    [(["--for-demo", "--for-demo", "--quiet"], [".", ".[dev]"]), (["--quiet", "--for-demo", "--quiet"], [".[dev]"])],
+    ids=["demo first", "tools first"],
+)
+def test_the_developers_tools_are_installed_once_and_never_for_the_demo(lab, monkeypatch, commands, expected):
+    (lab / "tester/instructor").mkdir(parents=True)
+    (lab / ".venv/ready").unlink()
+    installed = []
+    monkeypatch.setattr(installer, "_uv_installs", lambda _, arguments: installed.append(arguments[-1]) or True)
+
+    for option in commands:
+        monkeypatch.setattr(sys, "argv", ["install.py", option])
+        installer.main(lab)
+
+    assert installed == expected
