@@ -16,7 +16,7 @@ from labrpc.errors import UsageError
 from labrpc.storage.files import replacing
 from tester.base.stored_files import load
 
-__all__ = ["RUN_TIMES", "Record", "RunTimes", "seconds_of"]
+__all__ = ["RUN_TIMES", "Record", "RunTimes", "avoidable_seconds"]
 
 RUN_TIMES = Path(".raftlab") / "run-times.json"
 """The path of the file, relative to pytest's root folder."""
@@ -49,7 +49,7 @@ class _File(msgspec.Struct):
     kinds: dict[str, dict[str, Record]] = {}
     """The records by kind of run, then by test. The most recently written kind comes last."""
     selections: dict[str, float] = {}
-    """The total seconds of all runs, for each selection of tests; see `spread_runs.selection_of`."""
+    """The most seconds that workers could save, for each selection of tests; see `spread_runs.selection_of`."""
     version: int = 1
 
 
@@ -75,14 +75,15 @@ class RunTimes:
             self._failed_seeds.setdefault(test, []).append(seed)
 
     def save(self, selection: str = "") -> None:
-        """Saves the added runs, and their total time under `selection`. Errors in writing the file are ignored."""
+        """Saves the added runs, and under `selection` the time that workers could save. Ignores errors in writing."""
         if not self._seconds:
             return
         kept = _read(self._file)
         if selection:
             kept.selections.pop(selection, None)
-            total = sum(map(sum, self._seconds.values()))
-            kept.selections = dict([*kept.selections.items(), (selection, total)][-_MOST_KINDS:])
+            durations = [duration for test in self._seconds.values() for duration in test]
+            avoidable = sum(durations) - max(durations)  # even with workers, the user waits for the longest run
+            kept.selections = dict([*kept.selections.items(), (selection, avoidable)][-_MOST_KINDS:])
         tests = kept.kinds.pop(self._kind, {})
         for test, seconds in self._seconds.items():
             before, failed = tests.get(test, Record(0)), self._failed_seeds.pop(test, [])
@@ -96,8 +97,8 @@ class RunTimes:
                 beside.write_bytes(msgspec.json.encode(kept) + b"\n")
 
 
-def seconds_of(file: Path, selection: str) -> float:
-    """Returns the seconds that all runs of `selection` took last time, or 0 if that is not known."""
+def avoidable_seconds(file: Path, selection: str) -> float:
+    """Returns the seconds that the runs of `selection` took last time, without the longest run, or 0 if unknown."""
     return _read(file).selections.get(selection, 0.0)
 
 

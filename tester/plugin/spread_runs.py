@@ -2,7 +2,7 @@
 
     pytest -m 2A --runs 100 --> a worker process of pytest-xdist for each core
 
-A small number of runs is spread too, if the same tests took long last time. An explicit `-n` always wins, and `-n 0`
+A small number of runs is spread too, if workers would have helped last time. An explicit `-n` always wins, and `-n 0`
 keeps all runs in one process. Runs also stay in one process if the options or the code need the terminal. They do so on
 the real clock too, where parallel runs would disturb each other.
 """
@@ -18,14 +18,14 @@ from labrpc.base import editor_debugger
 from tester.engine.debugged_run import calls_breakpoint
 from tester.engine.nearest_code import nearest_code
 from tester.engine.worker_count import worker_count
-from tester.plugin.run_times import RUN_TIMES, seconds_of
+from tester.plugin.run_times import RUN_TIMES, avoidable_seconds
 
 __all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
 
 FEWEST_RUNS = 10
 """Workers are started if --runs is at least this. Fewer runs usually end before the workers are ready."""
 _LEAST_S = 4.0
-"""Below `FEWEST_RUNS`, workers are started only if the same tests took at least this many seconds last time."""
+"""Below `FEWEST_RUNS`, workers are started only if they could have saved at least this many seconds last time."""
 
 
 def spread(config: pytest.Config) -> None:
@@ -44,7 +44,7 @@ def spread(config: pytest.Config) -> None:
 
 
 def _is_worth_it(config: pytest.Config, runs: int) -> bool:
-    return runs >= FEWEST_RUNS or seconds_of(config.rootpath / RUN_TIMES, selection_of(config)) >= _LEAST_S
+    return runs >= FEWEST_RUNS or avoidable_seconds(config.rootpath / RUN_TIMES, selection_of(config)) >= _LEAST_S
 
 
 def selection_of(config: pytest.Config) -> str:

@@ -10,6 +10,7 @@ import pytest
 from tester.engine.graded import graded_tests
 from tester.engine.worker_count import worker_count
 from tester.plugin import spread_runs
+from tester.plugin.run_times import RUN_TIMES, RunTimes
 
 WANTED = {
     "runs": "100", "clock": "virtual", "numprocesses": None, "tx": [], "collectonly": False, "usepdb": False,
@@ -47,6 +48,19 @@ def test_a_hundred_runs_take_all_cores(tmp_path):
 )  # fmt: skip
 def test_what_needs_one_process_has_one(tmp_path, changes):
     assert workers(tmp_path, **changes) is None
+
+
+@pytest.mark.parametrize(
+    ("durations", "expected"), [([60], None), ([60, 1], None), ([1, 1], None), ([5, 5], 4), ([1] * 6, 4)], ids=str
+)
+def test_a_few_runs_get_workers_only_if_workers_would_have_saved_time(tmp_path, monkeypatch, durations, expected):
+    monkeypatch.setattr(spread_runs, "selection_of", lambda _: "the same tests")
+    times = RunTimes(tmp_path / RUN_TIMES, "virtual", tmp_path)
+    for number, seconds in enumerate(durations):
+        times.add(f"test_{number}", seconds, passed=True, seed=1)
+    times.save("the same tests")
+
+    assert workers(tmp_path, runs="1") == expected
 
 
 def test_n_decides(tmp_path):
