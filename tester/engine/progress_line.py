@@ -3,7 +3,8 @@
     on a terminal   ━━━━━━━━━━━━━━━━━━━━ 0:00:46 120 of 900 runs, all passed, about 5 min left
     in a log        120 of 900 runs, all passed, about 5 min left
 
-The estimate assumes that the rest goes as fast as the work so far.
+The estimate assumes that the rest goes as fast as the work so far. So there is no estimate while too little work has
+been done, or if the task may end before all its planned work is done.
 """
 
 from __future__ import annotations
@@ -22,6 +23,8 @@ __all__ = ["ProgressLine"]
 
 _FIRST_ESTIMATE_S = 3.0
 """No estimate is shown before this time, because the early rate mostly reflects the start-up of workers."""
+_SMALLEST_SAMPLE = 10
+"""An estimate needs this many finished units of work, or a tenth of all units, because a single unit may be unusual."""
 _SHORTEST_GAP_S, _LONGEST_GAP_S = 10.0, 60.0
 """Log lines are a tenth of the elapsed time apart, within these bounds."""
 
@@ -46,11 +49,16 @@ class ProgressLine:
         self._log = log or (self._print if self._bar is None else None)
         self._began = self._last_logged = monotonic()
 
-    def update(self, text: str, done: float = 0, total: float | None = None) -> None:
-        """Shows `text`. If `total` is given, also fills the bar to `done / total` and estimates the remaining time."""
+    def update(self, text: str, done: float = 0, total: float | None = None, *, may_end_early: bool = False) -> None:
+        """Shows `text`. If `total` is given, also fills the bar to `done / total` and estimates the remaining time.
+
+        Args:
+            may_end_early: whether `total` is only an upper bound on the work. If so, no time is estimated.
+        """
         now = monotonic()
         elapsed = now - self._began
-        if total is not None and 0 < done < total and elapsed >= _FIRST_ESTIMATE_S:
+        can_estimate = not may_end_early and elapsed >= _FIRST_ESTIMATE_S
+        if can_estimate and total is not None and min(_SMALLEST_SAMPLE, total / 10) <= done < total:
             text += f", about {_rounded(elapsed * (total - done) / done)} left"
         if self._bar is not None:
             task = self._bar.task_ids[0]

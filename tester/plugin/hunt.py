@@ -175,7 +175,7 @@ class HuntUnderPytest:
         def show() -> None:
             text = f"{_many(hunt.runs, 'run')}, {hunt.cpu_s:.0f} of {hunt.seconds:g} CPU seconds"
             text += f", {sum(map(len, hunt.branches.values()))} branches"
-            progress.update(text, hunt.cpu_s - before, hunt.seconds - before)
+            progress.update(text, hunt.cpu_s - before, hunt.seconds - before, may_end_early=True)
 
         with ProgressLine(console, "0 runs", has_thread=self._request.processes > 1) as progress:
             if self._request.processes == 1:

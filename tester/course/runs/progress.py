@@ -18,6 +18,13 @@ from tester.engine.progress_line import ProgressLine
 
 __all__ = ["GradingProgress", "say_reused"]
 
+_SAMPLE = 3
+"""The remaining time is estimated only after this many submissions have been graded.
+
+Before that, nothing shows how many runs will be left out. For example, a part that a student has not begun takes almost
+no time.
+"""
+
 
 def say_reused(err: Console, reused: int, count: int) -> None:
     if reused:
@@ -41,6 +48,7 @@ class GradingProgress:
         self._runs: Counter[str] = Counter()
         self._failed: Counter[str] = Counter()
         self._ended, self._total, self._finished_submissions, self._doubts = 0, len(jobs), 0, 0
+        self._planned = len(jobs)
         self._line = ProgressLine(err, f"0 of {len(jobs)} runs")
 
     def do(
@@ -107,4 +115,6 @@ class GradingProgress:
             text += f" ({self._doubts} tried twice)"
         if len(self._left) > 1:
             text += f", {self._finished_submissions} of {len(self._left)} submissions"
-        self._line.update(text, self._ended, self._total)
+        # Runs that were left out count as done, because a similar share of the remaining runs will be left out too.
+        done = self._planned - self._left.total()
+        self._line.update(text, done, self._planned, may_end_early=self._finished_submissions < _SAMPLE)

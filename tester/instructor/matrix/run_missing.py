@@ -60,8 +60,10 @@ def run_missing(
         HarnessError: a worker was lost, or a run ended in an error that is not a verdict.
     """
     began, cpu_began = time.monotonic(), _children_cpu()
-    planned = {id(plan): sum(map(len, plan.missing(results.done(plan.subject)))) for plan in plans}
-    made = dict.fromkeys(planned, 0)
+    planned = sum(len(group) for plan in plans for group in plan.missing(results.done(plan.subject)))
+    may_end_early = not all(plan.full for plan in plans)
+    made = dict.fromkeys(map(id, plans), 0)
+    finished = 0
     has_schedules = len({plan.schedule for plan in plans}) > 1
 
     def name_of(plan: PlannedRuns[Any]) -> str:
@@ -71,19 +73,24 @@ def run_missing(
         for trial in _new_trials(worker, root, results, plan):
             results.add(plan.subject, trial)
             made[id(plan)] += 1
-            done, total = sum(made.values()), sum(planned.values())
-            progress.update(f"{done} of {total} runs, now of {name_of(plan)}", done, total)
+            runs, current = sum(made.values()), f"now testing {name_of(plan)}"
+            if may_end_early:  # most mutants are caught within a few runs, so the planned number would mislead
+                text = f"{finished} of {len(plans)} solutions finished, run {runs}, {current}"
+                progress.update(text, finished, len(plans), may_end_early=True)
+            else:
+                progress.update(f"{runs} of {planned} runs, {current}", runs, planned)
 
     try:
         with (
             TemporaryDirectory(prefix="raftlab-matrix-") as folder,
-            ProgressLine(err, f"0 of {sum(planned.values())} runs") as progress,
+            ProgressLine(err, "starting the runs") as progress,
             LocalPool(workers, Path(folder) / "work", limits=_LIMITS, program=program) as pool,
         ):
-            for number, (plan, _) in enumerate(pool.each(plans, make_runs), 1):
-                planned[id(plan)] = made[id(plan)]  # a failure has made the others needless
+            for plan, _ in pool.each(plans, make_runs):
+                finished += 1
                 if not err.is_terminal:
-                    say(err, f"[{number}/{len(plans)}] {name_of(plan)}: {describe(plan, results.known(plan.subject))}")
+                    summary = describe(plan, results.known(plan.subject))
+                    say(err, f"[{finished}/{len(plans)}] {name_of(plan)}: {summary}")
     except KeyboardInterrupt:
         say(err, CONTINUES)
         return False

@@ -34,8 +34,8 @@ def test_a_log_gets_a_line_every_ten_seconds_at_first_and_every_minute_at_last(c
 
 @pytest.mark.parametrize(
     ("done", "total", "left"),
-    [(100, 101, "5 s"), (10, 16, "10 s"), (10, 32, "40 s"), (1, 21, "7 min"), (1, 451, "2.5 h"),
-     (0, 5, None), (5, 5, None), (5, None, None)],
+    [(100, 101, "5 s"), (10, 16, "10 s"), (10, 32, "40 s"), (10, 210, "7 min"), (10, 4510, "2.5 h"),
+     (1, 3, "40 s"), (3, 500, None), (0, 0, None), (0, 5, None), (5, 5, None), (5, None, None)],
 )  # fmt: skip
 def test_the_rest_is_taken_to_go_as_fast_as_the_work_so_far(clock, done, total, left):
     log = io.StringIO()
@@ -43,6 +43,14 @@ def test_the_rest_is_taken_to_go_as_fast_as_the_work_so_far(clock, done, total, 
         clock.now = 20
         line.update("[some] runs", done, total)
     assert log.getvalue() == ("[some] runs\n" if left is None else f"[some] runs, about {left} left\n")
+
+
+def test_a_task_that_may_end_early_gets_no_estimate(clock):
+    log = io.StringIO()
+    with ProgressLine(Console(file=log), "") as line:
+        clock.now = 20
+        line.update("some runs", 10, 16, may_end_early=True)
+    assert log.getvalue() == "some runs\n"
 
 
 def test_a_terminal_has_one_line_and_a_log_may_lie_elsewhere(clock):

@@ -96,11 +96,17 @@ def test_a_session_that_keeps_nothing_remembers_nothing(piped, tmp_path):
     assert (tmp_path / RUN_TIMES).exists()
 
 
-def test_a_log_gets_plain_lines(monkeypatch):
+@pytest.mark.parametrize(
+    ("maxfail", "estimates"),
+    [(None, [", about 60 s left", ", about 30 s left"]), (2, ["", ""])],
+    ids=["all runs", "--maxfail"],
+)
+def test_a_log_gets_plain_lines_with_an_estimate_unless_failures_may_end_the_session(monkeypatch, maxfail, estimates):
     monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 30).__next__)
     lines: list[str] = []
     reporter = SimpleNamespace(write_line=lines.append, flush=lambda: None, showfspath=None)
     config: Any = SimpleNamespace(pluginmanager=SimpleNamespace(getplugin=lambda _: reporter))
+    config.option = SimpleNamespace(maxfail=maxfail)
     plugin = RunsUnderPytest(config, None, 1, is_summed_up=True)
     ids = [f"test_x.py::test_x[run{number}]" for number in range(3)]
     plugin.pytest_xdist_node_collection_finished(ids)
@@ -111,8 +117,8 @@ def test_a_log_gets_plain_lines(monkeypatch):
             report.failed = failed and when == "call"
             plugin.pytest_runtest_logreport(report)  # type: ignore[arg-type]
     assert lines == [
-        "1 of 3 runs, all passed, about 60 s left",
-        "2 of 3 runs, 1 failed, about 30 s left",
+        f"1 of 3 runs, all passed{estimates[0]}",
+        f"2 of 3 runs, 1 failed{estimates[1]}",
         "3 of 3 runs, 1 failed",
     ]
 

@@ -22,7 +22,7 @@ from labrpc.errors import HarnessError, UsageError
 from labrpc.simulation.disturbance import SCHEDULES
 from tester.cli import app
 from tester.clusters.run import Options
-from tester.engine import interrupts
+from tester.engine import interrupts, progress_line
 from tester.engine.first import first
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
@@ -419,3 +419,15 @@ def test_what_a_known_catch_makes_needless_is_not_run():
     assert PlannedRuns(mutant, {"2A": runs}, 3, full=False).missing(
         {**known, ("y", 1): StoredRun("y", 1, verdict=NO)}
     ) == [[]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_full", [False, True], ids=["until caught", "--full"])
+@pytest.mark.usefixtures("two_tests")
+def test_the_remaining_time_is_estimated_only_if_all_planned_runs_will_be_made(tmp_path, monkeypatch, is_full):
+    monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 60).__next__)
+    answer_with(monkeypatch, lambda _: Result())
+
+    result = command_line(only(tmp_path, "double-vote"), "--runs=5", *["--full"] * is_full)
+
+    assert ("now testing double-vote" in result.stderr, "min left" in result.stderr) == (True, is_full)
