@@ -1,13 +1,14 @@
-"""The project's own suite: its tiers, its smoke tests, and the variables that its tests get."""
+"""The project's own suite: its tiers and shards, its smoke tests, and the variables that its tests get."""
 
 import re
+import subprocess
 
 import pytest
 import typer.main
 
 from kvraft.cli import make_app
 from tester import cli
-from tests.harness import shell_variables, tiers
+from tests.harness import shards, shell_variables, tiers
 from tests.harness.conftest import ROOT
 
 TESTS = """
@@ -30,7 +31,7 @@ def test_cases(case):
 
 def run(pytester, *arguments):
     options = "-pno:raftlab", "-pno:hypothesispytest", "-Wignore::pytest.PytestUnknownMarkWarning"
-    return pytester.runpytest_inprocess("-v", *options, *arguments, plugins=[tiers])
+    return pytester.runpytest_inprocess("-v", *options, *arguments, plugins=[shards, tiers])
 
 
 @pytest.mark.parametrize(
@@ -55,6 +56,48 @@ def test_quick_tests_that_take_too_long_are_named_and_still_pass(pytester, monke
         result = run(pytester)
     named = re.findall(r" s  \S+::test_(\S+)", result.stdout.str())
     assert (result.ret, sorted(named)) == (pytest.ExitCode.OK, ["cases[a]", "plain"])
+
+
+@pytest.mark.slow
+def test_each_file_is_in_exactly_one_shard(pytester):
+    files = [f"test_{number}" for number in range(12)]
+    pytester.makepyfile(**dict.fromkeys(files, TESTS))
+
+    ran = [re.findall(r"(\w+)\.py::\S+ PASSED", run(pytester, f"--shard={k}/3").stdout.str()) for k in (1, 2, 3)]
+
+    assert all(ran)
+    assert sorted(file for shard in ran for file in set(shard)) == sorted(files)
+    assert sum(map(len, ran)) == 5 * len(files)
+
+
+@pytest.mark.parametrize("shard", ["0/3", "4/3", "3", "1/0", "01/3"])
+def test_a_shard_that_does_not_exist_is_refused(pytester, shard):
+    result = run(pytester, f"--shard={shard}")
+    assert (result.ret, f"{shard} is not a shard" in result.stderr.str()) == (pytest.ExitCode.USAGE_ERROR, True)
+
+
+def commands_of_make(*arguments):
+    """Returns the commands that make would run, without running them."""
+    done = subprocess.run(["make", "--dry-run", *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
+    return done.stdout + done.stderr
+
+
+@pytest.mark.slow
+def test_the_shards_together_do_once_what_cannot_be_split():
+    steps = "ruff check", "--tier quick", "journal_hashes", "pythons.py", "--tier slow", "--tier exhaustive"
+    whole = commands_of_make("test-all")
+    pieces = "".join(commands_of_make("test-all", f"SHARD={number}/11") for number in range(1, 12))
+    assert [whole.count(step) for step in steps] == [1, 1, 1, 1, 1, 1]
+    assert [pieces.count(step) for step in steps] == [1, 1, 1, 1, 11, 11]
+    assert re.findall(r"--shard (\d+)/11", pieces) == [str(number) for number in range(1, 12)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("target", ["test", "test-slow", "test-all"])
+def test_only_runs_nothing_but_the_tests_of_one_folder(target):
+    [command] = re.findall(r"\.venv/bin/.*", commands_of_make(target, "ONLY=tests/harness/raft").replace("\\\n", ""))
+    assert [word for word in command.split() if word.partition("/")[0] == "tests"] == ["tests/harness/raft"]
+    assert "no folder or file tests/nothing" in commands_of_make(target, "ONLY=tests/nothing")
 
 
 def test_each_command_has_a_smoke_test():
