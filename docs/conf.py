@@ -38,7 +38,7 @@ author = "the raftlab authors"
 copyright = "the raftlab authors"
 release = tomllib.loads((DOCS.parent / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
 
-extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx.ext.napoleon"]
+extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx.ext.napoleon", "listed_names"]
 exclude_patterns = ["_build", "examples"]
 suppress_warnings = ["myst.header"]  # sections of the gallery's pages do not begin at the first level
 

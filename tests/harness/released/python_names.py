@@ -1,4 +1,4 @@
-"""Looks up Python names such as `labrpc:Persister.save`, and lists those that are public today."""
+"""Looks up Python names such as `labrpc:Persister.save`, and writes them as lines of public.txt."""
 
 from __future__ import annotations
 
@@ -7,23 +7,12 @@ import enum
 import functools
 import importlib
 import inspect
-import re
-from collections.abc import Iterable, Iterator
-from types import ModuleType
 
-from tests.harness.conftest import ROOT
 from tests.harness.released.signatures import parameters_of, text_of
 
-__all__ = ["line_of_name", "look_up", "public_names"]
+__all__ = ["is_current", "line_of_name", "look_up"]
 
 _PACKAGES = ("kvraft", "labrpc", "mapreduce", "raft", "raftlab", "shardkv", "tester", "txnkv")
-
-_INTERNAL = re.compile(
-    r".*:Run\.(streams|machines|disturbance|coordinator)|.*:Node\.(send|send_snapshot|reset|is_connected|on_\w+)"
-)
-"""Members that are public only by their spelling. Other modules of the project call them, and no user does."""
-
-_DIRECTIVE = re.compile(r"^\.\. auto(\w+):: (\S+)\n((?: +:.*\n)*)", re.MULTILINE)
 
 
 def look_up(name: str) -> object:
@@ -53,52 +42,14 @@ def line_of_name(name: str) -> str:
     return f"name {name}"
 
 
-def public_names(listed_modules: Iterable[str]) -> set[str]:
-    """Returns what the reference pages document, and what `listed_modules` export, with the documented members."""
-    directives = [
-        directive
-        for page in sorted((ROOT / "docs" / "reference").glob("*.md"))
-        for directive in _DIRECTIVE.findall(page.read_text(encoding="utf-8"))
-    ]
-    modules = {*listed_modules, *(target for kind, target, _ in directives if kind == "module")}
-    names = {":".join(target.rsplit(".", 1)) for kind, target, _ in directives if kind != "module"}
-    for path in modules:
-        module = importlib.import_module(path)
-        if module.__name__ == path:  # the old path of a moved module gains no names
-            names.update(f"{path}:{name}" for name in _exports(module))
-    options = {target: text for _, target, text in directives}
-    for name in sorted(names):
-        text = options.get(name.replace(":", ".")) or options.get(name.partition(":")[0], "")
-        if inspect.isclass(found := look_up(name)) and ":no-members:" not in text:
-            excluded = re.findall(r"\w+", "".join(re.findall(r":exclude-members:(.*)", text)))
-            names.update(f"{name}.{member}" for member in _documented_members(found) if member not in excluded)
-    return {name for name in names if not _INTERNAL.fullmatch(name) and not re.search(r"[:.]_", name)}
-
-
-def _exports(module: ModuleType) -> list[str]:
-    own = (name for name, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__)
-    return getattr(module, "__all__", None) or [name for name in own if getattr(module, name).__doc__]
-
-
-def _documented_members(kind: type) -> Iterator[str]:
-    """Yields the members that have a docstring, or an entry under `Attributes:`, in `kind` or one of our bases."""
-    from sphinx.pycode import ModuleAnalyzer  # takes long to import, and only adding to the list needs it
-
-    yield from getattr(kind, "__members__", ())
-    for base in filter(_is_ours, kind.__mro__):
-        for name, value in vars(base).items():
-            is_code = inspect.isroutine(value) or isinstance(value, property)
-            if is_code and inspect.getdoc(getattr(kind, name, None)):
-                yield name
-        docstrings = ModuleAnalyzer.for_module(base.__module__).find_attr_docs()
-        yield from (name for owner, name in docstrings if owner == base.__qualname__ and _has(kind, name))
-        section = inspect.cleandoc(base.__doc__ or "").partition("Attributes:\n")[2].partition("\n\n")[0]
-        for entry in re.findall(r"^ {4}([\w, ]+):", section, re.MULTILINE):
-            yield from (name for name in entry.split(", ") if _has(kind, name))
-
-
-def _has(kind: type, name: str) -> bool:
-    return hasattr(kind, name) or name in _instance_attributes(kind)
+def is_current(name: str) -> bool:
+    """Whether `name` exists, and its module is not the old path of a module that has moved."""
+    try:
+        look_up(name)
+    except (ImportError, AttributeError):
+        return False
+    module = name.partition(":")[0]
+    return importlib.import_module(module).__name__ == module
 
 
 @functools.cache

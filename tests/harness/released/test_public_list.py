@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 import enum
+import os
+import re
+import subprocess
+import sys
 from typing import Annotated
 
 import msgspec
 import pytest
 import typer.main
 
+from tests.harness.conftest import ROOT
 from tests.harness.released.command_lines import command_lines, lines_of_command
-from tests.harness.released.public_list import add_to, broken, read_list
+from tests.harness.released.public_list import add_names, add_to, broken, read_list
 from tests.harness.released.stored_fields import field_lines, names_in
 
 
@@ -98,9 +103,15 @@ def test_the_names_of_a_stored_type_are_those_in_the_file():
 
 
 @pytest.mark.slow
-def test_adding_keeps_every_line_and_takes_what_is_documented_or_exported(tmp_path):
+def test_a_release_keeps_every_line_and_adds_signatures_but_no_python_name(tmp_path):
     path = tmp_path / "public.txt"
-    before = ["name kvraft.service:Gone", "name labrpc:encode(earlier)", "option tester --gone"]
+    before = [
+        "name kvraft.service:Gone",
+        "name labrpc.errors:CodeFault",
+        "name labrpc:Persister",
+        "name labrpc:encode(earlier)",
+        "option tester --gone",
+    ]
     path.write_text("\n".join(before))
 
     added = add_to(path)
@@ -109,11 +120,50 @@ def test_adding_keeps_every_line_and_takes_what_is_documented_or_exported(tmp_pa
     items = {line.partition("(")[0] for line in added}
     assert items >= {
         "name labrpc:encode",
-        "name labrpc.errors:CodeFault",
-        "name kvraft.service:Client.get",
-        "name tester.clusters.cluster:Cluster.now",
         "command tester classroom",
         "option pytest --replay-until VALUE",
         "field seen.json records",
     }
-    assert not items & {"name tester.clusters.cluster:Cluster.rafts", "name tester.clusters.run:Run.streams"}
+    assert {item for item in items if item.startswith("name ")} <= {line.partition("(")[0] for line in before}
+
+
+def test_listing_a_name_adds_only_that_name(tmp_path):
+    path = tmp_path / "public.txt"
+    path.write_text("option tester --gone\n")
+
+    added = add_names(path, ["labrpc:decode", "labrpc:Persister"])
+
+    assert [line.partition("(")[0] for line in added] == ["name labrpc:Persister", "name labrpc:decode"]
+    assert read_list(path) == [*added, "option tester --gone"]
+
+
+@pytest.mark.parametrize(
+    "name", ["labrpc:nothing", "nothing:encode", "labrpc.encode", "labrpc:Persister.__init__", "tester.cluster:Cluster"]
+)
+def test_a_name_that_cannot_be_listed_changes_nothing(tmp_path, name):
+    path = tmp_path / "public.txt"
+    path.write_text("option tester --gone\n")
+    with pytest.raises(ValueError, match=name):
+        add_names(path, ["labrpc:decode", name])
+    assert read_list(path) == ["option tester --gone"]
+
+
+def test_each_class_and_function_that_a_reference_page_names_is_listed():
+    pages = "".join(page.read_text(encoding="utf-8") for page in (ROOT / "docs" / "reference").glob("*.md"))
+    named = {f"name {module}:{name}" for module, name in re.findall(r"\.\. auto(?!module)\w+:: (\S+)\.(\w+)", pages)}
+    assert named
+    assert named <= {line.partition("(")[0] for line in read_list()}
+
+
+@pytest.mark.exhaustive
+def test_the_reference_shows_only_listed_names(tmp_path):
+    (tmp_path / "conf.py").write_text("extensions = ['sphinx.ext.autodoc', 'listed_names']")
+    modules = "labrpc.wire.codec", "tester.clusters.cluster"
+    (tmp_path / "index.rst").write_text("".join(f".. automodule:: {module}\n   :members:\n\n" for module in modules))
+    variables = os.environ | {"PYTHONPATH": os.pathsep.join([str(ROOT), str(ROOT / "docs")])}
+
+    subprocess.run([sys.executable, "-m", "sphinx", "-b", "xml", ".", "out"], cwd=tmp_path, env=variables, check=True)
+
+    shown = set(re.findall(r'fullname="([\w.]+)"', (tmp_path / "out/index.xml").read_text(encoding="utf-8")))
+    assert shown >= {"Record", "Cluster", "Cluster.now"}
+    assert not shown & {"Registry", "Cluster.rafts"}, "both have a docstring, and Registry is in __all__"
