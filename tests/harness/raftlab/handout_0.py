@@ -1,8 +1,9 @@
-"""Edits a lab's Raft as handout 0 says."""
+"""Edits a lab's Raft as handout 0 says: `python -m tests.harness.raftlab.handout_0 LAB`."""
 
 from __future__ import annotations
 
 import re
+import sys
 import textwrap
 from pathlib import Path
 
@@ -15,8 +16,12 @@ def follow_handout_0(lab: Path) -> None:
     page, file = lab / "docs/handouts/0.md", lab / "raft/raft.py"
     state, method = (block.text for block in blocks_of(page) if block.kind == "python")
     added = textwrap.indent(state, " " * 8) + textwrap.indent(method, " " * 4)
-    code = file.read_text().replace("import queue", "import queue, threading, time")
+    code = file.read_text(encoding="utf-8").replace("import queue", "import queue, threading, time")
     code = code.replace("    def start(", f"{added}    def start(")
-    for name, value in re.findall(r"^\| `(\w+)` \| `(.*)` \|$", page.read_text(), re.MULTILINE):
+    for name, value in re.findall(r"^\| `(\w+)` \| `(.*)` \|$", page.read_text(encoding="utf-8"), re.MULTILINE):
         code = re.sub(rf"(?s)(def {name}\(.*?)raise ", rf"\1with self.lock: return {value}\n        raise ", code)
-    file.write_text(code)
+    file.write_text(code, encoding="utf-8")
+
+
+if __name__ == "__main__":
+    follow_handout_0(Path(sys.argv[1]))

@@ -1,0 +1,85 @@
+# Runs the project's checks on Linux, and follows a student's first steps on macOS and Windows.
+name: CI
+"on":
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  linux:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    # .ci/run installs Debian's packages, so it needs Debian and root.
+    container:
+      image: python:3.11-bookworm
+      # The sandbox creates namespaces and mounts. Some tests wait until orphaned processes have been reaped.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the tests of earlier releases need the whole history
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2 # .ci/run gets other versions of Python with micromamba
+        with:
+          init-shell: none
+      - name: Give the checkout to root, because git refuses another user's repository
+        run: chown -R root:root .
+      - run: .ci/run
+
+  student:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: macos-latest, python: python3, programs: bin }
+          - { os: windows-latest, python: py, programs: Scripts }
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    env:
+      PYTHON: ${{ matrix.python }}
+      ACTIVATE: ../lab/.venv/${{ matrix.programs }}/activate
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Create a lab
+        run: $PYTHON -m raftlab.new ../lab
+      - name: Set up the lab from scratch, as a partner who clones it does
+        run: |
+          cd ../lab
+          rm -rf .venv
+          $PYTHON install.py
+      - name: The starter code fails, and the report says what to write
+        run: |
+          source "$ACTIVATE"
+          cd ../lab
+          code=0
+          pytest -m 2A --seed 1 | tee "$RUNNER_TEMP/report.txt" || code=$?
+          test "$code" = 1
+          grep "Raft.get_state is not implemented yet" "$RUNNER_TEMP/report.txt"
+      - name: Write the code from handout 0
+        run: |
+          source "$ACTIVATE"
+          python -m tests.harness.raftlab.handout_0 ../lab
+      - name: The first test passes
+        run: |
+          source "$ACTIVATE"
+          cd ../lab
+          pytest -k test_initial_election --seed 1 -s
+      - name: The autograder gives points for that test, but not for the whole part
+        run: |
+          source "$ACTIVATE"
+          cd ../lab
+          code=0
+          tester check --parts 2A --runs 1 | tee "$RUNNER_TEMP/points.txt" || code=$?
+          test "$code" = 1
+          grep -E "\b[1-9][0-9]* of [0-9]+ points" "$RUNNER_TEMP/points.txt"
