@@ -15,7 +15,10 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-_FOLDER = '''"""Puts the folder that was installed as editable on the search path."""
+_FOLDER = '''"""Puts the folder that was installed as editable on the search path.
+
+PYTEST_DONT_REWRITE: without this word, pytest warns that a .pth file has already imported this module.
+"""
 
 import os
 import sys

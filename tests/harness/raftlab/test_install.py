@@ -146,6 +146,7 @@ def test_without_pth_files_each_package_comes_from_the_lab_from_any_folder(relea
     lab, python = make_lab(release, "course", tmp_path / "lab"), tmp_path / "lab/.venv/bin/python"
     run(lab, UV, "venv", "--python", sys.executable)
     run(lab, UV, "pip", "install", "--python", python, "-c", "constraints.txt", "-e", ".")
+    run(lab, python.with_name("pytest"), "-m", "2A", "--collect-only", "-Werror::pytest.PytestAssertRewriteWarning")
     hide_pth_files(lab)
     (lab / "raft/later.py").write_text("print(__file__)")
 
