@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+import tomllib
 from collections.abc import Collection
 from pathlib import Path
 from typing import Annotated
@@ -27,6 +28,7 @@ from tester.course.update.write_tree import write_tree
 from tester.engine.graded import secret_tests_in
 from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.release.project_files import is_package
+from tester.instructor.release.pytest_marks import name_of
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import Tree, make_tree
 from tester.instructor.release.tree_checks import check_tree, leaks, secret_lines, stop_if_wrong
@@ -210,6 +212,11 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
     say(console, "checked: it contains no line of the solution, and only files that release.toml names")
     if secret := [name for file in files_of_tests() for name in secret_tests_in(file)]:
         say(console, f"secret, so graded but not released: {', '.join(secret)}")
+    if markers := tomllib.loads(tree["pyproject.toml"].decode())["tool"]["pytest"]["ini_options"].get("markers"):
+        marks = ", ".join(map(name_of, markers))
+        warn(
+            console, f"students get the tests with your own marks ({marks}), because only the mark secret hides a test"
+        )
     if own := ", ".join(filter(_is_courses_own, tree)):
         say(console, f"and of your course, without the lines marked as solution: {own}")
     if commit:
@@ -278,7 +285,8 @@ def release_command(
     your own that course.toml declares, and your tests from the folder tests/labs
     beside course.toml (see docs/extending.md). A test that is marked
     @pytest.mark.secret is graded but not released, so students learn only its
-    name, its part and its points.
+    name, its part and its points. If any other test has a mark that is not
+    registered with pytest, such as hidden or Secret, the command stops.
 
     With --wheel, the command also packs the lab into a single file, called a
     wheel. Students install it with pip install FILE.whl, and then create their
