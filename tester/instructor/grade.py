@@ -47,6 +47,7 @@ from tester.instructor.results.terminal_tables import points_table, submissions_
 from tester.instructor.results.unrun_work import foreseen_causes, unrun_causes, unrun_lines
 from tester.instructor.results.write_results import check_place, write
 from tester.instructor.similar.similar_code import similar_line
+from tester.instructor.term.changed_tests import record_tests
 from tester.instructor.term.changes import changes, days_that_stay, recall_shown
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.points import Points, derive, without_work
@@ -299,6 +300,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
                     is_recorded=True,
                 )
                 file.save(store)
+                record_tests(store, course.parts, [submission.digest for submission in submissions])
             _print_kept(err, facts, course, download, course.changed_since(earlier))
             _do(err, store, course, request, submissions, inputs)
         except KeyboardInterrupt:

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import CANVAS, Identity
+from tester.instructor.intake.identity import CANVAS, Id, Identity
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, read_tables
 from tester.instructor.platforms import canvas, github, gradescope, moodle
-from tester.instructor.platforms.classroom50 import ROSTER, names_in_roster
+from tester.instructor.platforms.classroom50 import ROSTER, ids_in_roster, names_in_roster
 
-__all__ = ["EXPORTED", "TEAM", "WHO", "identity_in", "name_in", "numbers_in", "read_names", "students_of"]
+__all__ = [
+    "EXPORTED", "TEAM", "WHO", "NamesFile", "identity_in", "is_staff", "name_in", "numbers_in", "read_names",
+    "staff_warning", "students_of",
+]  # fmt: skip
 
 _NAMES = ("name", "full name", "student", "student name", "submission", "handed in as", "group name")
 _FIRST = ("first name", "firstname", "given name")
@@ -40,8 +43,31 @@ These are ignored silently. Any other unknown column was probably added by hand,
 
 _NOTHING = ("", "-", "n/a")
 
+_STAFF = frozenset(("teacher", "instructor", "hta", "ta", "tutor", "reader", "teaching assistant"))
+"""The values in a column `role` that mean staff. The first four are Classroom 50's, where `hta` is a head TA.
+
+Any other role counts as a student's, so that an unknown word costs nobody a grade.
+"""
+
 _STUDENT = ("student", "roster identifier", "identifier")
 """The possible titles of the student column in the `--names` file. The last two come from GitHub Classroom's lists."""
+
+
+@dataclass(frozen=True)
+class NamesFile:
+    """The content of the `--names` file.
+
+    Attributes:
+        names: maps a submission's name or id, without case and accents, to the student's name.
+        ids: maps a student's name to the addresses and IDs in the student's rows.
+        roster: the students, if the file is Classroom 50's roster. The file is then also a list of the class.
+        staff: the rows of the teachers and tutors. They are not in the other attributes.
+    """
+
+    names: dict[str, str] = field(default_factory=dict)
+    ids: dict[str, list[Id]] = field(default_factory=dict)
+    roster: Sequence[Identity] = ()
+    staff: Sequence[SheetRow] = ()
 
 
 def name_in(row: SheetRow) -> str:
@@ -74,8 +100,18 @@ def identity_in(row: SheetRow) -> Identity:
 
 
 def students_of(rows: Iterable[SheetRow]) -> list[SheetRow]:
-    """Returns the rows that name a student. This drops the rows that Canvas puts at the top of a gradebook."""
-    return [row for row in rows if name_in(row).lower() not in ("", canvas.POINTS_POSSIBLE)]
+    """Returns the rows that name a student. This drops the staff, and the rows at the top of Canvas's gradebook."""
+    return [row for row in rows if name_in(row).lower() not in ("", canvas.POINTS_POSSIBLE) and not is_staff(row)]
+
+
+def is_staff(row: SheetRow) -> bool:
+    return row.cells.get("role", "").lower() in _STAFF
+
+
+def staff_warning(path: Path | None, rows: Iterable[SheetRow]) -> list[str]:
+    """Returns a warning that names the staff among the `rows` of the list at `path`, or [] if there are none."""
+    staff = "; ".join(f"{name_in(row)} ({row.cells['role']})" for row in rows if is_staff(row))
+    return [f"{path}: left out as staff: {staff}; to grade one of them, change the role to student"] if staff else []
 
 
 def numbers_in(row: SheetRow) -> dict[str, str]:
@@ -91,10 +127,8 @@ def numbers_in(row: SheetRow) -> dict[str, str]:
     return numbers
 
 
-def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) -> dict[str, str]:
+def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) -> NamesFile:
     """Reads the `--names` file, which says whose work each submission is.
-
-    Returns a dict from a submission's name or id to the student's name. The keys have no case and no accents.
 
     Args:
         warn: is called with a warning for each row, column or sheet that is ignored.
@@ -112,18 +146,34 @@ def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) ->
     table, *others = read_tables(path, "--names", is_header, "name,student")
     if others:
         raise UsageError(f"--names {path} is not UTF-8; save it as CSV UTF-8")
+    for text in staff_warning(path, table.rows):
+        warn(text)
+    staff, rows = [*filter(is_staff, table.rows)], [row for row in table.rows if not is_staff(row)]
     student = student_at(table.columns)
     if not student:
-        return names_in_roster(table.rows)
+        return NamesFile(names_in_roster(rows), roster=[*map(_in_roster, students_of(rows))], staff=staff)
     table.check_once(path, WHO)
-    for text in table.ignored(path, lambda column: column in WHO or EXPORTED.fullmatch(column) is not None):
+    for text in table.ignored(path, lambda column: column in (*WHO, "role") or EXPORTED.fullmatch(column) is not None):
         warn(text)
-    found: dict[str, str] = {}
-    for row in table.rows:
-        if not row.cells.get(student):
+    found = NamesFile(staff=staff)
+    for row in rows:
+        if not (whose := row.cells.get(student)):
             warn(f"{row.where}: ignored, since it names no student for {name_in(row)}")
-        for column in WHO.intersection(table.columns) - {student}:
-            name, whose = row.cells.get(column, ""), row.cells.get(student, "")
-            if name and whose and found.setdefault(alike(name), whose) != whose:
-                raise UsageError(f"{row.where}: {name} is {whose}, but {found[alike(name)]} in a line before")
+            continue
+        for name in filter(None, map(row.cells.get, WHO.intersection(table.columns) - {student})):
+            if found.names.setdefault(alike(name), whose) != whose:
+                raise UsageError(f"{row.where}: {name} is {whose}, but {found.names[alike(name)]} in a line before")
+        # These ids have kinds of their own, so that a list with another address for the student still matches by name.
+        ids = ((kind if kind == CANVAS else f"{kind} in --names", value) for kind, value in identity_in(row).ids)
+        found.ids.setdefault(whose, []).extend(ids)
     return found
+
+
+def _in_roster(row: SheetRow) -> Identity:
+    """Returns the identity in a row of Classroom 50's roster. Without a name, the account is the name."""
+    identity = identity_in(row)
+    others = (pair for pair in identity.ids if pair[0] not in ("username", "email"))
+    name = identity.name if row.first((*_FIRST, *_LAST)) else plain(row.first(["username"])) or identity.name
+    return replace(
+        identity, name=name, ids=tuple(pair for pair in (*ids_in_roster(row), *others) if pair[1] not in _NOTHING)
+    )

@@ -126,7 +126,7 @@ def columns_to_upload(gradebook: Table, assignment: int) -> list[int]:
     return [*range(gradebook.columns.index("section") + 1), assignment]
 
 
-def steps(gradebook: Table, assignment: int, *, has_reports: bool, has_deductions: bool) -> list[str]:
+def steps(gradebook: Table, assignment: int, *, has_grades: bool, has_reports: bool, has_deductions: bool) -> list[str]:
     """Returns instructions, in order, that tell the instructor how to upload the grades to Canvas.
 
     Args:
@@ -137,7 +137,7 @@ def steps(gradebook: Table, assignment: int, *, has_reports: bool, has_deduction
     is_posted_by_hand = any(row.written[assignment].strip() and not any(row.written[:2]) for row in gradebook.rows[:2])
     found = [
         has_deductions and f"{LATE_POLICY}, or late work is charged twice",
-        "choose Import in the gradebook",
+        has_grades and "choose Import in the gradebook",
         has_reports and "choose 'Re-Upload Submissions' on the assignment's page",
         is_posted_by_hand and "choose 'Post grades' in the assignment's column, or students see nothing",
     ]

@@ -23,7 +23,7 @@ from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.platforms import github
 from tester.instructor.platforms.owner import Owner
 
-__all__ = ["ROSTER", "all_new", "names_in_roster", "owners_in", "write_autograder"]
+__all__ = ["ROSTER", "all_new", "ids_in_roster", "names_in_roster", "owners_in", "write_autograder"]
 
 ROSTER = frozenset(("username", "first name", "last name"))
 """The columns by which Classroom 50's roster.csv and scores.csv are recognised."""
@@ -49,6 +49,16 @@ def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
     return {
         account: name if all_names.count(alike(name)) == 1 else f"{name} ({account})" for account, name in names.items()
     }
+
+
+def ids_in_roster(row: SheetRow) -> tuple[tuple[str, str], ...]:
+    """Returns (kind, value) for each id in a row of the roster.
+
+    The kinds are not named after the columns, because a student's `username` and `email` on GitHub often differ from
+    those in a gradebook, which is no contradiction.
+    """
+    kinds = {"username": "github username", "email": "Classroom 50's address", "github id": github.ID}
+    return tuple((kind, alike(row.cells[column])) for column, kind in kinds.items() if row.cells.get(column))
 
 
 def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:

@@ -27,6 +27,7 @@ from tester.course.update.marker import MARKER, marker_in
 from tester.instructor.platforms.owner import Owner
 
 __all__ = [
+    "ID",
     "OTHER_COLUMNS",
     "PLAIN_WORKFLOW",
     "REPOSITORY",
@@ -37,6 +38,8 @@ __all__ = [
     "write_workflow",
 ]
 
+ID = "github id"
+"""The kind of id for GitHub's number of an account. The number stays the same when the account is renamed."""
 REPOSITORY = "student repository name"
 OTHER_COLUMNS = r"assignment (name|url)|(starter code|student repository) url|points (awarded|available)|github id"
 """A pattern for exported columns that say nothing about a student's identity or lateness."""

@@ -36,6 +36,7 @@ __all__ = [
     "OTHER_COLUMNS",
     "STATUS",
     "State",
+    "attempt_of",
     "columns_to_upload",
     "english_only",
     "has_scale",
@@ -198,6 +199,12 @@ def state_of(row: SheetRow) -> State | None:
     return next((state for state in State if row.cells.get(STATUS, "").startswith(state.value)), None)
 
 
+def attempt_of(row: SheetRow) -> str:
+    """Returns a text that changes when the row's student gets a new attempt or hands in work, or "" in other lists."""
+    state = state_of(row)
+    return f"{state.value}: {row.cells.get(MODIFIED, '')}" if state else ""
+
+
 def is_draft(row: SheetRow) -> bool:
     return state_of(row) is State.DRAFT
 
@@ -229,7 +236,9 @@ def report_name(student: str, number: str) -> str:
     return f"{name}_{number}_assignsubmission_file_report.zip"
 
 
-def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool, has_comments: bool) -> list[str]:
+def steps(
+    worksheet: Table, *, has_grades: bool, has_reports: bool, has_deductions: bool, has_comments: bool
+) -> list[str]:
     """Returns instructions, in order, that tell the instructor how to upload the grades to Moodle.
 
     The worksheet must be uploaded before the reports. Moodle skips a row if its grade was saved after the worksheet was
@@ -238,13 +247,14 @@ def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool, has_comm
     found = [
         has_deductions and "if the assignment has 'Grade penalties', set them to No, or late work is charged twice",
         has_comments
+        and has_grades
         and "the upload replaces each comment by plain text, without its links and lists. If attempts are granted "
         "automatically, it also empties the grade of each student whom it reopens. If either matters, leave out "
         "--comments",
-        "choose 'Upload grading worksheet'. Moodle skips each grade that was saved after you downloaded the worksheet. "
-        "So for a second upload, download the worksheet again and repeat this command, or tick 'Allow updating records "
-        "that have been modified more recently in Moodle than in the spreadsheet'",
-        has_reports and "only then choose 'Upload multiple feedback files in a zip'",
+        has_grades
+        and "choose 'Upload grading worksheet'. Before you correct any grades later, download the worksheet again, so "
+        "that this command sees which grades Moodle has",
+        has_reports and f"{'only then ' * has_grades}choose 'Upload multiple feedback files in a zip'",
         "marking workflow state" in worksheet.columns and "set the marking workflow state to Released",
     ]
     return [f"in Moodle, {step}" for step in found if step]

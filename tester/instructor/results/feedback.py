@@ -4,83 +4,187 @@
     amesann_101_9001_hand-in.zip                     Canvas reads the numbers of the student and of the submitted file
 
 A report is an archive of `report.html` and `failures/`. `results.json` is left out, because it shows the hidden tests.
+
+A report covers only the parts of the upload. Both systems show the report on a team's file to all members, so that
+report has only what is true of each of them.
 """
 
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Callable, Mapping
-from pathlib import Path
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
-from labrpc.errors import UsageError
-from tester.course.commands import on_os_error
-from tester.course.runs.scores import Grade, SubmissionScore, shown
+from tester.course.runs.allowances import Allowance
+from tester.course.runs.grades_database import Store
+from tester.course.runs.scores import Grade, PartScore, Scale, SubmissionScore, shown
 from tester.course.submission.folders_and_archives import ARCHIVES
 from tester.instructor.intake.download_names import owners_in
+from tester.instructor.intake.identity import owner_of
 from tester.instructor.intake.students_in_list import name_in, numbers_in
 from tester.instructor.lists.archives import packed
+from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.platforms import moodle
 from tester.instructor.results.class_page import REPORT
-from tester.instructor.term.points import Points
+from tester.instructor.results.student_page import refusal_page
+from tester.instructor.results.upload import Upload
+from tester.instructor.results.write_results import report_files
+from tester.instructor.term.facts import Work
+from tester.instructor.term.points import reasons_for
+from tester.instructor.term.roster import Student
 
-__all__ = ["Reports", "name_for_canvas", "name_for_moodle", "with_summary"]
+__all__ = ["Reports", "with_summary"]
 
 _SUMMARY = re.compile(r"\[Points: [^\[\]]*\]")
 """Matches the summary of points that the lab adds to a comment. A later upload replaces only this bracketed text."""
 _NO_FILE = ("_text.html", "_link.html")
 """The endings of Canvas's names for online text and for a link."""
+_FOR_THE_TEAM = (
+    "All members of your team get this report, so it leaves out any extension, slip days or adjustment that only some "
+    "of you have. Your own grade is in the gradebook."
+)
+_LATE = "The work for {part} was handed in late, and the points above do not include a deduction for that."
 
 
 class Reports:
-    """Collects the students' reports for one upload. `files` maps each report's file name to its content.
+    """Collects the students' reports for one upload.
 
     Args:
-        grades: the folder with the results of `tester grade`.
-        points: the scores and refusals of the whole class. They reveal which submissions several students share.
-        name_for: returns the file name that the course system expects for a student's report, or "" if it is unknown.
-            It takes the student's row, and the name of the student's file in the download.
+        upload: an upload whose method `match` has been called.
+        scale: how the upload converts points into grades.
+        is_moodle: whether the reports are for Moodle rather than Canvas.
+
+    Attributes:
+        files: maps each report's file name to its content.
+        folders: the names of the folders in submissions/ of the students and teams who get a report.
+        untold: the names of the students who get a team's report that lacks a deduction or an adjustment of theirs.
     """
 
-    def __init__(self, grades: Path, points: Points, name_for: Callable[[SheetRow, str], str]) -> None:
-        self._grades, self._name_for, self._points = grades, name_for, points
-        work = {key: {part: own[part].handed_in for part in own} for key, own in points.refused.items()}
-        work |= {key: _files(score) for key, score in points.scores.items()}
-        counts = Counter(pair for files in work.values() for pair in files.items())
-        self._shared = {pair for pair, count in counts.items() if count > 1 and owners_in([pair[1]])}
+    def __init__(self, store: Store, upload: Upload, scale: Scale, *, is_moodle: bool) -> None:
+        self._store, self._upload, self._scale, self._is_moodle = store, upload, scale, is_moodle
+        self._points, self._roster = upload.points, upload.matcher.facts.roster
+        self._counted, self._titles = upload.matcher.facts.counted(), self._roster.titles()
+        self._teams = {part: self._roster.teams_in(part) for part in scale.parts}
+        self._sharers: dict[tuple[str, str], list[str]] = defaultdict(list)
+        """Maps (part, file name) to the roster keys for which that file counts."""
+        for key, works in self._counted.items():
+            for part, work in works.items():
+                self._sharers[part, work.handed_in].append(key)
         self.files: dict[str, bytes] = {}
+        self.folders: list[str] = []
+        self.untold: list[str] = []
 
-    def add(self, row: SheetRow, score: SubmissionScore) -> str:
-        """Adds the report for the student in `row`.
+    def add(self, row: SheetRow, student: Student, keys: Mapping[str, str]) -> str:
+        """Adds the report for the `student` in `row`. Returns "" on success, or else why it cannot be added.
 
-        Returns "" on success, or else the reason why it cannot be added.
+        `keys` maps each part of the upload to the roster key under which the student's points or refusal are stored.
         """
-        first = next((part.submission.handed_in for part in score.parts if part.submission.digest), "")
-        return self._add(row, score.name, first, _files(score))
-
-    def add_refusal(self, row: SheetRow, keys: Mapping[str, str]) -> str:
-        """Like `add`, for a student who gets no points. Adds nothing unless the student's work was refused.
-
-        `keys` maps each part of the upload to the roster key under which the student's work is stored.
-        """
-        for part, key in keys.items():
-            if refusal := self._points.refused.get(key, {}).get(part):
-                return self._add(row, refusal.name, refusal.handed_in, {part: refusal.handed_in})
-        return ""
-
-    def _add(self, row: SheetRow, name: str, handed_in: str, files: Mapping[str, str]) -> str:
-        file, folder = self._name_for(row, handed_in), self._grades / "submissions" / name
+        works = {part: work for part in self._scale.parts if (work := self._work_of(student, part, keys))}
+        of_teams = {part: work for part, work in works.items() if self._is_of_a_team(part, work)}
+        is_in_group = self._is_moodle and moodle.is_for_teams(row)
+        handed_in = next((work.handed_in for work in ((is_in_group and of_teams) or works).values()), "")
+        file = _name_for_moodle(row, handed_in) if self._is_moodle else _name_for_canvas(handed_in)
+        own = self._score_of(keys)
+        name = own.name if own else next(self._points.refused[key][part].name for part, key in keys.items())
+        folder = self._store.path.parent / "submissions" / name
+        if moodle.is_in_default_group(row):
+            return f"Moodle takes none for {moodle.DEFAULT_GROUP}; hand out {folder} yourself"
         if not file and handed_in.endswith(_NO_FILE):
             return f"Canvas takes reports only for uploaded files; attach {folder} yourself"
         if not file:
             how = f"grade that download, or attach {folder} yourself"
             return f"the course system needs a number from its own download; {how}"
-        if not self._shared.isdisjoint(files.items()):
-            return f"the course system would show it to the whole team; hand out {folder} yourself"
-        if file not in self.files:
-            self.files[file] = _report_of(folder, file)
+        self.folders.append(name)
+        sent = [work for work in of_teams.values() if work.handed_in == handed_in]
+        if not sent or (self._is_moodle and not is_in_group):  # only this student will see the report
+            self._pack(file, own, {part: [key] for part, key in keys.items()})
+            return ""
+        title = self._title_of(sent[0])
+        members = {
+            part: self._sharers[part, work.handed_in]
+            for part, work in of_teams.items()
+            if self._title_of(work) == title
+        }
+        shared = self._common_score(title, members)
+        if own and shared and shared.total != sum(part.total for part in own.parts if part.part in members):
+            self.untold.append(plain(self._titles[student.key]))
+        self._pack(file, shared, members, title)
         return ""
+
+    def _work_of(self, student: Student, part: str, keys: Mapping[str, str]) -> Work | None:
+        """Returns the student's work for `part`. For a member with only points by hand, that is the team's work."""
+        team = self._teams[part].get(student.key)
+        own = self._counted.get(keys.get(part, ""), {}).get(part)
+        return own if own or team is None else self._counted.get(team.author, {}).get(part)
+
+    def _is_of_a_team(self, part: str, work: Work) -> bool:
+        is_copied = bool(work.handed_in) and len(self._sharers[part, work.handed_in]) > 1
+        return self._is_team(work.name) or is_copied
+
+    def _is_team(self, key: str) -> bool:
+        return key in self._roster.students and self._roster.students[key].is_team
+
+    def _title_of(self, work: Work) -> str:
+        return self._titles[work.name] if self._is_team(work.name) else owner_of(work.handed_in).student
+
+    def _score_of(self, keys: Mapping[str, str]) -> SubmissionScore | None:
+        """Returns a student's score in the parts of the upload, or None if all the work for them was refused."""
+        scored = {part: key for part, key in keys.items() if key in self._points.scores}
+        if all(part in self._points.refused.get(key, ()) for part, key in keys.items()):
+            return None
+        score = self._upload.score(scored)
+        [left, *others] = {self._points.scores[key].slip_days_left for key in scored.values()}
+        return replace(score, slip_days_left=None if others else left, scales=(self._scale,))
+
+    def _common_score(self, title: str, members: Mapping[str, Sequence[str]]) -> SubmissionScore | None:
+        """Returns the score that a team's report shows, or None if all its work was refused.
+
+        `members` maps each of the team's parts to the roster keys for which the team's work counts.
+        """
+        parts, scores = [], self._points.scores
+        for part, keys in members.items():
+            own = [scored for key in keys if key in scores for scored in scores[key].parts if scored.part == part]
+            if not any(part in self._points.refused.get(key, ()) for key in keys):
+                parts.append(_in_common(own, title))
+        if not parts:
+            return None
+        [key, *others] = {key for keys in members.values() for key in keys}
+        if self._is_team(key) and not others:  # the team is graded like one student, and has slip days of its own
+            return SubmissionScore(tuple(parts), slip_days_left=scores[key].slip_days_left, scales=(self._scale,))
+        return SubmissionScore(tuple(parts))
+
+    def _pack(
+        self, file: str, score: SubmissionScore | None, keys: Mapping[str, Sequence[str]], title: str = ""
+    ) -> None:
+        """Adds the report on `score`, and on the refusals of the roster `keys` of each part, under the name `file`."""
+        if file in self.files:
+            return
+        found = ((part, self._points.refused.get(key, {}).get(part)) for part in keys for key in keys[part])
+        refused, course = {part: refusal for part, refusal in found if refusal}, self._upload.course.name
+        if score is None:
+            first = next(iter(refused.values()))
+            reason = "; ".join(dict.fromkeys(refusal.reason for refusal in refused.values()))
+            whole = replace(first, reason=reason, parts=tuple(refused), original=title or first.original)
+            self.files[file] = packed({REPORT: refusal_page(whole, course)}, file)
+            return
+        if refused or len(score.parts) < len(self._scale.parts):
+            score = replace(score, refused=reasons_for(refused), scales=())
+        self.files[file] = packed(report_files(score, self._store, course, tuple(refused)), file)
+
+
+def _in_common(scores: Sequence[PartScore], title: str) -> PartScore:
+    """Returns the score of the team `title` in a part, with only the exceptions that all members' `scores` have."""
+    first, work = scores[0], scores[0].submission
+    late = {(score.submission.days_late, score.allowed.extension, score.allowed.slip_days) for score in scores}
+    by_hand = {(score.allowed.points, score.allowed.adjustment, score.allowed.reasons) for score in scores}
+    notes, (days, extension, slip_days) = [*work.notes, _FOR_THE_TEAM], min(late)
+    if len(late) > 1:
+        notes += [_LATE.format(part=first.part)] * bool(days)
+        days, extension, slip_days = 0, 0, 0
+    allowed = Allowance(extension, slip_days, *(by_hand.pop() if len(by_hand) == 1 else ()))
+    return replace(first, submission=replace(work, original=title, days_late=days, notes=tuple(notes)), allowed=allowed)
 
 
 def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_report: bool = False) -> str:
@@ -101,7 +205,7 @@ def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_repo
     return replaced if count else f"{comment} {summary}".strip()
 
 
-def name_for_moodle(row: SheetRow, handed_in: str) -> str:
+def _name_for_moodle(row: SheetRow, handed_in: str) -> str:
     """Returns the report's file name for a row of Moodle's grading worksheet, or "" if the needed number is unknown.
 
     The name must contain Moodle's number for the recipient. For a single student, that number is in the row. For a
@@ -115,7 +219,7 @@ def name_for_moodle(row: SheetRow, handed_in: str) -> str:
     return moodle.report_name(who, number) if number else ""
 
 
-def name_for_canvas(row: SheetRow, handed_in: str) -> str:
+def _name_for_canvas(handed_in: str) -> str:
     """Returns the report's file name for Canvas: that of the student's file in the download, with an archive's ending.
 
     Returns "" if the work did not come from such a download, or is no file: Canvas ignores a name without the number of
@@ -126,20 +230,3 @@ def name_for_canvas(row: SheetRow, handed_in: str) -> str:
     if owner is None or owner.system != "Canvas" or handed_in.endswith(_NO_FILE):
         return ""
     return handed_in if handed_in.lower().endswith(ARCHIVES) else f"{handed_in}.zip"
-
-
-def _report_of(folder: Path, name: str) -> bytes:
-    """Returns the report in `folder` as an archive. The extension of the file name `name` selects zip or tar.
-
-    Raises:
-        UsageError: the report cannot be read.
-    """
-    if not (folder / REPORT).is_file():
-        raise UsageError(f"there is no {folder / REPORT}; repeat the last tester grade command, which writes it")
-    with on_os_error(f"the report in {folder} cannot be read"):
-        files = [folder / REPORT, *(file for file in folder.glob("failures/*/*") if file.is_file())]
-        return packed({file.relative_to(folder).as_posix(): file.read_bytes() for file in files}, name)
-
-
-def _files(score: SubmissionScore) -> dict[str, str]:
-    return {part.part: part.submission.handed_in for part in score.parts}

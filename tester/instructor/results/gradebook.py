@@ -6,8 +6,7 @@ worksheet.csv, grades.sqlite --fill--> Filled --write--> upload.csv: the columns
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
 from pathlib import Path
@@ -28,16 +27,17 @@ from labrpc.base.output_paths import (
 from labrpc.errors import UsageError
 from tester.course.commands import names as split
 from tester.course.commands import on_os_error, say, warn
-from tester.course.runs.scores import Grade, Scale, SubmissionScore, shown
+from tester.course.runs.scores import Scale, shown
 from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.intake.identity import owner_of, spellings
-from tester.instructor.intake.students_in_list import WHO, identity_in, name_in, students_of
+from tester.instructor.intake.students_in_list import WHO, staff_warning, students_of
 from tester.instructor.lists.archives import zipped
-from tester.instructor.lists.safe_text import csv_text, plain
+from tester.instructor.lists.safe_text import csv_text
 from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.platforms import canvas, moodle
-from tester.instructor.results.feedback import Reports, name_for_canvas, name_for_moodle, with_summary
-from tester.instructor.results.results_folder import is_edited, keep_copy
+from tester.instructor.results.class_page import REPORT
+from tester.instructor.results.feedback import Reports
+from tester.instructor.results.filled_rows import FilledRows, number_in
+from tester.instructor.results.results_folder import edited, keep_copy
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.upload import Upload
 from tester.instructor.term.facts import open_grading
@@ -51,15 +51,16 @@ class Filled:
     """A course system's list of students, with the points filled in.
 
     Attributes:
-        lines: the cells of the file to upload: the header, then a row for each student who gets points.
+        lines: the cells of the file to upload: the header, then a row for each student whose grade is uploaded.
         column: the name of the column with the points.
-        count: the number of students who get points.
+        count: the number of those students.
         left_out: a message for each student whose points or report could not be written.
         notes: warnings that did not stop any points from being written.
         reports: maps each report's file name, as the course system expects it, to the report's content.
         missing: the names of the students who have neither a submission nor points set by hand.
         unrun: messages about work that gets 0 because it never ran.
         steps: instructions that tell the instructor how to upload the files to the course system.
+        earlier: messages that name the students whose grades are left out or repeated because of an earlier upload.
     """
 
     lines: tuple[tuple[str, ...], ...]
@@ -71,6 +72,7 @@ class Filled:
     missing: tuple[str, ...] = ()
     unrun: tuple[str, ...] = ()
     steps: tuple[str, ...] = ()
+    earlier: tuple[str, ...] = ()
 
     def write(self, path: Path) -> Path | None:
         """Writes the list as CSV, in the form that Moodle and Canvas read.
@@ -109,6 +111,7 @@ def fill(
     names: Path | None = None,
     missing_as_zero: bool = False,
     with_comments: bool = False,
+    all_rows: bool = False,
 ) -> Filled:
     """Reads a course system's list of students, and returns it with the points of `parts` filled in.
 
@@ -124,6 +127,7 @@ def fill(
         names: the path of the `--names` file, which says which student a row or a submission belongs to.
         missing_as_zero: whether to write 0 into the empty cells of students without a submission.
         with_comments: whether to upload Moodle's feedback comments too, each with a summary of the points.
+        all_rows: whether to write also the grades that an earlier upload makes needless or harmful.
 
     Raises:
         UsageError: the results, a part or the column does not exist; the column's maximum differs from that of the
@@ -159,72 +163,39 @@ def fill(
                 "not that; leave out the option, or give the assignment that type of feedback"
             )
         upload.store()
+        reports = Reports(store, upload, scale, is_moodle=is_moodle) if with_reports else None
+        filled = FilledRows(
+            store, upload, table, at, scale, reports,
+            missing_as_zero=missing_as_zero, with_comments=with_comments, all_rows=all_rows,
+        )  # fmt: skip
+        filled.fill(rows, keys_of_rows)
     listed = {(key, part) for keys in keys_of_rows for part, key in keys.items()}
     left_out = [
         f"{name}: {why or f'not in {gradebook}'}"
         for pair, name in upload.graded().items()
         if (why := upload.obstacle(*pair)) or pair not in listed
     ]
-    left_out, notes, missing = list(dict.fromkeys(left_out)), upload.notes, []
-    reports = Reports(grades, upload.points, name_for_moodle if is_moodle else name_for_canvas)
-    filled: dict[str, tuple[str, ...]] = {}
-    written: dict[str, SubmissionScore] = {}
-    titles = upload.matcher.facts.roster.titles()
-    for row, keys, student in zip(rows, keys_of_rows, upload.students, strict=True):
-        name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
-        if not keys and is_moodle and (why := _why_not_missing(row)):
-            # Uploading only a part of the class is no error, unless every cell was to be filled.
-            (left_out if missing_as_zero else notes).append(f"{name}: {why}")
-        elif not keys and not (student and student.is_trial):
-            missing.append(name)
-            if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):
-                filled[row.where] = _with_cell(row.written, at, "0")
-        if not keys or any(upload.obstacle(key, part) for part, key in keys.items()):
-            if why := reports.add_refusal(row, keys) if with_reports else "":
-                left_out.append(f"{name}: no report, since {why}")
-            continue
-        score = upload.score(keys)
-        grade = Grade(scale, score.total, of)
-        new = grade.value
-        if why := _why_kept(row, at):
-            text = f"{why}, so {shown(new)} points are not written; enter them yourself if they count"
-            left_out.append(f"{name}: {text}")
-            continue
-        if why := _add_report(reports, row, score, grades) if with_reports else "":
-            left_out.append(f"{name}: no report, since {why}")
-        line = row.written
-        if with_comments:
-            comment = table.columns.index(moodle.COMMENT)
-            summary = with_summary(line[comment], score, grade, has_report=with_reports and not why)
-            line = _with_cell(line, comment, summary)
-        filled[row.where] = _with_cell(line, at, shown(new))
-        written[score.name] = score
-        if grade.is_cut:
-            notes.append(f"{name}: {shown(score.total)} of {shown(of)} points, but Moodle takes at most {shown(new)}")
-        if _number(row.written[at]) not in (None, new):
-            notes.append(f"{name}: {shown(new)} replaces {row.written[at].strip()}")
-        if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
-            notes += _team_warnings(row, score, student.name if student else "")
-    if missing_as_zero and missing and any(pair not in listed for pair in upload.graded()):
+    notes = [*upload.notes, *staff_warning(gradebook, table.rows), *filled.notes]
+    if missing_as_zero and filled.missing and any(pair not in listed for pair in upload.graded()):
         notes.append("some submissions match no line of the list; check that none belongs to a student who gets 0")
+    pages = [f"submissions/{folder}/{REPORT}" for folder in dict.fromkeys(reports.folders if reports else ())]
     notes += [
-        f"{grades / file} was changed by hand; these changes are not in the points"
-        for file in ("class.csv", "class.xlsx", "class.json")
-        if is_edited(grades, file)
+        f"{grades / file} was changed by hand; these changes are not in the {'feedback' if file in pages else 'points'}"
+        for file in edited(grades, ("class.csv", "class.xlsx", "class.json", *pages))
     ]
-    lines = [table.written, *(row.written for row in heads)]
-    lines += [filled[row.where] for row in table.rows if row.where in filled]
+    lines = [table.written, *(row.written for row in heads), *filled.lines]
     kept = _columns_to_upload(table, at, with_comments=with_comments)
     return Filled(
         lines=tuple(tuple(line[index] for index in kept) for line in lines),
         column=table.written[at],
-        count=len(filled),
-        left_out=tuple(left_out),
+        count=len(filled.lines),
+        left_out=(*dict.fromkeys(left_out), *filled.left_out),
         notes=tuple(dict.fromkeys(notes)),
-        reports=reports.files,
-        missing=tuple(missing),
-        unrun=tuple(unrun_lines((score, unrun_causes(score)) for score in written.values())),
-        steps=tuple(_steps(table, at, written.values(), has_reports=with_reports, has_comments=with_comments)),
+        reports=reports.files if reports else {},
+        missing=tuple(filled.missing),
+        unrun=tuple(unrun_lines((score, unrun_causes(score)) for score in filled.scores.values())),
+        steps=tuple(_steps(table, at, filled, has_reports=with_reports, has_comments=with_comments)),
+        earlier=tuple(filled.earlier),
     )
 
 
@@ -234,70 +205,15 @@ def _columns_to_upload(table: Table, at: int, *, with_comments: bool) -> Sequenc
     return canvas.columns_to_upload(table, at) if canvas.is_gradebook(table.columns) else range(len(table.columns))
 
 
-def _why_not_missing(row: SheetRow) -> str:
-    """Returns why a row of Moodle's worksheet that has no graded work must not get 0, or "" if it may."""
-    state = moodle.state_of(row)
-    if state in (None, moodle.State.NONE):
-        return ""
-    if moodle.is_in_default_group(row):
-        return f"no points, since no work of {moodle.DEFAULT_GROUP} counts for this student"
-    if state is moodle.State.REOPENED:
-        return "an earlier attempt was not graded; get its files from the student's page in Moodle, and grade them"
-    return "Moodle has work that was not graded; grade a new download, or give points in exceptions.csv"
-
-
-def _add_report(reports: Reports, row: SheetRow, score: SubmissionScore, grades: Path) -> str:
-    if moodle.is_in_default_group(row):
-        return f"Moodle takes none for {moodle.DEFAULT_GROUP}; hand out {grades / 'submissions' / score.name} yourself"
-    return reports.add(row, score)
-
-
-def _steps(
-    table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool, has_comments: bool
-) -> list[str]:
-    is_late = any(score.deduction for score in scores)
+def _steps(table: Table, at: int, filled: FilledRows, *, has_reports: bool, has_comments: bool) -> list[str]:
+    has_grades, is_late = bool(filled.lines), any(score.deduction for score in filled.scores.values())
     if moodle.is_worksheet(table.columns):
-        return moodle.steps(table, has_reports=has_reports, has_deductions=is_late, has_comments=has_comments)
+        return moodle.steps(
+            table, has_grades=has_grades, has_reports=has_reports, has_deductions=is_late, has_comments=has_comments
+        )
     if canvas.is_gradebook(table.columns):
-        return canvas.steps(table, at, has_reports=has_reports, has_deductions=is_late)
+        return canvas.steps(table, at, has_grades=has_grades, has_reports=has_reports, has_deductions=is_late)
     return []
-
-
-def _with_cell(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
-    return (*line[:at], text, *line[at + 1 :])
-
-
-def _why_kept(row: SheetRow, at: int) -> str:
-    """Returns the reason why the cell at index `at` must not be overwritten, or "" if it may be overwritten.
-
-    A cell is kept if Moodle has locked it, or if it holds text, such as Canvas's EX for an excused student.
-    """
-    text = row.written[at].strip()
-    if moodle.is_locked(row):
-        return "Moodle says that the grade cannot be changed"
-    return f"the cell says {plain(text)!r}" if text not in ("", "-") and _number(text) is None else ""
-
-
-def _number(text: str) -> Decimal | None:
-    """Parses a number, which may have a decimal comma. Returns None for any other text."""
-    found = re.fullmatch(r"-?\d*[.,]?\d+", text.strip())
-    return Decimal(found[0].replace(",", ".")) if found else None
-
-
-def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
-    """Returns a warning for each Canvas file whose name combines this student's ID with somebody else's name.
-
-    Such a file may be a team's work, since Canvas names a team's file with the ID of one member. `handle` is the
-    student's name in the roster.
-    """
-    return [
-        f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
-        "with --teams FILE"
-        for file in {part.submission.handed_in for part in score.parts}
-        if (owner := owner_of(file)).system == "Canvas"
-        and handle == owner.student
-        and identity_in(row).sought.isdisjoint(spellings([owner.student], (), [file]))
-    ]
 
 
 def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) -> int:
@@ -327,7 +243,7 @@ def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal
         raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")
     texts = [row.written[at] for row in heads] or [row.cells.get(moodle.MAXIMUM, "") for row in table.rows[:1]]
     for text in texts:
-        most = _number(text)
+        most = number_in(text)
         if most is not None and most != of:
             raise UsageError(
                 f"{table.written[at]!r} is out of {shown(most)} points, but the points are out of {shown(of)}: change "
@@ -342,8 +258,8 @@ _FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_ze
 def register(app: typer.Typer) -> None:
     app.command(
         "gradebook",
-        epilog="Exit codes: 0 if all points were written, 1 if some students' points or reports were left out, 2 "
-        "for a usage error, and 3 for an internal error of raftlab.",
+        epilog="Exit codes: 0 if all points were written or had been uploaded before, 1 if some students' points or "
+        "reports could not be written, 2 for a usage error, and 3 for an internal error of raftlab.",
     )(with_course_defaults(gradebook_command, *_FROM_COURSE, grades="results", out="upload"))
 
 
@@ -421,6 +337,14 @@ def gradebook_command(
             "loses the grade.",
         ),
     ] = False,
+    all_rows: Annotated[
+        bool,
+        typer.Option(
+            "--all-rows",
+            help="Write every student's grade, even if it was uploaded before. This overwrites grades that were "
+            "changed in the gradebook, and in Moodle it can use up a student's attempt.",
+        ),
+    ] = False,
 ) -> None:
     """Enter the points in a gradebook from Moodle or Canvas.
 
@@ -433,6 +357,10 @@ def gradebook_command(
     The new file lists only the students who get points, so uploading it does not
     change anyone else's grade. A cell that contains text, such as EX for an
     excused student, is not overwritten.
+
+    Before a second upload, export the list again. The command then leaves out,
+    and names, the students whose grades have already arrived or were changed in
+    the gradebook afterwards.
 
     For example, if tester grade has saved its results in the folder grades:
 
@@ -459,6 +387,7 @@ def gradebook_command(
         names=names,
         missing_as_zero=missing_as_zero,
         with_comments=comments,
+        all_rows=all_rows,
     )
     err = Console(stderr=True, highlight=False)
     if copy := found.write(out):
@@ -468,7 +397,7 @@ def gradebook_command(
         if copy := found.write_reports(feedback):
             warn(err, f"{feedback} had other content, which is now in {copy}")
         say(err, f"{name_of(feedback)}: {len(found.reports)} reports")
-    warn(err, *found.notes, *found.left_out)
+    warn(err, *found.earlier, *found.notes, *found.left_out)
     if found.missing:
         what = (
             "their empty cells get 0"

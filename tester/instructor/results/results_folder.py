@@ -16,14 +16,14 @@ import contextlib
 import hashlib
 import itertools
 import json
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 from types import TracebackType
 from typing import Self
 
 from labrpc.errors import HarnessError, UsageError
 
-__all__ = ["MADE", "ResultsWriter", "is_edited", "is_ours", "keep_copy"]
+__all__ = ["MADE", "ResultsWriter", "edited", "is_edited", "is_ours", "keep_copy"]
 
 MADE = "made.json"
 _LOG = "made.log"
@@ -37,7 +37,13 @@ def is_ours(out: Path) -> bool:
 
 def is_edited(out: Path, path: str) -> bool:
     """Whether the result file `path` exists and differs from the content that a grading wrote there."""
-    return _is_edited(out / path, _written(out).get(path, ()))
+    return bool(edited(out, [path]))
+
+
+def edited(out: Path, paths: Iterable[str]) -> list[str]:
+    """Returns those of the result files `paths` for which `is_edited` holds."""
+    written = _written(out)
+    return [path for path in paths if _is_edited(out / path, written.get(path, ()))]
 
 
 class ResultsWriter:

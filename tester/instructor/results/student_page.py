@@ -33,8 +33,8 @@ _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "hist
 _HOW_TO_READ = (
     "Every test runs under many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
     "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it is. "
-    "In a bar, the mark is the share of runs that passed, and the thin line is the interval. After a single run, or "
-    "where the runs ended as soon as the points were final, there is no interval.",
+    "In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table shows no "
+    "interval after a single run, or where the runs ended as soon as the points were final.",
     "A replay command repeats a run exactly. Use it in the course's lab folder, with the submitted code in it. "
     "tester replay --help explains how to stop at an instant, or to debug a server with pdb.",
 )

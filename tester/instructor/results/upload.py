@@ -13,11 +13,12 @@ from tester.course.rules.course_rules import Course
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import Scale, SubmissionScore
 from tester.instructor.intake.identity import CANVAS, owner_of
-from tester.instructor.intake.students_in_list import identity_in, name_in, read_names
+from tester.instructor.intake.students_in_list import NamesFile, identity_in, name_in, read_names
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.results.class_table import grade_cells
 from tester.instructor.results.write_results import write, write_roster
+from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.changes import changes, days_that_stay, recall_shown
 from tester.instructor.term.exceptions_list import apply_exceptions
 from tester.instructor.term.facts import Facts, stored_course
@@ -60,9 +61,11 @@ class Upload:
         if self._path is None and known.places:
             text = f"{known.places[-1]} is gone, so the rules and exceptions of the last grading stay"
             self.notes.append(f"{text}; if it has moved, name it with --course")
-        self.matcher = Matcher(self._facts, parts, {} if names is None else read_names(names, self.notes.append))
+        self._names = NamesFile() if names is None else read_names(names, self.notes.append)
+        self.matcher = Matcher(self._facts, parts, self._names.names)
         self.matcher.notes = self.notes
         apply_names(self.matcher)
+        self.matcher.record(self._names.roster, enrols=True)
         self.points = Points()
         self._overspent: dict[tuple[str, str], str] = {}
         self.students: list[Student | None] = []
@@ -91,12 +94,16 @@ class Upload:
             ]
         else:
             self._set_teams(teams, of_teams)
+        matcher.add_ids(self._names.ids)
         self.notes += default_group(rows)
         facts.check_uncontested()
         if self._path is not None:
             self.notes += apply_exceptions(facts, self._path, self.course)
         self.points = derive(facts, self.course, self._store.outcomes)
         self._overspent = overspent(facts, self.course, self.points)
+        # Without the course file that a part was graded with, the course's own tests would seem to be gone.
+        known = [part for part in self._parts if (part in self._file.parts) == (self._path is not None)]
+        self.notes += outdated_results(self._store, known, self.points.scores.values())
         graded, in_teams = self.graded(), {part: facts.roster.teams_in(part) for part in self._parts}
         self.students = students
         found, first = [], dict[str, SheetRow]()
@@ -156,11 +163,12 @@ class Upload:
     def _page_details(self) -> tuple[object, ...]:
         """Returns the details on the result pages, other than points, that reading a gradebook can change.
 
-        These are the students' names, who has handed in nothing, and who is Canvas's test student.
+        These are the students' names, who has handed in nothing, who is Canvas's test student, and the teams.
         """
         facts = self._facts
         trials = [key for key, student in facts.roster.students.items() if student.is_trial]
-        return facts.roster.titles(), missing_students(facts, self.course.parts), trials
+        teams = {part: {key: team.author for key, team in facts.roster.teams_in(part).items()} for part in self._parts}
+        return facts.roster.titles(), missing_students(facts, self.course.parts), trials, teams
 
     def _note_edit(self, file: Path, copy: Path) -> None:
         self.notes.append(

@@ -15,7 +15,7 @@ import contextlib
 import csv
 import io
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
@@ -36,7 +36,7 @@ from tester.instructor.similar.similar_code import flagged_pairs
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.points import Points, derive, missing_students
 
-__all__ = ["check_place", "write", "write_roster"]
+__all__ = ["check_place", "report_files", "write", "write_roster"]
 
 _WRITTEN = ("class.csv", "class.xlsx", "class.json", "index.html", "submissions")
 _ROSTER = "students.csv"
@@ -76,8 +76,9 @@ def write(
     with contextlib.suppress(UsageError):  # `tester grade` prints why nothing was compared
         similar = flagged_pairs(store)
     with ResultsWriter(out, on_kept) as tree:
-        for score in scores:
-            _write_submission(tree, score, store, course.name, refused_parts.get(score.name, ()))
+        for key, score in points.scores.items():
+            elsewhere = points.elsewhere.get(key, ())
+            _write_submission(tree, score, store, course.name, refused_parts.get(score.name, ()), elsewhere)
         for refusal in refusals:
             folder = f"submissions/{refusal.name}"
             tree.write(f"{folder}/results.json", as_bytes(refusal_json(refusal, of)))
@@ -102,24 +103,43 @@ def write_roster(facts: Facts, course: Course, out: Path, on_kept: Callable[[Pat
         tree.keep_others()
 
 
+def report_files(score: SubmissionScore, store: Store, course: str, refused_parts: Sequence[str]) -> dict[str, bytes]:
+    """Returns the report on `score` as {path: content}: report.html, and the files in failures/ that it links to."""
+    return _report_files(score, _artefacts(score, store), course, refused_parts)
+
+
 def _write_submission(
-    tree: ResultsWriter, score: SubmissionScore, store: Store, course: str, refused_parts: Sequence[str]
+    tree: ResultsWriter,
+    score: SubmissionScore,
+    store: Store,
+    course: str,
+    refused_parts: Sequence[str],
+    elsewhere: Collection[str],
 ) -> None:
-    folder = f"submissions/{score.name}"
-    artefacts: dict[Job, dict[str, bytes]] = {}
-    for test, *_ in failing_alike(score.without({"hidden"}).tests):
-        for failure in test.failed:
-            files = store.artefacts(failure.job)
-            if files:
-                artefacts[failure.job] = files
-    reports = {job: files["report.txt"] for job, files in artefacts.items() if "report.txt" in files}
+    """Writes a student's folder. The report leaves out the parts `elsewhere`, which another report covers."""
+    artefacts = _artefacts(score, store)
+    own = replace(score, parts=tuple(part for part in score.parts if part.is_graded or part.part not in elsewhere))
+    files = _report_files(own, artefacts, course, refused_parts)
+    reports = {job: saved["report.txt"] for job, saved in artefacts.items() if "report.txt" in saved}
+    for path, content in (files | {"results.json": as_bytes(submission_json(score, reports))}).items():
+        tree.write(f"submissions/{score.name}/{path}", content)
+
+
+def _artefacts(score: SubmissionScore, store: Store) -> dict[Job, dict[str, bytes]]:
+    jobs = (failure.job for test, *_ in failing_alike(score.without({"hidden"}).tests) for failure in test.failed)
+    return {job: files for job in jobs if (files := store.artefacts(job))}
+
+
+def _report_files(
+    score: SubmissionScore, artefacts: Mapping[Job, Mapping[str, bytes]], course: str, refused_parts: Sequence[str]
+) -> dict[str, bytes]:
+    found = {REPORT: student_page(score, course, artefacts, refused_parts)}
     for job, files in artefacts.items():
         for name, content in sorted(files.items()):
             if not _ARTEFACT.fullmatch(name):
                 raise HarnessError(f"{name!r} is not a valid name for a file of {job.test}, seed {job.seed}")
-            tree.write(f"{folder}/failures/{failure_folder(job)}/{name}", content)
-    tree.write(f"{folder}/results.json", as_bytes(submission_json(score, reports)))
-    tree.write(f"{folder}/{REPORT}", student_page(score, course, artefacts, refused_parts))
+            found[f"failures/{failure_folder(job)}/{name}"] = content
+    return found
 
 
 def roster_csv(facts: Facts, parts: Sequence[str]) -> bytes:

@@ -22,6 +22,7 @@ from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike, readable
 from tester.instructor.intake.identity import CANVAS, STEPS, Id, Identity, Spelling, owner_of, spellings, team_spelling
 from tester.instructor.lists.safe_text import plain
+from tester.instructor.platforms import github
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.roster import Student
 
@@ -33,8 +34,7 @@ class Matcher:
 
     Args:
         parts: the parts that the files and lists are about. Teams and Moodle's numbers differ from part to part.
-        names: the content of the `--names` file, as `read_names` returns it. It maps a file name, a name or an id to
-            the student's name.
+        names: maps a file name, a name or an id to the student's name, as the `--names` file does.
     """
 
     def __init__(self, facts: Facts, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
@@ -135,6 +135,14 @@ class Matcher:
         student.name, student.is_named, self._by_title[name] = readable(name), True, student
         student.learn(Identity(name, names=(student.name,)), ())
         return student
+
+    def add_ids(self, ids: Mapping[str, Iterable[Id]]) -> None:
+        """Stores the `ids` that the `--names` file gives for each name, if that student is in the roster by now."""
+        self.refresh()
+        for name, own in ids.items():
+            if (student := self._by_title.get(readable(name))) is not None:
+                free = (mark for mark in own if not self._by_mark.get(_comparable(mark)))
+                student.learn(Identity(name, ids=tuple(free)), ())
 
     # -------------------------------------------------------------- the steps
 
@@ -337,9 +345,9 @@ def near(name: str, names: Iterable[str]) -> str:
 def _comparable(mark: Id) -> Id:
     """Returns `mark` with its kind set to "", so that an e-mail address or a login matches whatever its column is.
 
-    Canvas's IDs and Moodle's numbers keep their kind, since they are meaningful only within that system.
+    The numbers of Canvas, GitHub and Moodle keep their kind, since they are meaningful only within that system.
     """
-    return mark if mark[0] in (CANVAS, "participant") else ("", mark[1])
+    return mark if mark[0] in (CANVAS, github.ID, "participant") else ("", mark[1])
 
 
 def _conflict(some: Collection[Id], others: Collection[Id]) -> str:

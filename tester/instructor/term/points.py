@@ -15,7 +15,7 @@ from tester.course.runs.scores import PartScore, SubmissionScore, score, score_s
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.term.facts import Facts, Work
 
-__all__ = ["Outcomes", "Points", "derive", "missing_students", "without_work"]
+__all__ = ["Outcomes", "Points", "derive", "missing_students", "reasons_for", "without_work"]
 
 Outcomes = Callable[[str], Sequence[Outcome]]
 """A function that takes a submission's digest, and returns the outcomes of that submission's runs."""
@@ -23,15 +23,19 @@ Outcomes = Callable[[str], Sequence[Outcome]]
 
 @dataclass
 class Points:
-    """The points of a term. Both dicts are indexed by roster key, and sorted by the student's name.
+    """The points of a term. The dicts are indexed by roster key, and the first two are sorted by the student's name.
 
     Attributes:
         scores: the score of each student who has a submission, or points that the instructor has set by hand.
         refused: each student's refused submissions, by part. A part is left out if its points were set by hand.
+        elsewhere: the parts whose work is in another row, because a team is graded like one student. For a member,
+            these are the team's parts. For the team, they are the parts that its members did without it. Each part
+            is mapped to an explanation.
     """
 
     scores: dict[str, SubmissionScore] = field(default_factory=dict)
     refused: dict[str, dict[str, Refusal]] = field(default_factory=dict)
+    elsewhere: dict[str, dict[str, str]] = field(default_factory=dict)
 
     @property
     def refusals(self) -> list[Refusal]:
@@ -43,7 +47,8 @@ class Points:
 @collection_paused()
 def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
     """Computes every student's points. It has no side effects, and takes time linear in the number of students."""
-    found, counted, titles = Points(), facts.counted(), facts.roster.titles()
+    counted, titles = facts.counted(), facts.roster.titles()
+    found = Points(elsewhere=_elsewhere(facts, counted, titles))
     by_hand = {key for key, own in facts.exceptions.items() if any(grant.is_by_hand for grant in own.values())}
     handles = facts.roster.handles()
     folders = {
@@ -66,8 +71,8 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
             found.refused[key] = refused
         if work.keys() - refused.keys() or any(allowed[part].is_by_hand for part in allowed.keys() - work.keys()):
             found.scores[key] = replace(
-                _score(work, nothing, allowed, course, outcomes),
-                refused=_reasons(refused),
+                _score(work, nothing, allowed, course, outcomes, found.elsewhere.get(key, {})),
+                refused=reasons_for(refused),
                 scales=tuple(scale for scale in facts.scales if refused.keys().isdisjoint(scale.parts)),
                 is_trial=key in titles and facts.roster.students[key].is_trial,
             )
@@ -94,12 +99,30 @@ def missing_students(facts: Facts, parts: Sequence[str]) -> dict[str, list[str]]
     return dict(sorted(found.items()))
 
 
+def _elsewhere(
+    facts: Facts, counted: Mapping[str, Mapping[str, Work]], titles: Mapping[str, str]
+) -> dict[str, dict[str, str]]:
+    """Returns `Points.elsewhere`. `counted` and `titles` are the results of the methods with these names."""
+    found: dict[str, dict[str, str]] = {}
+    teams = [(part, team) for part, own in facts.roster.teams.items() for team in own]
+    teams = [(part, team) for part, team in teams if part in counted.get(team.author, ())]
+    for part, team in teams:
+        for key in (key for key in team.members if part not in counted.get(key, ())):
+            found.setdefault(key, {})[part] = f"the work is graded in the row of the team {titles[team.author]}"
+    for _, team in teams:
+        parts = {part for key in team.members for part in (*counted.get(key, ()), *found.get(key, ()))}
+        why = "the members did not work in this team, so their work is graded in other rows"
+        found.setdefault(team.author, {}).update(dict.fromkeys(parts - counted[team.author].keys(), why))
+    return found
+
+
 def _score(
     work: Mapping[str, Work],
     nothing: Submission,
     exceptions: Mapping[str, Allowance],
     course: Course,
     outcomes: Outcomes,
+    elsewhere: Mapping[str, str],
 ) -> SubmissionScore:
     submissions, allowed = {}, dict(exceptions)
     for part, entry in work.items():
@@ -112,7 +135,8 @@ def _score(
     scored: dict[str, PartScore] = {}
     for part in course.parts:
         if part not in submissions:
-            why, file = ("it was refused", work[part].handed_in) if part in work else ("nothing was handed in", "")
+            why = "it was refused" if part in work else elsewhere.get(part, "nothing was handed in")
+            file = work[part].handed_in if part in work else ""
             absent = score_submission(replace(nothing, handed_in=file), course.of_part(part), (), absent={part: why})
             scored[part] = absent.parts[0]
         elif part not in scored:  # score parts with the same code together: a failure to start may apply to all
@@ -123,6 +147,7 @@ def _score(
     return SubmissionScore(tuple(parts), slip_days_left=left)
 
 
-def _reasons(refused: Mapping[str, Refusal]) -> str:
+def reasons_for(refused: Mapping[str, Refusal]) -> str:
+    """Returns a text such as `2A, 2B: the zip is damaged` for the refusals of each part."""
     reasons = dict.fromkeys(refusal.reason for refusal in refused.values())
     return "; ".join(f"{', '.join(part for part in refused if refused[part].reason == why)}: {why}" for why in reasons)

@@ -20,11 +20,19 @@ from tester.course.runs.allowances import Allowance
 from tester.course.runs.scores import score
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable
-from tester.instructor.intake.identity import identity_of, owner_of, spellings
+from tester.instructor.intake.identity import Identity, identity_of, owner_of, spellings
 from tester.instructor.intake.late_list import LateList, due_of, read_late_lists
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.intake.read_download import doubtful, passed_over, take_all
-from tester.instructor.intake.students_in_list import WHO, identity_in, read_names, students_of
+from tester.instructor.intake.students_in_list import (
+    WHO,
+    NamesFile,
+    identity_in,
+    is_staff,
+    read_names,
+    staff_warning,
+    students_of,
+)
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, read_tables
 from tester.instructor.platforms import moodle
@@ -103,16 +111,17 @@ def record_download(
     Returns the submissions by their author's roster key, and a list of warnings.
     """
     warnings: list[str] = []
-    names = {} if request.names_file is None else read_names(request.names_file, warnings.append)
-    matcher = Matcher(facts, course.parts, names)
+    file = NamesFile() if request.names_file is None else read_names(request.names_file, warnings.append)
+    matcher = Matcher(facts, course.parts, file.names)
     matcher.notes = warnings
     apply_names(matcher)
+    matcher.record(file.roster, enrols=True)
     late_list = None if request.submitted is None else _late_list(request.submitted, course, matcher, taken)
-    _record_lists(
-        matcher, request, [row for row, *_ in late_list.lines] if late_list and late_list.is_whole_class else []
-    )
+    of_system = [row for row, *_ in late_list.lines] if late_list and late_list.is_whole_class else []
+    staff = [*file.staff, *_record_lists(matcher, request, of_system)]
     earlier = {*facts.counted()}
-    download = by_author(matcher, taken)
+    download = by_author(matcher, _without_staff(matcher, taken, [*map(identity_in, staff)]))
+    matcher.add_ids(file.ids)
 
     def earns_nothing(work: Submission, part: str) -> bool:
         stored = score(work, outcomes(work.digest), course, [part])
@@ -143,7 +152,7 @@ def record_download(
         )
     students = facts.roster.students
     met = {who.name for key, who in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
-    if unmet := [plain(name) for name in dict.fromkeys(names.values()) if readable(name) not in met]:
+    if unmet := [plain(name) for name in dict.fromkeys(file.names.values()) if readable(name) not in met]:
         text = f"names {some(unmet, _MOST_NAMES)}, but their lines match no submission"
         warnings.append(f"{request.names_file} {text}")
     if not any(team.author in download for team in teams):
@@ -166,8 +175,8 @@ def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Tak
     return max(read_late_lists(path, course), key=met)
 
 
-def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[SheetRow]) -> None:
-    """Adds the students and teams from the command's lists to the roster.
+def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[SheetRow]) -> list[SheetRow]:
+    """Adds the students and teams from the command's lists to the roster. Returns the staff in `--class-list`.
 
     Call this before matching the download, since the lists are needed to tell namesakes apart and to recognise teams.
 
@@ -181,16 +190,40 @@ def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[She
         kept = set_teams(matcher, of_system, students, replaces="unshared")
         matcher.notes += [f"{message}; to change that, use --teams" for message in kept]
     matcher.notes += default_group(of_system or of_teams)
+    staff = []
     if request.class_list is not None:
         tables = read_tables(request.class_list, "--class-list", lambda row: not WHO.isdisjoint(row), "name,email")
         with moodle.english_only(request.class_list):
             table = best_reading(tables, matcher)
         matcher.record([*map(identity_in, students_of(table.rows))], enrols=True)
+        staff = [*filter(is_staff, table.rows)]
+        matcher.notes += staff_warning(request.class_list, staff)
     if of_teams:
         members = [identity_in(row) for row in of_teams]
         if request.teams != request.submitted:  # it may be the worksheet of another assignment
             members = [replace(member, participant="") if member.names else member for member in members]
         set_teams(matcher, of_teams, matcher.record(members, enrols=True), replaces="all")
+    return staff
+
+
+def _without_staff(matcher: Matcher, download: Sequence[Taken], staff: Sequence[Identity]) -> list[Taken]:
+    """Returns `download` without the submissions of the `staff`.
+
+    A submission stays if it may also be that of a listed student or of a team, which may be named after its founder.
+    """
+    if not staff:
+        return [*download]
+    roster, of_staff = matcher.facts.roster, {spelling for who in staff for spelling in who.sought}
+    ids = {value for who in staff for _, value in who.ids}  # an earlier list may have had them as students
+    listed = (who for who in roster.students.values() if who.is_listed and ids.isdisjoint(id[1] for id in who.ids))
+    others = {*spellings((team.name for part in matcher.parts for team in roster.teams.get(part, ())), (), ())}
+    others |= {text for who in listed for text in spellings(who.names, (value for _, value in who.ids), ())}
+
+    def is_of_staff(author: Identity) -> bool:
+        own = spellings(author.names, (value for _, value in author.ids), author.files)
+        return not of_staff.isdisjoint(own) and others.isdisjoint(author.sought)
+
+    return [taken for taken in download if not is_of_staff(identity_of(taken))]
 
 
 def _same_stored(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:

@@ -24,6 +24,7 @@ from tester.course.runs.scores import Scale
 from tester.engine.status import Status
 from tester.histories.history_file import Line
 from tester.instructor import instructor_table
+from tester.instructor.results.written_grades import Written
 from tester.instructor.term.facts import Exceptions, Shown
 from tester.instructor.term.roster import Roster
 from tester.instructor.term.todays_rules import CourseFile
@@ -46,6 +47,7 @@ _STORED_TYPES = {
     "grades.sqlite shown": Shown,
     "grades.sqlite status": Status,
     "grades.sqlite tests": TestRule,
+    "grades.sqlite written-grades": Written,
     "history": Line,
     "inbox head": InboxHead,
     "inbox records": Born | Stepped | Ended,

@@ -6,6 +6,7 @@ import csv
 import json
 import shutil
 import zlib
+from decimal import Decimal
 from pathlib import Path
 from unittest import mock
 
@@ -14,9 +15,13 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import course_races
-from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_rules import LateRule, load_course
 from tester.course.runs.grades_database import Store
+from tester.course.runs.scores import PartScore, SubmissionScore
+from tester.course.submission.submission import Submission
 from tester.instructor.results.results_folder import is_edited
+from tester.instructor.results.written_grades import Cell, Held, WrittenGrades
+from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.todays_rules import CourseFile
 from tests.harness.own_pytest import run_tester
@@ -103,6 +108,21 @@ def test_every_stored_fact_is_asked_for_by_its_name(enter, course):
         with pytest.raises(UsageError):
             store.begin([], [], parts=["2A"], suite=store.suite, seeds="public 999")
     assert stored - {call.args[1] for call in fact.call_args_list} == {"settings"}  # it is for other programs
+
+
+def test_the_facts_of_uploads_are_read_field_by_field(tmp_path):
+    """The sample has the two facts that were added to format 3 after 0.5.0, from a term on Moodle 5.1.3."""
+    stored = json.loads(Path(__file__).with_name("facts-of-uploads.json").read_bytes())
+    work = Submission("ann", min(stored["tests"]["7A"]), {})
+    with Store(tmp_path) as store:
+        for name, value in stored.items():
+            store.set_fact(name, json.dumps(value))
+        written = WrittenGrades(store, "7B Grade", ())
+        store.set_fact("written grades", "{}")
+        written.save(store)
+        assert_contains(json.loads(store.fact("written grades")), stored["written grades"])
+        assert written.offer(Cell("7", Decimal(95)), Decimal(48), "") is Held.EDITED
+        assert len(outdated_results(store, ["7A"], [SubmissionScore((PartScore("7A", (), work, LateRule()),))])) == 1
 
 
 def test_the_slip_days_of_a_grading_are_read(enter):

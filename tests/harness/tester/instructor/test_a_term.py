@@ -14,6 +14,7 @@ from tester.course.rules.grading_options import graded_here
 from tester.instructor import correct_designs, mutants
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.course.handed_in import make_zip
+from tests.harness.tester.instructor.results.test_feedback import unzipped
 from tests.harness.tester.instructor.test_grade import SECRET, command_line
 
 TESTS = {"2A": "test_initial_election", "2B": "test_basic_agree", "2C": "test_persist_basic"}
@@ -163,8 +164,10 @@ def test_the_work_of_a_team_counts_for_each_member_in_a_term_with_work_alone():
     files = "--out", "upload.csv", "--feedback", "feedback.zip"
     result = command_line("gradebook", "2B.csv", "--grades", "grades", "--parts", "2B", *files)
     assert [row["Grade"] for row in csv.DictReader(Path("upload.csv").read_text().splitlines())] == ["45", "47"]
-    assert result.exit_code == 1
-    assert not zipfile.ZipFile("feedback.zip").namelist(), "a member's report must not reach the team"
+    assert result.exit_code == 0
+    [report] = unzipped(Path("feedback.zip").read_bytes()).values()
+    page = unzipped(report)["report.html"].decode()
+    assert [word for word in ("Team Red", "2A", "absent", "Cid Cole", "Bo Li") if word in page] == ["Team Red"]
 
 
 @pytest.mark.slow

@@ -344,14 +344,14 @@ def test_a_time_without_an_offset_is_in_the_courses_zone_unless_the_clocks_show_
 def test_a_list_gives_hand_ins_the_names_of_students(tmp_path):
     path = tmp_path / "names.csv"
     path.write_text("Name;Student\nBo Li_3;Bo Li (maths)\nJDoe.zip;Jane\n\n")
-    assert read_names(path) == {"bo li_3": "Bo Li (maths)", "jdoe.zip": "Jane"}
+    assert read_names(path).names == {"bo li_3": "Bo Li (maths)", "jdoe.zip": "Jane"}
     path.write_text("identifier,github_username,github_id,name\nz@x.edu,zoe,1,\nj@x.edu,,,\n")
-    assert read_names(path) == {"zoe": "z@x.edu"}
+    assert read_names(path).names == {"zoe": "z@x.edu"}
     path.write_bytes(GITHUB)
-    assert read_names(path)["lab-2a-zoe"] == "z@x.edu"
+    assert read_names(path).names["lab-2a-zoe"] == "z@x.edu"
     path.write_text("name,student,points\nann,Ann,5\nbob,,\n")
     said: list[str] = []
-    assert read_names(path, said.append) == {"ann": "Ann"}
+    assert read_names(path, said.append).names == {"ann": "Ann"}
     assert [text.split()[-1] for text in said] == ["'points'", "bob"]
     path.write_text("name,student\nann,Ann\nANN,Anna\n")
     with pytest.raises(UsageError, match="line 3: ANN is Anna, but Ann in a line before"):

@@ -29,7 +29,7 @@ def test_students_have_their_accounts_or_the_names_of_the_roster(tmp_path, folde
         return [each.original for each in of_students(take_all([str(tmp_path / folder)]), names)]
 
     assert students({}) == ["ann-b", "li1", "li2", "nameless"]
-    assert sorted(students(read_names(tmp_path / "roster.csv"))) == [
+    assert sorted(students(read_names(tmp_path / "roster.csv").names)) == [
         "Ann Berg",
         "Li Wei (li1)",
         "Li Wei (li2)",

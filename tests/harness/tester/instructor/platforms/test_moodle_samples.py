@@ -88,9 +88,12 @@ class Term:
         """Returns the uploaded grades, by the first part of the address, or by Moodle's number."""
         self.printed = ""
         assert self.run("grade", "--allow-unsandboxed", *options) == 0, self.printed
-        assert self.run("gradebook", "--missing-as-zero") == code, self.printed
+        return self.upload(code=code)
+
+    def upload(self, *options: str, code: int = 0) -> dict[str, int]:
+        assert self.run("gradebook", "--missing-as-zero", *options) == code, self.printed
         rows = self.rows("upload.csv")
-        assert set(rows[0]) - {"Full name", "Email address", "Username", "ID number"} == NEEDED
+        assert all(set(row) - {"Full name", "Email address", "Username", "ID number"} == NEEDED for row in rows)
         return {row.get("Email address", row["Identifier"]).partition("@")[0]: int(row["Grade"]) for row in rows}
 
     def rows(self, name: str) -> list[dict[str, str]]:
@@ -122,7 +125,9 @@ def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, sec
     assert term.grade_and_upload() == {**SINGLE, "cid": 0}
     assert term.reported_numbers() == [*range(13, 22), 23]
     term.download(second)
-    assert term.grade_and_upload("--only") == {**SINGLE, "cid": 0, "bo2": 90}
+    assert term.grade_and_upload("--only") == ({"bo2": 90} if second == "single-second-round" else {})  # it has the 90
+    assert f"Fay Frost ({60 if second == 'single-second-round' else '58.33 instead of 60'})" in term.printed
+    assert term.upload("--all-rows") == {**SINGLE, "cid": 0, "bo2": 90}
     assert "grade their work again" not in term.printed
     assert ("another time zone" in term.printed) == (second == "no-folders-other-zone")
 
@@ -131,9 +136,11 @@ def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, sec
 @pytest.mark.parametrize("files", [["worksheet.csv"], ["worksheet.csv", "submissions.zip"]], ids=["old zip", "new zip"])
 def test_an_attempt_that_the_upload_has_reopened_keeps_its_points(term, files):
     term.download("until-pass")
-    assert earned(term.grade_and_upload()) == THREE
+    assert term.run("grade", "--allow-unsandboxed") == 0
+    assert term.run("gradebook") == 0  # the sample was uploaded without zeros
     term.download("until-pass-after-upload", *files)
-    assert earned(term.grade_and_upload()) == THREE
+    assert earned(term.grade_and_upload()) == {}
+    assert earned(term.upload("--all-rows")) == THREE
 
 
 @pytest.mark.exhaustive
@@ -171,7 +178,8 @@ def test_anonymous_work_keeps_its_points_when_the_names_are_revealed(term, downl
     term.download(download, "submissions.zip")
     assert earned(term.grade_and_upload()) == {"Participant 11": 100, "Participant 1": 60, "Participant 2": 80}
     term.download("anonymous-revealed")
-    assert earned(term.grade_and_upload()) == THREE
+    assert earned(term.grade_and_upload()) == {}, "the worksheet shows that the grades have arrived"
+    assert earned(term.upload("--all-rows")) == THREE
     assert len(term.rows("grades/class.csv")) == 3
 
 

@@ -10,6 +10,7 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
@@ -17,6 +18,7 @@ from tester.cli import app
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import Store
 from tester.instructor.results.gradebook import Filled, fill
+from tester.instructor.results.student_page import failure_folder
 from tester.instructor.results.write_results import write
 from tester.instructor.term.facts import Facts
 from tests.harness.tester.instructor.results.test_gradebook import CANVAS, COURSE, graded, read
@@ -43,25 +45,33 @@ def unzipped(content: bytes) -> dict[str, bytes]:
         return {name: archive.read(name) for name in archive.namelist()}
 
 
+def title_of(page: bytes) -> bytes:
+    return page.partition(b"<title>")[2].partition(b"</title>")[0]
+
+
 def as_moodle_reads(found: Filled, folder: Path) -> dict[str, str]:
     """The number in each file's name -> the submission whose report it has."""
-    pages = {page.read_bytes(): page.parent.name for page in folder.glob("g/submissions/*/report.html")}
+    pages = {title_of(page.read_bytes()): page.parent.name for page in folder.glob("g/submissions/*/report.html")}
     assert all(name.split("_", 4)[2:] == ["assignsubmission", "file", "report.zip"] for name in found.reports)
-    return {name.split("_")[1]: pages[unzipped(content)["report.html"]] for name, content in found.reports.items()}
+    return {
+        name.split("_")[1]: pages[title_of(unzipped(content)["report.html"])] for name, content in found.reports.items()
+    }
 
 
 def test_the_command_packs_the_report_and_its_failures_but_nothing_else(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     folder = prepared(tmp_path, worksheet("Participant 7,Ann,,-,"), {"Ann": ""}) / "submissions" / "s0"
-    (folder / "failures" / "run").mkdir(parents=True)
-    for name in ("failures/run/timeline.html", "my-notes.txt", tmp_path / "back.zip"):
+    with Store(tmp_path / "g") as store:
+        failure = next(outcome for outcome in store.outcomes("d0") if outcome.verdict)
+        store.add(structs.replace(failure, artefacts={"timeline.html": b"text"}))
+    for name in ("my-notes.txt", tmp_path / "back.zip"):
         (folder / name).write_text("text")
     command = ["gradebook", "book.csv", "--grades", "g", "--parts", "2A", "--out", "up.csv", "--feedback", "back.zip"]
     for _ in range(2):
         assert CliRunner().invoke(app, [*command, "--comments"]).exit_code == 0
     [(name, content)] = unzipped((tmp_path / "back.zip").read_bytes()).items()
     assert name == "Ann_7_assignsubmission_file_report.zip"
-    assert list(unzipped(content)) == ["failures/run/timeline.html", "report.html"]
+    assert list(unzipped(content)) == [f"failures/{failure_folder(failure.job)}/timeline.html", "report.html"]
     golden(read(tmp_path / "up.csv")[1][-1])
     assert [file.read_text() for file in tmp_path.glob("back-before*")] == ["text"]
 
@@ -115,12 +125,18 @@ def test_a_report_without_the_systems_number_is_named_and_left_out(tmp_path, boo
     assert not any("attached" in cell for line in found.lines for cell in line)
 
 
-def test_another_list_or_a_missing_report_is_refused(tmp_path):
+def test_another_list_is_refused(tmp_path):
     with pytest.raises(UsageError, match="--feedback needs Moodle's"):
         filled(tmp_path, "name,2A\nAnn,", {"Ann": ""})
-    (prepared(tmp_path, worksheet("Participant 7,Ann,,-,"), {"Ann": ""}) / "submissions/s0/report.html").unlink()
-    with pytest.raises(UsageError, match="repeat the last tester grade"):
-        fill(tmp_path / "book.csv", grades=tmp_path / "g", parts=["2A"], with_reports=True)
+
+
+def test_a_report_that_was_changed_by_hand_is_named(tmp_path):
+    book = worksheet("Participant 7,Ann,,-,")
+    before = filled(tmp_path, book, {"Ann": ""})
+    (tmp_path / "g/submissions/s0/report.html").write_text("edited")
+    found = fill(tmp_path / "book.csv", grades=tmp_path / "g", parts=["2A"], with_reports=True)
+    assert (found.reports, before.notes) == (before.reports, ())
+    assert ["report.html was changed by hand" in note for note in found.notes] == [True]
 
 
 def test_the_summary_adds_up_to_the_grade_and_replaces_only_an_earlier_summary(tmp_path):

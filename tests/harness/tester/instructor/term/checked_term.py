@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import csv
 import io
 import json
 import re
 import zipfile
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from decimal import Decimal
 from pathlib import Path
@@ -13,7 +15,9 @@ from typing import TypeVar
 
 from labrpc.errors import UsageError
 from tester.course.runs.grades_database import Store
+from tester.instructor.results.gradebook import Filled
 from tests.harness.tester.instructor.term.course_systems import SYSTEMS, Assignment, Person, Sent, table, time_of
+from tests.harness.tester.instructor.term.plain_gradebook import PlainCell
 from tests.harness.tester.instructor.term.plain_term import Line, PlainTerm, Row, Work
 from tests.harness.tester.instructor.term.quick_commands import FULL, File, QuickCourse
 
@@ -31,18 +35,28 @@ def compare(what: str, real: object, plain: object) -> None:
         raise Mismatch(f"{what}: the tester has {real}, and the model {plain}")
 
 
+def check_row(filled: Filled, name: str, real: Decimal | None, points: Decimal, must_write: bool | None) -> None:
+    """Checks the grade `real` that an upload has for a student with `points`. Whoever is left out must be named."""
+    is_written = real is not None if must_write is None else must_write
+    compare(f"upload of {name}", real, points if is_written else None)
+    if not is_written:
+        compare(f"upload names {name}", any(name in text for text in (*filled.earlier, *filled.left_out)), True)
+
+
 class CheckedTerm:
     """Its commands raise `Mismatch`.
 
     Attributes:
         seen: each student of whom the tester was told, with all names and addresses.
         called: what each line of exceptions.csv calls its student or team.
+        cells: the course system's gradebook, by student and part.
     """
 
     def __init__(self, folder: Path, system: str, model: PlainTerm, note: Callable[[str], None]) -> None:
         self.course, self.kind, self.system, self.model = QuickCourse(folder), system, SYSTEMS[system], model
         self.seen: dict[int, list[Person]] = {}
         self.called: dict[Line, str] = {}
+        self.cells: dict[tuple[int, str], PlainCell] = defaultdict(PlainCell)
         self._note = note
         self._accepted: set[Line] = set()
         self._shown: dict[tuple[Row, str], Decimal] = {}
@@ -91,10 +105,18 @@ class CheckedTerm:
         self._compare_tables()
         self._compare_changes(said, part)
 
-    def upload(self, of: Assignment, *, teams: bool = False, zero: bool = False, after_grading: bool = False) -> None:
-        """Fills the gradebook. The flags add --teams and --missing-as-zero."""
-        system, book, people = self.system, self.system.gradebook(of), of.people.values()
-        has_reports = self.kind == "Moodle" and not of.teams
+    def upload(
+        self,
+        of: Assignment,
+        *,
+        teams: bool = False,
+        zero: bool = False,
+        after_grading: bool = False,
+        is_uploaded: bool = False,
+    ) -> None:
+        """Fills the gradebook, and uploads the file if `is_uploaded`. The flags add --teams and --missing-as-zero."""
+        system, book, people = self.system, self._export(of), of.people.values()
+        has_reports = self.kind in ("Moodle", "Canvas")
         options = {"teams": teams and system.team_list(of), "missing_as_zero": zero, "with_reports": has_reports}
         self._note(f"upload {of.part}: {book!r} {options}")
         filled = self._run(people, lambda names: self.course.upload(of.part, book, names=names, **options))
@@ -105,25 +127,68 @@ class CheckedTerm:
         points, column = self.model.upload(of.part, of.people, withheld), filled.lines[0].index(system.id_column)
         ungraded = {it.number for it in people if self.kind == "Moodle" and of.work_of(it)} - points.keys()
         people = [it for it in people if it.number not in ungraded]  # Moodle shows their work, so they get no 0
-        cells = {system.id_of(it): points.get(it.number, 0) for it in people if zero or it.number in points}
-        cells = {who: grade for who, grade in cells.items() if grade is not None}
-        if self.kind == "Moodle":
-            cells = {who: min(grade, FULL) for who, grade in cells.items()}
-        compare("upload", {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column]}, cells)
         self._compare_tables()
+        titles = {row: title for title, row in self._titles.items()}
+        written = {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column]}
+        for each in people:
+            cell, grade = self.cells[each.number, of.part], points.get(each.number, Decimal(0) if zero else None)
+            if grade is None or (each.number not in points and cell.grade):  # 0 goes only into an empty cell
+                continue
+            real, attempt = written.pop(system.id_of(each), None), self.kind == "Moodle" and of.work_of(each)
+            grade = min(grade, FULL) if self.kind == "Moodle" else grade
+            check_row(filled, titles[each.number], real, grade, cell.must_write(grade, attempt and attempt.at))
+            if real is not None:
+                cell.write(real, attempt and attempt.at, is_uploaded=is_uploaded)
+        compare("upload for others", written, {})
         compare(
             "missing", [*map(self._titles.get, filled.missing)], [it.number for it in people if it.number not in points]
         )
         if has_reports:
-            reached = {int(name.split("_")[1]) % 10_000 for name in filled.reports}
-            compare("reports", reached, {number for number in points if (number, of.part) not in withheld})
+            self._compare_reports(of, filled, points, withheld)
         if after_grading:
             self._shown = self.model.points()
         else:
             self._compare_changes(filled.notes, "")
+
+    def _export(self, of: Assignment) -> str:
+        """Returns the system's gradebook, whose last column has the grades that are in the system now."""
+        head, *lines = csv.reader(self.system.gradebook(of).splitlines())
+        for line, number in zip(lines[-len(of.people) :], of.people, strict=True):
+            grade = self.cells[number, of.part].grade
+            line[-1] = "" if grade is None else f"{grade:.2f}"
+        return table(",".join(head), lines)
+
+    def _compare_reports(
+        self, of: Assignment, filled: Filled, points: dict[int, Decimal | None], withheld: set[tuple[Row, str]]
+    ) -> None:
+        """Each author gets a report on this part alone. A team's report has no exception that a member lacks."""
+        model, part, pages = self.model, of.part, {}
         for name, report in filled.reports.items():
-            title = zipfile.ZipFile(io.BytesIO(report)).read("report.html").decode()
-            compare(f"the student in {name}", self._titles[title], int(name.split("_")[1]) % 10_000)
+            page = json.loads(zipfile.ZipFile(io.BytesIO(report)).read("report.html"))
+            who, number, *_ = name.replace("_LATE", "").split("_")
+            author = self._titles.get(who.replace(" ", "-")) if who.startswith("team") else int(number) % 10_000
+            compare(f"the report {name}", (self._titles[page["title"]], page["parts"]), (author, [part]))
+            pages[author] = page
+        newer = "".join(text for text in filled.earlier if "newer work" in text)
+        titles = {row: title for title, row in self._titles.items()}
+        for number, grade in points.items():
+            team = model.teams.get((number, part), "")
+            author = number if (number, part) in model.work else team
+            if (author, part) not in model.work or withheld & {(number, part), (team, part)} or titles[number] in newer:
+                continue
+            compare(f"the report for {number} exists", author in pages, True)
+            page, row = pages[author], team if author == team and (team, part) not in model.shared else number
+            if author == number:
+                compare(f"the report of {number}", page["total"] and Decimal(page["total"]), grade)
+            elif page["total"] is not None:
+                adjustments = {Decimal(page["adjustment"]), 0, sum(model.values(row, part, "adjustment"))}
+                compare(f"the report of {team} has another member's adjustment", len(adjustments - {0}) > 1, False)
+                has_own = {"adjustment": model.values(row, part, "adjustment")}
+                has_own["is_extended"] = model.values(row, part, "days") + model.values(row, part, "until")
+                for key in (key for key in has_own if page[key] and Decimal(page[key])):
+                    compare(f"the report of {team}: {key} holds for {number}", bool(has_own[key]), True)
+                if not model.slip_days and not any(it.part == part and it.who != team for it in model.lines):
+                    compare(f"the report of {team}", Decimal(page["total"]), grade)
 
     def _set_teams(self, of: Assignment) -> None:
         """A list replaces the teams and the students that it names."""

@@ -3,7 +3,8 @@
     students save drafts and hand in; the teacher reopens, extends, overrides and reveals --> downloads --> uploads
 
 The model knows who is who. An upload must have each student's true points. It may leave a student out only for a reason
-that docs/course-systems.md gives.
+that docs/course-systems.md gives. The instructor uploads only some of the files, and in some assignments each grade
+reopens the student's submission.
 """
 
 from __future__ import annotations
@@ -16,8 +17,9 @@ from decimal import ROUND_HALF_UP, Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.harness.tester.instructor.term.checked_term import compare
+from tests.harness.tester.instructor.term.checked_term import check_row, compare
 from tests.harness.tester.instructor.term.course_systems import table, time_of
+from tests.harness.tester.instructor.term.plain_gradebook import PlainCell
 from tests.harness.tester.instructor.term.plain_term import DAY
 from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, File, QuickCourse
 
@@ -50,6 +52,9 @@ class Part:
     name: str
     groups: dict[str, str]
     is_anonymous: bool
+    reopens: bool
+    """Whether Moodle grants a new attempt after each grade."""
+    cells: dict[str, PlainCell] = field(default_factory=lambda: {person: PlainCell() for person in PEOPLE})
     attempts: dict[str, Attempt] = field(default_factory=dict)
     extensions: dict[str, int] = field(default_factory=dict)
     overrides: dict[str, int] = field(default_factory=dict)
@@ -89,7 +94,8 @@ class Part:
             who = [] if self.is_anonymous else [person, f"{person.split()[0].lower()}@example.edu"]
             group = [self.author(person)] * bool(self.groups)
             due = shown(self.overrides.get(person, DUE[self.name]))
-            lines.append((f"Participant {self.number(person)}", *who, status, *group, due, "", at, "-"))
+            grade = "" if (number := self.cells[person].grade) is None else f"{number:.2f}"
+            lines.append((f"Participant {self.number(person)}", *who, status, *group, due, grade, at, "-"))
         head = "Full name,Email address," * (not self.is_anonymous) + "Status," + "Group," * bool(self.groups)
         return table(f"Identifier,{head}Due date,Grade,Last modified (submission),Last modified (grade)", lines)
 
@@ -117,7 +123,7 @@ class MoodleTerm:
         groups = {person: source.choice(["Red", "Blue", DEFAULT]) for person in PEOPLE}
         kinds = [source.choice(["alone", "alone", "groups", "anonymous"]) for _ in DUE]
         self.parts = [
-            Part(name, groups if kind == "groups" else {}, kind == "anonymous")
+            Part(name, groups if kind == "groups" else {}, kind == "anonymous", source.random() < 0.4)
             for name, kind in zip(DUE, kinds, strict=True)
         ]
         rules = ["runs = 1", 'timezone = "UTC"', f"[late]\npercent_per_day = 10\nslip_days = {self.slip_days}"]
@@ -139,7 +145,12 @@ class MoodleTerm:
 
     def reopen(self, part: Part, person: str) -> None:
         if part.author(person) in part.attempts:
-            part.attempts[part.author(person)] = Attempt("Reopened", DUE[part.name] + 11 * DAY + 750)
+            self.open_attempt(part, part.author(person))
+
+    def open_attempt(self, part: Part, author: str) -> None:
+        part.attempts[author] = Attempt("Reopened", DUE[part.name] + 11 * DAY + 750 + next(self.versions))
+        for person in (person for person in PEOPLE if part.author(person) == author):
+            part.cells[person].grade = None
 
     def extend(self, part: Part, person: str) -> None:
         part.extensions[person] = DUE[part.name] + self.random.randint(1, 3) * DAY
@@ -176,16 +187,31 @@ class MoodleTerm:
         if not part.graded:
             return
         filled = self.course.upload(part.name, part.worksheet(), missing_as_zero=True)
-        self.note(f"upload {part.name}: {filled.lines} {filled.left_out}")
+        self.note(f"upload {part.name}: {filled.lines} {filled.left_out} {filled.earlier}")
         part.was_anonymous = part.is_anonymous
         column = filled.lines[0].index("Grade")
         grades = {int(line[0].split()[1]): Decimal(line[column]) for line in filled.lines[1:]}
+        is_uploaded = self.random.random() < 0.7
+        self.note(f"{is_uploaded=}")
         for person in PEOPLE:
             real, plain = grades.get(part.number(person)), self.points(part, person)
+            cell, latest = part.cells[person], part.attempts.get(part.author(person))
+            attempt, is_reopened = latest and (latest.status, latest.at), bool(latest and latest.status == "Reopened")
+            name = f"Participant {part.number(person)}" if part.is_anonymous else person
             if real is None and plain is not None and self.may_be_overspent(part, person):
-                compare("upload: a reason is given", any("slip days" in why for why in filled.left_out), True)
+                said = (*filled.left_out, *filled.earlier)
+                compare("upload: a reason is given", any("slip days" in why or name in why for why in said), True)
+            elif plain is None:
+                compare(f"upload of {person}", real, None)
             else:
-                compare(f"upload of {person}", real, plain)
+                check_row(filled, name, real, plain, cell.must_write(plain, attempt, is_reopened=is_reopened))
+            if real is not None:
+                is_warned = any("as used" in text and name in text for text in filled.earlier)
+                compare("upload: a used attempt is named", is_reopened and cell.grade is None and not is_warned, False)
+                cell.write(real, attempt, is_uploaded=is_uploaded)
+        graded = {part.author(person) for person in PEOPLE if part.number(person) in grades}
+        for author in sorted(graded & part.attempts.keys()) if is_uploaded and part.reopens else ():
+            self.open_attempt(part, author)
 
     def work(self, part: Part, person: str) -> Graded | None:
         return None if part.is_shared_by_strangers(person) else part.graded.get(part.author(person))

@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import csv
 import functools
+import json
 import sqlite3
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -23,6 +24,7 @@ from tester.course.rules import course_rules, grading_options
 from tester.course.runs import grades_database
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Outcome, Status
+from tester.course.runs.scores import SubmissionScore
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
@@ -31,9 +33,9 @@ from tester.instructor.grade import GradeRequest
 from tester.instructor.intake.download_names import owners_in
 from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
 from tester.instructor.platforms.owner import Owner
-from tester.instructor.results import write_results
+from tester.instructor.results import feedback, write_results
 from tester.instructor.results.gradebook import Filled, fill
-from tester.instructor.term import read_class, todays_rules
+from tester.instructor.term import changed_tests, read_class, todays_rules
 from tester.parts import PACKAGES
 
 FULL, PARTIAL = Decimal(100), Decimal("33.35")
@@ -72,8 +74,11 @@ def stand_ins() -> Iterator[None]:
         patch.setattr(write_results, "flagged_pairs", lambda *_: {})
         patch.setattr(write_results, "class_json", lambda *_: {})
         patch.setattr(write_results, "class_page", lambda *_: b"")
-        patch.setattr(write_results, "refusal_page", lambda work, *_: (work.original or work.name).encode())
-        patch.setattr(write_results, "student_page", lambda score, *_: score.original.encode())
+        for name in ("all_tests", "data_of_tests"):
+            patch.setattr(changed_tests, name, list)
+        for module in (write_results, feedback):
+            patch.setattr(module, "refusal_page", _refusal_page)
+        patch.setattr(write_results, "student_page", _student_page)
         yield
 
 
@@ -129,6 +134,21 @@ def _tests(part: str) -> list[SimpleNamespace]:
     return [
         SimpleNamespace(name=f"test_{part}_{it}", points=float(tests[it]), file="", is_secret=False) for it in tests
     ]
+
+
+def _refusal_page(work: Refusal, *_: object) -> bytes:
+    return json.dumps({"title": work.original or work.name, "parts": work.parts, "total": None}).encode()
+
+
+def _student_page(score: SubmissionScore, *_: object) -> bytes:
+    page = {
+        "title": score.original,
+        "parts": [part.part for part in score.parts],
+        "total": str(score.total),
+        "adjustment": str(sum(part.allowed.adjustment for part in score.parts)),
+        "is_extended": any(late.extension for late in score.lateness),
+    }
+    return json.dumps(page).encode()
 
 
 def _connect(path: Path) -> sqlite3.Connection:

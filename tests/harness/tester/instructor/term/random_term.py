@@ -6,6 +6,7 @@ import itertools
 import random
 from collections.abc import Callable
 from dataclasses import replace
+from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -19,7 +20,7 @@ DUE = {"2A": 10 * DAY, "2B": 12 * DAY, "2C": 20 * DAY}
 NAMES = (("Wei", "Li"), ("Ann", "Ames"), ("Ann", "Li"), ("Zoë", "Boyd"), ("Cid", "Cole"), ("Dee", "Dunn"))
 STEPS = {
     "grade": 10, "upload": 4, "hand_in": 3, "add_exception": 6, "remove_exception": 1, "enrol": 2, "change_person": 3,
-    "change_team": 1, "move_date": 3, "change_rules": 1, "move_folder": 1, "repair": 4,
+    "change_team": 1, "move_date": 3, "change_rules": 1, "move_folder": 1, "repair": 4, "upload_again": 3,
 }  # fmt: skip
 """The methods of `RandomTerm` that are steps, with their weights."""
 
@@ -123,7 +124,19 @@ class RandomTerm:
 
     def upload(self, part: str) -> None:
         if part in self.last_graded:
-            self.term.upload(replace(self.now(part), teams=self.last_graded[part].teams), zero=self.chance(0.3))
+            of = replace(self.now(part), teams=self.last_graded[part].teams)
+            self.term.upload(of, zero=self.chance(0.3), is_uploaded=self.chance(0.7))
+
+    def upload_again(self, part: str) -> None:
+        """Uploads twice. In between, the teacher may enter a grade that no work earns, and a student may appeal."""
+        self.upload(part)
+        if self.chance(0.6):
+            number, grade = self.random.choice([*self.people]), Decimal("91.13") + Decimal(next(self.numbers)) / 100
+            self.term.cells[number, part].edit(grade)
+            self.note(f"the teacher gives {number} {grade} in {part}")
+        if self.chance(0.6):
+            self.add_exception(part)
+        self.upload(part)
 
     def add_exception(self, part: str) -> None:
         teams = [team for team in TEAMS if (team, part) in self.model.work]

@@ -76,7 +76,7 @@ def test_the_steps_in_moodle_have_the_worksheet_before_the_reports(course):
     worksheet = WORKSHEET.format(",Marking workflow state", "Draft (not submitted) - 1 day 2 hours late")
     assert any("as a draft" in line for line in course.grade("2A", [MOODLES], submitted=worksheet))
     steps = course.upload("2A", worksheet, with_reports=True).steps
-    assert all(it in step for it, step in zip(("penalties", "more recently", "zip", "Released"), steps, strict=True))
+    assert all(it in step for it, step in zip(("penalties", "worksheet again", "zip", "Released"), steps, strict=True))
 
 
 @pytest.mark.parametrize(("most", "grade"), [(None, "100"), (20, "20")])
@@ -121,7 +121,7 @@ def test_a_lists_name_is_shown_but_the_folder_stays(course):
     course.upload("2A", BOOK)
     course.grade("2B", [File("amesann_1_92_lab.zip")], class_list="name,canvas_user_id\nAnn,1")
     assert [(row["student"], row["submission"]) for row in course.rows()] == [("Ames, Ann", "amesann")]
-    assert (course.folder / "grades/submissions/amesann/report.html").read_text() == "Ames, Ann"
+    assert "Ames, Ann" in (course.folder / "grades/submissions/amesann/report.html").read_text()
 
 
 def test_the_class_page_counts_late_work_that_costs_nothing_and_names_who_is_missing(course):

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from tester.course.rules.arrival import Arrival
 from tester.course.runs.scores import SubmissionScore
 from tester.instructor.platforms import moodle
-from tester.instructor.results import upload
+from tester.instructor.results import feedback, upload, written_grades
 from tester.instructor.term import exceptions_list, read_class
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.matching import Matcher
@@ -113,6 +113,15 @@ def groups_and_numbers_renew_slip_days(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(upload, "overspent", lambda *_: {})
 
 
+def every_upload_repeats_all_grades(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(written_grades.WrittenGrades, "save", lambda *_: None)
+
+
+def a_team_sees_one_members_exceptions(patch: pytest.MonkeyPatch) -> None:
+    in_common = feedback._in_common
+    patch.setattr(feedback, "_in_common", lambda scores, title: in_common(scores[:1], title))
+
+
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
 @pytest.mark.parametrize(
@@ -128,6 +137,9 @@ def groups_and_numbers_renew_slip_days(patch: pytest.MonkeyPatch) -> None:
         (a_draft_displaces_work, STATES, 1),
         (the_default_group_is_a_team, STATES, 1),
         (groups_and_numbers_renew_slip_days, STATES, 1),
+        (every_upload_repeats_all_grades, "Canvas", 1),
+        (every_upload_repeats_all_grades, STATES, 1),
+        (a_team_sees_one_members_exceptions, "Moodle", 1),
     ],
 )
 def test_the_model_finds_an_old_fault(
@@ -135,5 +147,5 @@ def test_the_model_finds_an_old_fault(
 ) -> None:
     """The seeds are chosen so that it takes only a few terms."""
     put_back(monkeypatch)
-    with pytest.raises(Mismatch, match=r"^(class\.csv|students\.csv|upload|changes|nothing is ambiguous)"):
+    with pytest.raises(Mismatch, match=r"^(class\.csv|students\.csv|upload|changes|the report|nothing is ambiguous)"):
         check_terms(system, 400, first_seed, (Phase.generate,))

@@ -1,0 +1,241 @@
+"""Decides for each row of an exported gradebook what the upload contains, and explains what it leaves out."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from decimal import Decimal
+
+from tester.course.runs.grades_database import Store
+from tester.course.runs.scores import Grade, Scale, SubmissionScore, shown
+from tester.instructor.intake.identity import owner_of, spellings
+from tester.instructor.intake.students_in_list import identity_in, name_in, numbers_in
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.lists.spreadsheet import SheetRow, Table
+from tester.instructor.platforms import canvas, moodle
+from tester.instructor.results.feedback import Reports, with_summary
+from tester.instructor.results.upload import Upload
+from tester.instructor.results.written_grades import Cell, Held, WrittenGrades
+from tester.instructor.term.roster import Student
+
+__all__ = ["FilledRows", "number_in"]
+
+_WHY_HELD = {
+    Held.PRESENT: "left out, because the gradebook already has their grades: {}",
+    Held.EDITED: "left out, because their grades were changed in the gradebook since these points were written: {}",
+    Held.REOPENED: "left out, because Moodle has reopened their submissions since these grades were written, and the "
+    "same grade again would use up the new attempt: {}",
+    Held.NEWER_WORK: "left out, because Moodle has newer work than that which earned these grades, so grade a new "
+    "download: {}",
+}
+_ENTER = "enter them yourself if they count"
+_ALL_ROWS = "if you never uploaded the earlier file, or want to overwrite these grades, add --all-rows"
+_REPEATED = (
+    "written again, because this list does not show the grades that were written for them earlier: {}. If you have "
+    "uploaded those grades, export the list again and repeat this command"
+)
+_USES_ATTEMPT = (
+    "these grades go on an attempt that is empty or was not graded, and Moodle may count that attempt as used: {}. If "
+    "Moodle already has one of these grades, delete its line before you upload the file"
+)
+_UNTOLD = (
+    "the team's report does not show the deductions or adjustments of these students, because the other members "
+    "would see them: {}. Their own reports are in {}"
+)
+
+
+class FilledRows:
+    """Fills the column `at` of the exported `table` with the grades of `upload`.
+
+    The keyword arguments are those of `gradebook.fill`. The reports are added to `reports`, unless that is None.
+
+    Attributes:
+        lines: the cells of each row to upload.
+        scores: the scores in those rows, by the name of the student or the team.
+        left_out, notes, missing, earlier: as in `gradebook.Filled`.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        upload: Upload,
+        table: Table,
+        at: int,
+        scale: Scale,
+        reports: Reports | None,
+        *,
+        missing_as_zero: bool,
+        with_comments: bool,
+        all_rows: bool,
+    ) -> None:
+        self._store, self._upload, self._table, self._at = store, upload, table, at
+        self._scale, self._reports = scale, reports
+        self._missing_as_zero, self._with_comments, self._all_rows = missing_as_zero, with_comments, all_rows
+        self._names: dict[Held | str, list[str]] = defaultdict(list)
+        """The students to name in each message that is about several of them."""
+        self.lines: list[tuple[str, ...]] = []
+        self.scores: dict[str, SubmissionScore] = {}
+        self.left_out: list[str] = []
+        self.notes: list[str] = []
+        self.missing: list[str] = []
+        self.earlier: list[str] = []
+
+    def fill(self, rows: Sequence[SheetRow], keys_of_rows: Sequence[dict[str, str]]) -> None:
+        """Sets the attributes, and stores which grades are written. `keys_of_rows` is the result of `Upload.match`."""
+        students, titles = self._upload.students, self._upload.matcher.facts.roster.titles()
+        cells = [self._cell(row, student) for row, student in zip(rows, students, strict=True)]
+        assignment = f"{','.join(self._scale.parts)} {self._table.written[self._at].strip()}"
+        self._written = WrittenGrades(self._store, assignment, cells)
+        for row, cell, keys, student in zip(rows, cells, keys_of_rows, students, strict=True):
+            name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
+            if keys and student:
+                self._add_graded(row, cell, name, student, keys)
+            elif not (student and student.is_trial):
+                self._add_ungraded(row, cell, name)
+        with self._store.transaction():
+            self._written.save(self._store)
+        names = {kind: "; ".join(own) for kind, own in self._names.items()}
+        self.earlier = [text.format(names[held]) for held, text in _WHY_HELD.items() if held in names]
+        self.earlier += [_ALL_ROWS] * bool(names.keys() & _WHY_HELD.keys() - {Held.PRESENT})
+        self.earlier += [text.format(names[text]) for text in (_REPEATED, _USES_ATTEMPT) if text in names]
+        if self._reports and self._reports.untold:
+            self.notes.append(_UNTOLD.format("; ".join(self._reports.untold), self._store.path.parent / "submissions"))
+
+    def _cell(self, row: SheetRow, student: Student | None) -> Cell:
+        # The system's own number stays the same when --names or 'Reveal student identities' changes a roster key.
+        numbers = numbers_in(row)
+        who = numbers.get(moodle.NAME) or numbers.get(canvas.NAME) or (student.key if student else name_in(row))
+        is_reopened = moodle.state_of(row) is moodle.State.REOPENED
+        return Cell(who, number_in(row.written[self._at]), moodle.attempt_of(row), is_reopened)
+
+    def _add_ungraded(self, row: SheetRow, cell: Cell, name: str) -> None:
+        why = _why_not_missing(row) if moodle.is_worksheet(self._table.columns) else ""
+        if why and not self._written.is_reopened_by_zero(cell):
+            # Uploading only a part of the class is no error, unless every cell was to be filled.
+            (self.left_out if self._missing_as_zero else self.notes).append(f"{name}: {why}")
+            return
+        self.missing.append(name)
+        if self._missing_as_zero and not _why_kept(row, self._at) and not cell.number:
+            if held := self._offer(cell, name, Decimal(0), ""):
+                self._hold(held, cell, name, Decimal(0))
+            else:
+                self.lines.append(_with_cell(row.written, self._at, "0"))
+
+    def _add_graded(self, row: SheetRow, cell: Cell, name: str, student: Student, keys: dict[str, str]) -> None:
+        upload = self._upload
+        if any(upload.obstacle(key, part) for part, key in keys.items()):
+            if any(part in upload.points.refused.get(key, ()) for part, key in keys.items()):
+                self._add_report(row, name, student, keys)
+            return
+        score = upload.score(keys)
+        grade = Grade(self._scale, score.total, sum(map(upload.course.points_of, self._scale.parts), Decimal(0)))
+        new = grade.value
+        if why := _why_kept(row, self._at):
+            self.left_out.append(f"{name}: {why}, so {shown(new)} points are not written; {_ENTER}")
+            return
+        held = self._offer(cell, name, new, _version_of(score))
+        has_report = held is not Held.NEWER_WORK and self._add_report(row, name, student, keys)
+        line = row.written
+        if self._with_comments:
+            comment = self._table.columns.index(moodle.COMMENT)
+            line = _with_cell(line, comment, with_summary(line[comment], score, grade, has_report=has_report))
+        if held and (held is not Held.PRESENT or line == row.written):  # a new comment needs its row
+            self._hold(held, cell, name, new)
+            return
+        self.lines.append(_with_cell(line, self._at, shown(new)))
+        self.scores[score.name] = score
+        if grade.is_cut:
+            points = f"{shown(score.total)} of {shown(grade.of)} points"
+            self.notes.append(f"{name}: {points}, but Moodle takes at most {shown(new)}")
+        if cell.number not in (None, new):
+            self.notes.append(f"{name}: {shown(new)} replaces {row.written[self._at].strip()}")
+        if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
+            self.notes += _team_warnings(row, score, student.name)
+
+    def _offer(self, cell: Cell, name: str, grade: Decimal, work: str) -> Held | None:
+        """Returns why `grade` is left out, or None if it is written, in which case any risks are noted."""
+        risks = {
+            _REPEATED: self._written.is_repeat(cell, grade) and not self._all_rows,
+            _USES_ATTEMPT: self._written.is_on_ungraded_attempt(cell, work),
+        }
+        held = self._written.offer(cell, grade, work)
+        if held and not self._all_rows:
+            return held
+        for text in filter(risks.get, risks):
+            self._names[text].append(name)
+        return None
+
+    def _hold(self, held: Held, cell: Cell, name: str, grade: Decimal) -> None:
+        if held is Held.CONFLICT:
+            self.left_out.append(
+                f"{name}: the grade was changed to {cell.number} in the gradebook, so {shown(grade)} points are not "
+                f"written; {_ENTER}, or else set the student's points in exceptions.csv"
+            )
+        elif held is Held.EDITED:
+            self._names[held].append(f"{name} ({cell.number} instead of {shown(grade)})")
+        else:
+            self._names[held].append(name if held is Held.PRESENT else f"{name} ({shown(grade)})")
+
+    def _add_report(self, row: SheetRow, name: str, student: Student, keys: Mapping[str, str]) -> bool:
+        """Adds the student's report if reports are wanted. Returns whether the student gets one."""
+        why = self._reports.add(row, student, keys) if self._reports else ""
+        if why:
+            self.left_out.append(f"{name}: no report, since {why}")
+        return self._reports is not None and not why
+
+
+def number_in(text: str) -> Decimal | None:
+    """Parses a number, which may have a decimal comma. Returns None for any other text."""
+    found = re.fullmatch(r"-?\d*[.,]?\d+", text.strip())
+    return Decimal(found[0].replace(",", ".")) if found else None
+
+
+def _version_of(score: SubmissionScore) -> str:
+    """Returns a text that changes when other files, or the same files with another time, count in `score`."""
+    works = [(part.submission.digest, part.submission.arrival.at) for part in score.parts]
+    return hashlib.sha256(repr(works).encode()).hexdigest()[:16]
+
+
+def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
+    """Returns a warning for each Canvas file whose name combines this student's ID with somebody else's name.
+
+    Such a file may be a team's work, since Canvas names a team's file with the ID of one member. `handle` is the
+    student's name in the roster.
+    """
+    return [
+        f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
+        "with --teams FILE before you upload, or they get no points and see this student's own report"
+        for file in {part.submission.handed_in for part in score.parts}
+        if (owner := owner_of(file)).system == "Canvas"
+        and handle == owner.student
+        and identity_in(row).sought.isdisjoint(spellings([owner.student], (), [file]))
+    ]
+
+
+def _with_cell(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
+    return (*line[:at], text, *line[at + 1 :])
+
+
+def _why_not_missing(row: SheetRow) -> str:
+    """Returns why a row of Moodle's worksheet that has no graded work must not get 0, or "" if it may."""
+    state = moodle.state_of(row)
+    if state in (None, moodle.State.NONE):
+        return ""
+    if moodle.is_in_default_group(row):
+        return f"no points, since no work of {moodle.DEFAULT_GROUP} counts for this student"
+    if state is moodle.State.REOPENED:
+        return "an earlier attempt was not graded; get its files from the student's page in Moodle, and grade them"
+    return "Moodle has work that was not graded; grade a new download, or give points in exceptions.csv"
+
+
+def _why_kept(row: SheetRow, at: int) -> str:
+    """Returns the reason why the cell at index `at` must not be overwritten, or "" if it may be overwritten.
+
+    A cell is kept if Moodle has locked it, or if it holds text, such as Canvas's EX for an excused student.
+    """
+    text = row.written[at].strip()
+    if moodle.is_locked(row):
+        return "Moodle says that the grade cannot be changed"
+    return f"the cell says {plain(text)!r}" if text not in ("", "-") and number_in(text) is None else ""

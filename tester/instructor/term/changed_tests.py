@@ -1,0 +1,52 @@
+"""Records which version of a part's tests each submission was graded with, and finds the results that are outdated."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Collection, Iterable, Sequence
+
+from tester.base.text import some
+from tester.course.runs.grades_database import Store
+from tester.course.runs.scores import SubmissionScore
+from tester.engine.code_fingerprint import file_of_tests
+from tester.engine.graded import all_tests
+from tester.engine.run_inputs import data_of_tests
+from tester.instructor.lists.safe_text import plain
+
+__all__ = ["outdated_results", "record_tests"]
+
+_FACT = "tests"
+"""The name of the stored fact: {part: {a submission's digest: the version of the part's tests}}."""
+
+
+def record_tests(store: Store, parts: Iterable[str], digests: Collection[str]) -> None:
+    """Records that the submissions with these `digests` are graded with the current tests of `parts`."""
+    versions = json.loads(store.fact(_FACT, "{}"))
+    for part in parts:
+        versions.setdefault(part, {}).update(dict.fromkeys(digests, _version(part)))
+    store.set_fact(_FACT, json.dumps(versions))
+
+
+def outdated_results(store: Store, parts: Iterable[str], scores: Collection[SubmissionScore]) -> list[str]:
+    """Returns a warning for each of `parts` whose tests have changed since some of the `scores` were earned.
+
+    The course of these parts must be the current one. Releases up to 0.5.0 stored no version, so their results never
+    count as outdated.
+    """
+    versions, warnings = json.loads(store.fact(_FACT, "{}")), []
+    for part in (part for part in parts if part in versions):
+        now = _version(part)
+        works = ((score, scored.submission) for score in scores for scored in score.parts if scored.part == part)
+        if names := [plain(score.original) for score, work in works if versions[part].get(work.digest, now) != now]:
+            warnings.append(
+                f"the tests of {part}, or their data, have changed since the work of {some(names)} was graded, so "
+                f"these points come from the old tests; to use the new tests, grade {part} again before you upload"
+            )
+    return warnings
+
+
+def _version(part: str) -> Sequence[str]:
+    """Returns the hash of each file that has tests of `part`, and of each data file, which any part's test may read."""
+    data = [hashlib.sha256(file.read_bytes()).hexdigest()[:32] for _, file in data_of_tests()]
+    return sorted(map(file_of_tests, {test.path for test in all_tests() if test.part == part})) + data
