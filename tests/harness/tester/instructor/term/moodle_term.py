@@ -136,8 +136,9 @@ class MoodleTerm:
     # -------------------------------------------------------------- in Moodle
 
     def hand_in(self, part: Part, person: str, status: str = "Submitted for grading") -> None:
-        at = DUE[part.name] + self.random.randint(-2, 3) * DAY + 750
-        file = File("", self.random.choice([FULL, PARTIAL]), next(self.versions))
+        version = next(self.versions)  # no worksheet could tell apart two submissions of one minute
+        at = DUE[part.name] + self.random.randint(-2, 3) * DAY + 750 + version
+        file = File("", self.random.choice([FULL, PARTIAL]), version)
         part.attempts[part.author(person)] = Attempt(status, at, file)
 
     def save_draft(self, part: Part, person: str) -> None:
