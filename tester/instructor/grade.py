@@ -66,14 +66,14 @@ class GradeRequest:
     random seed. The command grades only the Python files in the parts' packages
     (such as raft/), together with the modules that these files import. The runs
     use simulated time, and each server runs in its own process. To repeat a
-    failing run, use tester replay TEST --seed N.
+    failing run, use tester replay TEST --seed N with the seed of that run.
 
     Each result is saved immediately in grades.sqlite in the --out folder. If
     grading is interrupted by Ctrl-C or a crash, run the same command again to
     continue. Earlier results in that folder are kept, so you can grade each part
     when it is due and add late submissions afterwards. Deadline extensions and
-    points that you set by hand are read from exceptions.csv, in the folder of the
-    --course file.
+    points that you set by hand are read from exceptions.csv. Put that file in the
+    same folder as the file that you pass to --course.
 
     To keep students from predicting the seeds, derive the seeds from a secret
     random string. The first command below writes such a string to the file
@@ -113,7 +113,11 @@ class GradeRequest:
     ] = None
     seeds: Annotated[
         Path | None,
-        typer.Option(help="Use the public seeds in this file, which has one seed on each line.", show_default=False),
+        typer.Option(
+            help="Read the seeds from this file, one on each line, instead of deriving them from a secret. These "
+            "seeds are treated as public.",
+            show_default=False,
+        ),
     ] = None
     hidden_seed_file: Annotated[
         Path | None,
@@ -126,8 +130,8 @@ class GradeRequest:
     hidden_seed: Annotated[
         str | None,
         typer.Option(
-            help="The secret itself. Prefer --hidden-seed-file, because other users of this machine can see your "
-            "command line.",
+            help="The secret from which the seeds are derived, given as text. Prefer --hidden-seed-file, because other "
+            "users of this machine can see your command line.",
             show_default=False,
         ),
     ] = None
@@ -195,26 +199,30 @@ class GradeRequest:
         bool,
         typer.Option(
             "--allow-unsandboxed",
-            help="Grade even if the sandbox is not available. The students' code then runs with your permissions.",
+            help="Grade even if the sandbox that isolates the students' code is not available. Their code then runs "
+            "with your permissions.",
         ),
     ] = False
     as_json: Annotated[
         bool,
-        typer.Option("--json", help="Instead of the table of points, print the contents of class.json on one line."),
+        typer.Option(
+            "--json",
+            help="Instead of the table of points, print all results as one line of JSON, as in the file class.json.",
+        ),
     ] = False
     only: Annotated[
         bool,
         typer.Option(
             "--only",
-            help="Keep only the submissions given now, and discard the earlier results of all other submissions for "
-            "these parts.",
+            help="Discard the stored results of every submission that you do not pass to this command. This affects "
+            "only the parts that you are grading.",
         ),
     ] = False
     all_runs: Annotated[bool, ALL_RUNS] = False
     class_list: Annotated[
         Path | None,
         typer.Option(
-            help="A list of all your students. The command then names those who have submitted nothing.",
+            help="A list of all your students. The command then reports who has submitted nothing.",
             show_default=False,
         ),
     ] = None

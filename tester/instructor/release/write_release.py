@@ -271,27 +271,30 @@ def release_command(
     starter code. The starter code keeps the signatures, the message types and the
     code that students are given. Every other method raises NotImplementedError
     with the name of its part. Students do not get the reference solution or the
-    mutants (deliberately broken solutions). They also do not get docs/gallery,
-    because its pages about common mistakes quote the solution.
+    mutants (deliberately broken solutions). The pages about common mistakes in
+    docs/gallery are left out too, because they quote the solution.
 
-    To prevent accidental leaks, every file and every public name must be listed
-    in tester/instructor/release/release.toml. If a file or name is not listed,
-    the command stops. Before it writes anything, the command also checks that the
-    lab contains no line of the solution and refers to nothing that students do
-    not have.
+    To prevent accidental leaks, every file and every public Python name must be
+    listed in tester/instructor/release/release.toml. If a file or name is not
+    listed, the command stops. Before it writes anything, the command checks that
+    the lab contains no line of the solution. It also checks that the lab refers
+    to nothing that students do not have.
 
     With --course, students get your grading rules in the file course.toml. When
-    they run tester check, it applies these rules. Students also get any parts of
-    your own that course.toml declares, and your tests from the folder tests/labs
-    beside course.toml (see docs/extending.md). A test that is marked
-    @pytest.mark.secret is graded but not released, so students learn only its
-    name, its part and its points. If any other test has a mark that is not
-    registered with pytest, such as hidden or Secret, the command stops.
+    they run tester check, it applies these rules. If you have added parts of your
+    own in course.toml, students get those parts. They also get your tests from
+    the folder tests/labs beside course.toml (see docs/extending.md).
+
+    A test that is marked @pytest.mark.secret is graded but not released, so
+    students learn only its name, its part and its points. A wrong mark, such as
+    @pytest.mark.hidden or @pytest.mark.Secret, would not keep the test secret.
+    The command therefore stops if a test that students would get has a mark that
+    is not registered with pytest.
 
     With --wheel, the command also packs the lab into a single file, called a
     wheel. Students install it with pip install FILE.whl, and then create their
     lab with tester new DIR. If the lab's folder already holds a release, that
-    release is packed unchanged. To write the release again first, add --force.
+    release is packed unchanged. To pack a new release instead, add --force.
     Never give students raftlab's own wheel, because it contains the solution.
 
     For example, to release the lab and to correct it later in the semester:

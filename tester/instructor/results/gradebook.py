@@ -292,7 +292,7 @@ def gradebook_command(
     of: Annotated[
         float | None,
         typer.Option(
-            min=0, help="Scale the points so that full marks equal this number.", metavar="N", show_default="no scaling"
+            min=0, help="Scale the points so that the maximum grade is N.", metavar="N", show_default="no scaling"
         ),
     ] = None,
     teams: Annotated[
@@ -307,7 +307,7 @@ def gradebook_command(
         Path | None,
         typer.Option(
             parser=output_path,
-            help=f"Also pack the students' reports into this zip file, for uploading to Moodle or Canvas. {DASH_HELP}",
+            help=f"Pack the students' reports into this zip file, for uploading to Moodle or Canvas. {DASH_HELP}",
             show_default=False,
         ),
     ] = None,
@@ -333,16 +333,17 @@ def gradebook_command(
         typer.Option(
             "--comments",
             help="Add a summary of the points to Moodle's feedback comments. This has two risks. First, your own "
-            "comments lose their links and lists. Second, if the upload reopens a student's submission, that student "
-            "loses the grade.",
+            "comments lose their links and lists. Second, if Moodle grants further attempts automatically, the "
+            "upload can reopen a submission, which erases that student's grade.",
         ),
     ] = False,
     all_rows: Annotated[
         bool,
         typer.Option(
             "--all-rows",
-            help="Write every student's grade, even if it was uploaded before. This overwrites grades that were "
-            "changed in the gradebook, and in Moodle it can use up a student's attempt.",
+            help="Write every student's grade, even if it was uploaded before. Uploading the file then overwrites "
+            "any grades that somebody has changed in your course system. In Moodle, the upload can use up one of a "
+            "student's attempts at the assignment.",
         ),
     ] = False,
 ) -> None:
@@ -358,9 +359,10 @@ def gradebook_command(
     change anyone else's grade. A cell that contains text, such as EX for an
     excused student, is not overwritten.
 
-    Before a second upload, export the list again. The command then leaves out,
-    and names, the students whose grades have already arrived or were changed in
-    the gradebook afterwards.
+    Before you upload grades a second time, export the list of students again.
+    The command then leaves out the grades that your course system already has.
+    It also leaves out any grade that somebody has changed there since your
+    upload. It prints the names of all the students whom it leaves out.
 
     For example, if tester grade has saved its results in the folder grades:
 
