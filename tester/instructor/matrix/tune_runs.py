@@ -63,8 +63,9 @@ class TuneRunsRequest:
     times vary. Runs are cached in .raftlab/mutants, so you can stop with Ctrl-C
     and continue later with the same command.
 
-    For example, the following command writes a table that you can select with
-    runs = "tuned-ours" in course.toml:
+    The result is a table with the number of runs for each test. The following
+    command saves this table as tuned-ours.toml. To grade with it, add the line
+    runs = "tuned-ours" to course.toml, your course's settings file.
 
       tester tune-runs --out tester/course/rules/tuned-ours.toml
     """
