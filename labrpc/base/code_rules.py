@@ -50,8 +50,8 @@ THREADS_SURVIVE = Rule(
 """Facts: `thread` is the thread's name; `type` names the exception's class."""
 NO_DEADLOCK = Rule(
     "no-deadlock",
-    "Threads never wait for each other's locks in a cycle. Except in a storm, no thread waits more than two seconds "
-    "for a lock, unless it has set a timeout.",
+    "Threads never wait for each other's locks in a cycle. Except in a storm or in a test's 30-second fault, no "
+    "thread waits more than two seconds for a lock, unless it has set a timeout.",
     kind="progress",
 )
 NO_SPIN = Rule("no-spin", "No thread computes for a long time without waiting or sleeping.", kind="progress")

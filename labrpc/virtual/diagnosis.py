@@ -94,7 +94,8 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
         why = f"which took it {forgotten}" if forgotten else f"in {where(host, owner)}, where it {state(host, owner)}"
         held = f", held by {thread_name(owner)} ({why})"
     text = f"thread {thread_name(me)} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
-    host.report("wait-under-lock" if host.is_project else "deadlock", text, where(host, me), describe_threads(host))
+    kind = "wait-under-lock" if host.is_project else "deadlock"
+    host.report(kind, text, where(host, me), describe_threads(host), is_long_wait=True)
 
 
 def _describe_missing_release(host: Kernel, lock: Any) -> str:

@@ -334,6 +334,8 @@ class Diagnosis(_Frame, tag="Report", omit_defaults=True):  # stored recordings 
     variable: str = ""
     old: int | str | None = None
     new: int | str | None = None
+    is_long_wait: bool = False
+    """Whether a thread has only waited for a lock for too long, and may still get it."""
 
 
 class Busy(_Frame):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
@@ -25,7 +26,7 @@ GOES_ON_WITHIN = 10.0
 """How many seconds a dead or paused clerk may block other clerks, on a reliable network."""
 
 APART_FOR = 3.0
-"""The most seconds for which the groups stay parted. Until they meet again, a correct commit may keep its locks."""
+"""Seconds after which parted groups meet again by default. Until they do, a correct commit may keep its locks."""
 
 _BALANCE = 100
 _MOST_STEPS = 40
@@ -217,11 +218,19 @@ class CutOffCommit:
     The commit is a transfer. If `only` names an account, the commit rewrites that account instead.
 
     With another `cut`, the clerk is cut off when its `step`-th answer is sent, or the groups are parted at their
-    `step`-th message. They meet again at `returns` or `dies`, or after `APART_FOR` seconds.
+    `step`-th message. They meet again at `returns` or `dies`, or after `APART_FOR` seconds unless `stays_apart`.
     """
 
     def __init__(
-        self, bank: Bank, clerk: TxnClerk, step: int, only: str = "", *, cut: Cut = Cut.REQUEST, quiet: float = 0
+        self,
+        bank: Bank,
+        clerk: TxnClerk,
+        step: int,
+        only: str = "",
+        *,
+        cut: Cut = Cut.REQUEST,
+        quiet: float = 0,
+        stays_apart: bool = False,
     ) -> None:
         self._cluster = cluster = bank.cluster
         self._bank, self._clerk = bank, clerk
@@ -244,15 +253,17 @@ class CutOffCommit:
         self._task = cluster.spawn(self._commit)
         cluster.wait_until(lambda: self._task.done or self.steps.is_cut_off, within=PATIENCE, every=0.005)
         if isinstance(self.steps, MessageCut):
-            self._end_watch(self.steps, cut)
+            self._end_watch(self.steps, cut, stays_apart)
         else:
             del cluster.steps[clerk.name]
 
-    def _end_watch(self, watch: MessageCut, cut: Cut) -> None:
+    def _end_watch(self, watch: MessageCut, cut: Cut, stays_apart: bool) -> None:
         cluster = self._cluster
         if cut is Cut.BETWEEN_GROUPS and cluster.wait_until(lambda: watch.is_cut_off, within=_AFTERMATH):
-            self._coordinator, self._bank.apart_until = watch.caller, cluster.now + APART_FOR
-            cluster.spawn(self._join_groups_later)
+            self._coordinator = watch.caller
+            self._bank.apart_until = math.inf if stays_apart else cluster.now + APART_FOR
+            if not stays_apart:
+                cluster.spawn(self._join_groups_later)
         cluster.has_interrupted_a_commit |= watch.is_cut_off
         cluster.message_cut = None
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
+from tester.clusters.long_fault import long_fault
 from tester.clusters.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
 from tester.clusters.storm.lab_storms import job_storm
 from tester.clusters.subjects import WORKER_CRASH, about
@@ -88,10 +89,36 @@ def test_no_task_twice(mapreduce_cluster):
 
 @part("1A", points=5)
 def test_nobody_leaves_early(mapreduce_cluster):
-    """Workers without a task stay, and done() is False, while the last map and the last reduce take their time."""
+    """Workers without a task stay, and done() is False, while the last map and the last reduce take their time.
+
+    In a second job, a worker has no task for 30 s, and then no worker asks for a task for 30 s.
+    """
     cluster = mapreduce_cluster(SHORT, reduces=2)
     for seconds in (1, 2, 3):
         cluster.worker(map_takes=seconds, reduce_takes=seconds)
+    cluster.finish()
+
+    # On a faster network, workers without pauses would cost much CPU time.
+    lose_one_task_repeatedly(mapreduce_cluster(SHORT, reduces=1, latency=0.005))
+
+
+def lose_one_task_repeatedly(cluster) -> None:
+    """Three workers in turn crash in the only map task, while a fourth waits. The fourth is then paused in the task."""
+    idle = [cluster.worker(map_takes=1) for _ in range(4)]
+    while idle:
+        cluster.wait_until(lambda: cluster.began["map"].keys() & idle or cluster.is_done(), within=PATIENCE, every=0.5)
+        if cluster.is_done():  # a shrunk run has omitted a crash
+            break
+        worker = next((worker for worker in idle if worker in cluster.began["map"]), idle[0])
+        cluster.wait_for_call(worker, "map")
+        idle.remove(worker)
+        if idle:
+            cluster.crash(worker)
+        else:
+            with long_fault(cluster, "pauses the only worker"):
+                cluster.network.pause(worker)
+            cluster.is_done()  # this fails if the coordinator has given up the job
+            cluster.network.resume(worker)
     cluster.finish()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from labrpc import SHARDS, Configuration
 from tester.clusters.examining import latest_answer, latest_crash, latest_request, latest_result, latest_snapshot
 from tester.clusters.kv_traffic import put_alone
+from tester.clusters.long_fault import FOR_LONG_WAITS, LONG_FAULT, long_fault
 from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
 from tester.clusters.storm.shard_storm import shard_storm
@@ -184,7 +185,10 @@ def test_groups_answer_while_others_are_down(shard_cluster):
 @part("5A", points=3)
 @about(SHARD_MOVED)
 def test_shards_answer_while_others_move(shard_cluster):
-    """A change is stuck, since the new group has not started. The shards that stay answer gets and puts."""
+    """A change is stuck, since the new group has not started. The shards that stay answer gets and puts.
+
+    Another change is stuck for 30 s. The controller and a clerk keep waiting, and the shard stays frozen.
+    """
     cluster = shard_cluster()
     keys = Keys(cluster, SOME)
     change = cluster.spawn(lambda: cluster.change_to(cluster.moved([7, 11], 2)))
@@ -203,6 +207,29 @@ def test_shards_answer_while_others_move(shard_cluster):
     cluster.start_group(2)
     change.join()
     keys.check()
+    SHARD_MOVED.demand(cluster)
+    cluster.close()
+
+    cluster = shard_cluster(**FOR_LONG_WAITS)
+    keys = Keys(cluster, [7])
+    with long_fault(cluster, "keeps the group that joins down"):
+        new = cluster.moved([7], 2)
+        change = cluster.spawn(cluster.change_to, new)
+        cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+        put = cluster.spawn(keys.put)
+        silence = cluster.spawn(keep_from_group_1, cluster, keys.clerk)
+    silence.join()
+    cluster.start_group(2)
+    change.join()
+    put.join()
+    keys.check()
+
+
+def keep_from_group_1(cluster, clerk) -> None:
+    """For the first half of a long fault, `clerk` gets no reply from group 1. In the second half, it gets refusals."""
+    cluster.network.partition([clerk.name], cluster.group(1))
+    cluster.sleep(LONG_FAULT / 2)
+    cluster.network.heal()
 
 
 def clerks_during_changes(cluster, clerks: int) -> None:

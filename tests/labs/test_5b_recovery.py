@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tester.clusters.long_fault import long_fault
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
 from tester.clusters.subjects import RECOVERY, REPEATED_MOVE, SHARD_DELETED, SHARD_MOVED, about
@@ -20,7 +21,10 @@ def other_group(cluster) -> int:
 
 @part("5B", points=10)
 def test_changes_wait_for_a_group(shard_cluster):
-    """A join and a leave wait for a group that is down, and end when it is back."""
+    """A join and a leave wait for a group that is down, and end when it is back.
+
+    Then a controller crashes after a freeze, and its successor cannot reach the groups for 30 s.
+    """
     cluster = shard_cluster()
     keys = Keys(cluster, MOVING)
     joined = cluster.moved(MOVING, 2)
@@ -38,6 +42,28 @@ def test_changes_wait_for_a_group(shard_cluster):
             assert is_changed, "change_to returned False, though group 2 is back and no other controller is at work"
         cluster.demand_current([new], "after change_to has returned True")
         keys.check()
+    SHARD_MOVED.demand(cluster)
+    cluster.close()
+
+    recover_late(shard_cluster())
+
+
+def recover_late(cluster) -> None:
+    """A frozen shard must keep its keys until a new controller reaches it, and `recover` must wait for that long."""
+    keys = Keys(cluster, MOVING)
+    old, new = cluster.configuration, cluster.moved(MOVING, 2)
+    with long_fault(cluster, "separates a new controller from the groups"):
+        cluster.spawn(cluster.controller.change_to, new)
+        has_begun = cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+        cluster.crash(cluster.controller.name)
+        cluster.controller = cluster.new_controller()
+        cluster.network.partition(cluster.group(1), [cluster.controller.name])
+        recovery = cluster.spawn(cluster.controller.recover)
+    cluster.network.heal()
+    cluster.start_group(2)
+    recovery.join()
+    cluster.demand_current([new] if has_begun else [old, new], "after a new controller has recovered")
+    keys.check()
 
 
 @part("5B", points=15)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tester.clusters.examining import latest_result
+from tester.clusters.long_fault import long_fault
 from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
@@ -69,9 +70,27 @@ def test_rival_controllers_unreliable(shard_cluster):
 @part("5C", points=5)
 @about(RECOVERY)
 def test_old_controller_returns(shard_cluster):
-    """A controller is cut off while the group that joins is down. It returns after its successor has finished."""
+    """A controller is cut off while the group that joins is down. It returns after its successor has finished.
+
+    The second time, it returns only after 30 s, in which a later change is stuck and has a rival.
+    """
     cluster = shard_cluster()
     keys = Keys(cluster, [SHARD, OTHER])
+    old, change = replace_a_stuck_controller(cluster)
+    keys.put()
+    cluster.network.connect(old.name)
+    change.join()
+    cluster.take_over()
+    keys.check()
+    for subject in (SHARD_MOVED, RECOVERY):
+        subject.demand(cluster)
+    cluster.close()
+
+    return_late(shard_cluster())
+
+
+def replace_a_stuck_controller(cluster):
+    """Cuts off a controller that waits for group 2, and lets another one finish. Returns the first, and its task."""
     old, new = cluster.controller, cluster.moved([SHARD, OTHER], 2)
     change = cluster.spawn(lambda: old.change_to(new))
     cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
@@ -79,10 +98,31 @@ def test_old_controller_returns(shard_cluster):
     cluster.network.disconnect(old.name)
     cluster.start_group(2)
     cluster.take_over(new)
-    keys.put()
+    return old, change
+
+
+def return_late(cluster) -> None:
+    """No shard's number expires while an old controller is away, and neither does a change that waits for a group."""
+    keys = Keys(cluster, [SHARD, OTHER])
+    with long_fault(cluster, "keeps an old controller disconnected and group 1 down"):
+        old, outdated = replace_a_stuck_controller(cluster)
+        cluster.change_to(cluster.moved([SHARD], 1))
+        keys.put()
+        rival = cluster.new_controller()
+        rival.recover()
+        cluster.crash_group(1)
+        wanted = {cluster.controller: cluster.moved([OTHER], 1), rival: cluster.moved([], 2)}
+        changes = {}
+        for controller, new in wanted.items():
+            changes[controller] = cluster.spawn(controller.change_to, new)
+            cluster.wait_until(lambda new=new: cluster.rules.has_frozen_for(new.number), within=10)
     cluster.network.connect(old.name)
-    change.join()
-    cluster.take_over()
+    cluster.start_group(1)
+    outdated.join()
+    said = {controller: change.join() for controller, change in changes.items()}
+    cluster.take_over(*wanted.values())
+    for controller, new in wanted.items():
+        demand_honesty(cluster, controller, said[controller], new, cluster.configuration)
     keys.check()
 
 

@@ -6,10 +6,11 @@ import itertools
 
 from tester.clusters.commit_cuts import Cut
 from tester.clusters.examining import latest_fault, latest_result
+from tester.clusters.long_fault import FOR_LONG_WAITS, long_fault
 from tester.clusters.shard_traffic import key_in
 from tester.clusters.storm.txn_storm import txn_storm
 from tester.clusters.subjects import INTERRUPTED_COMMIT, about
-from tester.clusters.txn_traffic import Bank
+from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.judge.graded_rules import COMMITS_IN_TIME
 from tester.judge.linearizability import JUSTIFIED_CONFLICT
 from tester.parts import part
@@ -121,7 +122,10 @@ def test_gets_and_puts_beside_transactions(txn_cluster):
 @part("6A", points=4)
 @about(INTERRUPTED_COMMIT, JUSTIFIED_CONFLICT)
 def test_other_keys_do_not_wait(txn_cluster):
-    """A commit is cut off at each of its steps in turn. One on other keys of its shards takes under 2 s."""
+    """A commit is cut off at each of its steps in turn. One on other keys of its shards takes under 2 s.
+
+    At the end, commits without a rival are cut off for 30 s, and must still commit.
+    """
     cluster = two_groups(txn_cluster)
     bank, other = Bank(cluster, SHARDS[:2]), Bank(cluster, SHARDS[:2], "b")
     for cut in (Cut.REQUEST, Cut.ANSWER):
@@ -148,6 +152,32 @@ def test_other_keys_do_not_wait(txn_cluster):
                 break
         cluster.sleep(max(0, bank.apart_until - cluster.now))
         commit.commits()
+    INTERRUPTED_COMMIT.demand(cluster)
+    cluster.close()
+
+    wait_for_votes(two_groups(txn_cluster, **FOR_LONG_WAITS))
+
+
+def wait_for_votes(cluster) -> None:
+    """One commit loses the first answer to its clerk, and another one the first answer between the groups.
+
+    If the groups send each other nothing, only the clerk waits. The servers are then paused, which saves CPU time.
+    """
+    away, parted = Bank(cluster, SHARDS[:2]), Bank(cluster, SHARDS[:2], "b")
+    with long_fault(cluster, "interrupts commits without a rival"):
+        commits = [
+            CutOffCommit(away, away.clerk, 1, cut=Cut.ANSWER),
+            CutOffCommit(parted, parted.clerk, 2, cut=Cut.BETWEEN_GROUPS, quiet=1, stays_apart=True),
+        ]
+        paused = [] if commits[1].steps.is_cut_off else [*cluster.group(1), *cluster.group(2)]
+        for server in paused:
+            cluster.network.pause(server)
+    for server in paused:
+        cluster.network.resume(server)
+    for commit in reversed(commits):  # the first commit may need both groups
+        commit.commits()
+    for bank in (away, parted):
+        bank.check()
 
 
 @part("6A", points=5)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 
 from tester.clusters.commit_cuts import Cut
+from tester.clusters.long_fault import FOR_LONG_WAITS, long_fault
 from tester.clusters.storm.txn_storm import txn_storm
 from tester.clusters.subjects import ABANDONED_COMMIT, GET_IN_A_COMMIT, INTERRUPTED_COMMIT, SHARD_MOVED, about
 from tester.clusters.txn_traffic import Bank, CutOffCommit
@@ -14,8 +15,8 @@ SHARDS = (0, 7, 11)
 """Those of the accounts. At first group 2 has the last two."""
 
 
-def bank_in_two_groups(txn_cluster, accounts: int = 2) -> Bank:
-    cluster = txn_cluster()
+def bank_in_two_groups(txn_cluster, accounts: int = 2, **options) -> Bank:
+    cluster = txn_cluster(**options)
     cluster.start_group(2)
     cluster.change_to(cluster.moved(SHARDS[1:], 2))
     return Bank(cluster, SHARDS[:accounts])
@@ -40,12 +41,44 @@ def test_clerk_dies_at_each_request(txn_cluster):
 @part("6B", points=12)
 @about(INTERRUPTED_COMMIT)
 def test_clerk_pauses_at_each_request(txn_cluster):
-    """The same with a clerk that is only cut off. It comes back after another one has got past its locks."""
+    """The same with a clerk that is only cut off. It comes back after another one has got past its locks.
+
+    At the end, several commits are cut off for 30 s.
+    """
     bank = bank_in_two_groups(txn_cluster)
     for cut, kind in itertools.product(Cut, ("get", "put")):
         for commit in bank.cut_off_commits(cut=cut):
             bank.goes_on(kind)
             commit.returns()
+    INTERRUPTED_COMMIT.demand(bank.cluster)
+    bank.cluster.close()
+
+    pause_for_long(bank_in_two_groups(txn_cluster, **FOR_LONG_WAITS))
+
+
+def pause_for_long(parted: Bank) -> None:
+    """No lock and no decision may expire while clerks are away, or while the groups cannot reach each other.
+
+    Each commit has its own accounts, so that one wait serves them all. Three clerks are cut off at their first, second
+    and third answers. If a clerk coordinates, the third answer is the decision. Other clerks read the accounts of the
+    first two commits before the wait, and those of the third commit after it. The groups are parted at their third
+    message, which in two-phase commit takes the decision to a shard that has voted.
+    """
+    cluster = parted.cluster
+    *early, late = banks = [Bank(cluster, SHARDS[:2], name) for name in "bcd"]
+    with long_fault(cluster, "interrupts several commits"):
+        commits = [CutOffCommit(bank, cluster.clerk(), step, cut=Cut.ANSWER) for step, bank in enumerate(banks, 1)]
+        commits.append(CutOffCommit(parted, parted.clerk, 3, cut=Cut.BETWEEN_GROUPS, quiet=1, stays_apart=True))
+        reads = [cluster.spawn(bank.read, bank.clerk) for bank in early]
+        reads += [cluster.spawn(parted.read, cluster.clerk(), keys) for keys in itertools.permutations(parted.accounts)]
+    reads.append(cluster.spawn(late.read, late.clerk))
+    cluster.wait_until(lambda: all(read.done for read in reads), within=1)
+    for commit in reversed(commits):  # the other commits may need both groups
+        commit.returns()
+    for read in reads:
+        read.join()
+    for bank in (parted, *banks):
+        bank.check()
 
 
 @part("6B", points=6)

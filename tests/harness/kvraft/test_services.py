@@ -180,6 +180,7 @@ def test_a_client_that_gets_no_answer_is_named(run):
         ("always-maybe", "test_reliable_put", JUSTIFIED_MAYBE),
         ("maybe-taken-for-ok", "test_linearizable", TOLD_RESULT),
         ("no-resend", "test_unreliable_put", TOLD_RESULT),
+        ("release-frees-the-latest-lock", "test_lock_many_clients", ONE_HOLDER),
         ("lock-not-tested-after-maybe", "test_lock_many_clients_unreliable", ONE_HOLDER),
         ("lock-retakes-blindly", "test_lock_many_clients_unreliable", CALLS_RETURN),
         ("submit-waits-for-ever", "test_rsm_leader_partition", CALLS_RETURN),
