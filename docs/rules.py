@@ -39,6 +39,11 @@ _INTRODUCTIONS = {
         "In a [*dialogue*](guides/hunting.md#dialogues), the tester runs one of your servers and plays the part of all "
         "the\nothers. Dialogues are not graded, so these rules never cost points."
     ),
+    "Shards": (
+        "In part 5, the keys are divided into *shards*. A numbered *configuration* assigns each shard to a *group* of\n"
+        "servers. A *controller* moves a shard with three requests. `freeze` makes the old group stop serving the "
+        "shard,\n`install` gives the shard's state to the new group, and `delete` removes the shard from the old group."
+    ),
 }
 """Heading -> a paragraph that precedes the section's table."""
 
@@ -60,33 +65,38 @@ There are three kinds of rule:
 | kind | what such a rule says | what happens if your code violates it |
 |---|---|---|
 | safety | Something must never happen. | The test fails, whatever it was written to check. |
-| progress | Something must happen within a time limit. | The test fails if it is waiting for that to happen. |
-| advice | A solution should work in a certain way. | Tests that are about this rule fail, and the others only warn. |
+| progress | Something must happen within a time limit. | A test that waits for it fails if time runs out. |
+| advice | A solution should work in a certain way. | Tests that enforce this rule fail. Other tests only warn. |
 
-The *from* column gives the first part to which a rule applies, and is empty if the rule applies to all parts. In
-earlier parts, a violation produces a warning with the same explanation. For example, a vote that is not saved to disk
-is a warning in part 2A, but fails the tests of part 2C. Some advice is not enforced by any graded test, so it never
-costs points. A test that belongs to no part checks the rules of all parts, but accepts a Raft that never saves
-anything.
+The *from* column gives the first part of the course to which a rule applies. The column is empty if the rule applies to
+all parts. In earlier parts, a violation is reported only as a warning. For example, a vote that is not saved to disk is
+a warning in part 2A, but fails the tests of part 2C. Some advice is not enforced by any graded test, so it never costs
+points. A test that belongs to no part, such as one that you write yourself, checks the rules of all parts. However,
+such a test accepts a Raft that never saves anything to disk.
 
 Which rules count depends only on the test, and not on how much of the solution you have written. Leaving a feature out
-therefore never earns more points than attempting it. For the same reason, a test fails if its *subject*, the situation
-that it was written to check, never occurs. A test of snapshots fails if your code never takes a snapshot, for example,
-and a test of heartbeats fails if your leader sends none. Sometimes the seed or your design keeps the subject from
-occurring. In that case, the test takes extra steps to provoke the subject, and fails only if these steps have no effect
-either. In a test's source code, the `@about` decorator lists the test's subjects and the advice rules that it enforces.
+therefore never earns more points than attempting it.
+
+A test's *subject* is the situation that the test was written to check. The test fails if its subject never occurs,
+because otherwise a missing feature could earn points. For example, a test of snapshots fails if your code never creates
+a snapshot, and a test of heartbeats fails if your leader sends none. Sometimes the subject does not occur because of
+your design or the run's random choices. The test then takes extra steps to cause the subject, and fails only if the
+subject does not occur after these steps. In a test's source code, the `@about` decorator lists the test's subjects and
+the advice rules that the test enforces.
 """
 
 _EVIDENCE = """## What the safety rules rest on
 
 This section is for readers who doubt a verdict and want to know what evidence it is based on. The *judge*, the
 component that checks the rules during a run, sees the messages, the data that servers save, the entries that they apply
-and the results of calls. It does not read a server's variables, so it sometimes has to infer the server's state.
+and the results of calls. The judge does not read a server's variables, so it sometimes has to infer their values.
 
 An inferred violation fails the test only if the server's own behaviour or a *probe* confirms it. In a probe, the judge
 starts a copy of the server from that server's disk and sends requests to the copy. A violation that is not confirmed
 produces a warning. A [*hunt*](guides/hunting.md), which is an automatic search for a failing run, reports such warnings
 and tries to turn them into failures.
+
+The last column of the table is empty if the judge observes the violation directly and has nothing to infer.
 
 | rule | what the judge observes | what the judge infers |
 |---|---|---|"""

@@ -50,15 +50,16 @@ THREADS_SURVIVE = Rule(
 """Facts: `thread` is the thread's name; `type` names the exception's class."""
 NO_DEADLOCK = Rule(
     "no-deadlock",
-    "Threads never wait for each other's locks in a cycle. Except in a storm or in a test's 30-second fault, no "
-    "thread waits more than two seconds for a lock, unless it has set a timeout.",
+    "Threads never wait for each other's locks in a cycle. A thread that has set no timeout waits at most "
+    "two seconds for a lock. This limit does not apply in a test with random faults, or once a test has "
+    "started a 30-second fault.",
     kind="progress",
 )
 NO_SPIN = Rule("no-spin", "No thread computes for a long time without waiting or sleeping.", kind="progress")
 """Facts: `thread` is the thread's name; `in_constructor` is true if the thread is constructing the server or clerk."""
 NO_MISUSE = Rule(
     "no-misuse",
-    "The code uses the lab's interfaces in the way that their documentation describes.",
+    "The code uses the simulator's interfaces in the way that their documentation describes.",
     kind="safety",
     observes="The incorrect call.",
 )
@@ -89,7 +90,7 @@ PROCESS_WORKS = Rule(
 )
 RUN_BUDGET = Rule(
     "run-budget",
-    "The hosts together stay within the run's limits on bytes sent and on real time used.",
+    "The total number of bytes that the hosts send, and the real time that they use, stay within the run's limits.",
     kind="progress",
 )
 """Facts: `resource` is "bytes" or "wall time". The verdict names the host that used the most."""

@@ -165,5 +165,5 @@ def callers_place() -> str:
 
 
 ASSERTION = Rule("assertion", "Every `assert` statement in the test itself holds.", kind="progress")
-ERROR = Rule("error", "The test does not raise any other exception.", kind="progress")
+ERROR = Rule("error", "The test does not raise an exception that no other rule covers.", kind="progress")
 """Facts: `type` names the exception's class."""

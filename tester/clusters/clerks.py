@@ -40,8 +40,8 @@ __all__ = ["RIGHT_RESULT", "Clerk", "Clerks", "Lock", "NotLinearizable"]
 
 RIGHT_RESULT = Rule(
     "right-result",
-    "A `get` or `put` call returns the result that the earlier operations require, and does not return while the "
-    "service cannot answer it.",
+    "A `get` or `put` call returns the correct result, given the operations before it. While the service "
+    "cannot answer, the call keeps waiting.",
     kind="safety",
     part="3A",
     observes="The results that a clerk returns.",

@@ -21,7 +21,7 @@ __all__ = ["APPLY_MSG", "IN_ORDER", "SAME_COMMAND", "SNAPSHOT_AHEAD", "SNAPSHOT_
 
 APPLY_MSG = Rule(
     "apply-msg",
-    "A server puts only `ApplyMsg` objects into `apply_ch`, and their commands can be encoded.",
+    "A server puts only `ApplyMsg` objects into `apply_ch`, and the commands in these objects can be serialised.",
     kind="safety",
     part="2B",
     observes="The messages that servers put into `apply_ch`.",

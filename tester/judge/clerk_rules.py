@@ -61,25 +61,28 @@ TOLD_RESULT = Rule(
 )
 JUSTIFIED_MAYBE = Rule(
     "justified-maybe",
-    "A `put` call returns `MAYBE` only if the clerk had to send the request again and a server has refused it.",
+    "A `put` call returns `MAYBE` (the write may or may not have taken effect) only if the clerk had to "
+    "send the request again and a server has refused the request.",
     "handout 3A",
     kind="advice",
     part="3A",
 )
 CERTAIN_VERSION = Rule(
     "certain-version",
-    "A `put` call returns `VERSION` only if none of its attempts can have taken effect.",
+    "A `put` call returns `VERSION` (the key has a different version) only if none of the clerk's attempts "
+    "to send the request can have taken effect.",
     "handout 3A",
     kind="safety",
     part="3A",
     observes="A `put` call that returns `VERSION` although one of its attempts was not answered.",
-    infers="That the unanswered attempt may have taken effect. The judge skips this check if the request has an extra "
-    "field by which a server could recognise a repeated request, or if replies to `get` requests have shown the clerk "
-    "that the attempt cannot succeed.",
+    infers="That the unanswered attempt may have taken effect. The judge skips this check if the request has an "
+    "extra field by which a server could recognise a repeated request. It also skips the check if replies "
+    "to `get` requests have shown the clerk that the attempt cannot succeed.",
 )
 CERTAIN_NO_KEY = Rule(
     "certain-no-key",
-    "A `put` call returns `NO_KEY` only if none of its attempts can still take effect.",
+    "A `put` call returns `NO_KEY` (the key does not exist) only if none of the clerk's attempts to send "
+    "the request can still take effect.",
     "handout 3A",
     kind="advice",
     part="3A",
@@ -87,7 +90,8 @@ CERTAIN_NO_KEY = Rule(
 
 ONE_HOLDER = Rule(
     "one-holder",
-    "A lock has at most one holder at a time, and no other client writes to the lock's key while it is held.",
+    "At most one client holds a lock at a time. While the lock is held, no other client writes to the key "
+    "that stores the lock.",
     "handout 3A",
     kind="safety",
     part="3A",

@@ -11,12 +11,12 @@ __all__ = ["NO_RACE", "describe", "verdict_on"]
 
 NO_RACE = Rule(
     "no-race",
-    "If two threads use a variable and one of them changes it, a lock or some other synchronisation puts the accesses "
-    "in order. This rule is checked only with `--race`.",
+    "If two threads use a variable and one of them changes it, a lock or some other synchronisation makes "
+    "one access happen before the other. This rule is checked only with `--race`.",
     kind="safety",
     observes="How the threads access variables and how they synchronise.",
-    infers="That the accesses could overlap if the threads were scheduled differently. This fails a test only with "
-    "`--race`.",
+    infers="That two accesses to a variable could overlap if the threads were scheduled differently. A possible "
+    "overlap fails a test only with `--race`.",
 )
 """Facts: the `variable`, the `function` that lacks the lock, the lock (`guard`), and the `count` of reported races."""
 

@@ -17,7 +17,7 @@ WHOLE_FILES = Rule(
     "handout 1A",
     kind="safety",
     part="1A",
-    observes="The stored files after `done()` has returned true.",
+    observes="The stored files after the coordinator's `done()` method has returned true.",
 )
 OUTPUT_FILES = Rule(
     "output-files",
@@ -25,7 +25,7 @@ OUTPUT_FILES = Rule(
     "handout 1A",
     kind="safety",
     part="1A",
-    observes="The stored files after `done()` has returned true.",
+    observes="The stored files after the coordinator's `done()` method has returned true.",
 )
 KEY_ONCE = Rule(
     "key-once",
@@ -37,7 +37,7 @@ KEY_ONCE = Rule(
 )
 RIGHT_LINES = Rule(
     "right-lines",
-    "Every line of the output is a line that a sequential run of the job also produces.",
+    "Every line of a job's output would also be produced if the job ran sequentially on one machine.",
     "handout 1A",
     kind="safety",
     part="1A",

@@ -29,7 +29,8 @@ __all__ = [
 
 LINEARIZABLE = Rule(
     "linearizable",
-    "The history of the clients' operations is linearizable.",
+    "The clients' operations are linearizable: each one appears to take effect at a single moment between "
+    "its call and its return.",
     "§8",
     kind="safety",
     observes="The calls and the results of all operations.",
@@ -43,7 +44,8 @@ The first of these operations is the culprit, which fits into no sequential orde
 
 SERIALIZABLE = Rule(
     "serializable",
-    "The history of the transactions is strictly serializable.",
+    "The transactions are strictly serializable: each one appears to take effect as a whole, at a single "
+    "moment between its start and its end.",
     "handout 6A",
     kind="safety",
     part="6A",

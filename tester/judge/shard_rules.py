@@ -43,8 +43,8 @@ __all__ = [
 # The others are the request that it answers, and the earlier answers that the verdict cites.
 # Facts: `shard`, and the `key` of a get or put.
 _CAN_TAKE_EFFECT = (
-    "That the request can take effect, because the group has not yet accepted a number that makes it ignore the "
-    "request."
+    "That the request can take effect, because the group has not yet accepted a configuration number that "
+    "makes it ignore the request."
 )
 ONE_OWNER = Rule(
     "one-owner",
@@ -58,7 +58,8 @@ ONE_OWNER = Rule(
 )
 INSTALLS_WHAT_FROZE = Rule(
     "installs-what-froze",
-    "An `install` request carries the state that a group returned in reply to a `freeze` request.",
+    "An `install` request carries the same state of the shard that the old group returned in reply to a "
+    "`freeze` request.",
     "handout 5A",
     kind="safety",
     part="5A",
@@ -76,23 +77,24 @@ DELETE_AFTER_INSTALL = Rule(
 )
 NO_STRAY_REQUEST = Rule(
     "no-stray-request",
-    "A controller sends no request too early, to a second group or with the wrong state, even if the group will ignore "
-    "the request because of its number.",
+    "A controller never sends a request too early, to a second group or with the wrong state of the shard. "
+    "This rule covers the requests that a group will ignore because of their configuration number.",
     "handout 5B",
     kind="advice",
     part="5B",
 )
 ONLY_OLD_IS_OLD = Rule(
     "only-old-is-old",
-    "A group answers `OLD` only if it has been sent a newer configuration number.",
+    "A group answers `OLD` (the request is outdated) only if it has been sent a newer configuration number "
+    "than the one in the request.",
     "handout 5A",
     kind="advice",
     part="5A",
 )
 OLD_IS_REFUSED = Rule(
     "old-is-refused",
-    "After a group has accepted a configuration number for a shard, it does not answer `OK` to a lower number for "
-    "that shard.",
+    "After a group has accepted a configuration number for a shard, it does not answer `OK` to a request "
+    "that has a lower number for that shard.",
     "handout 5A",
     kind="advice",
     part="5A",
@@ -104,13 +106,14 @@ FROZEN_REFUSES = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
-    observes="A group that answers `OK` or `NO_KEY` to a `get` or `put` request which was first sent after the group "
-    "had answered a `freeze` request.",
+    observes="A group's reply to a `freeze` request, followed by a new `get` or `put` request for the frozen shard. "
+    "The group answers the new request with `OK` or `NO_KEY`.",
     infers="That the shard is still frozen, because no later `install` request was sent to the group.",
 )
 FROZEN_SAYS_SO = Rule(
     "frozen-says-so",
-    "A group answers a `put` request for a frozen shard with `WRONG_GROUP`, even if the request has the wrong version.",
+    "A group answers a `put` request for a frozen shard with `WRONG_GROUP` (this group does not serve the "
+    "shard), even if the request expects the wrong version of the key.",
     "handout 5A",
     kind="advice",
     part="5A",

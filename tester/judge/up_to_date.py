@@ -19,8 +19,9 @@ UP_TO_DATE = Rule(
     part="2B",
     is_local=True,
     observes="A granted vote.",
-    infers="The voter's log, from the entries that it has sent or acknowledged since it last started. The judge skips "
-    "this check if a newer leader has contacted the voter since then.",
+    infers="What the voter's log contains, based on the entries that the voter has sent or acknowledged since it "
+    "last started. The judge skips this check if a newer leader has contacted the voter in the meantime, "
+    "because that leader may have changed the log.",
 )
 OFFERS_ITS_LOG = Rule(
     "offers-its-log",

@@ -36,7 +36,8 @@ Otherwise the machine may have been too busy, and the run counts as a harness er
 
 RUN_COMPLETED = Rule(
     "run-completed",
-    "The autograder completes every run. A violation says nothing about the submitted code.",
+    "The autograder completes every run. If it cannot complete a run, this does not show that the submitted "
+    "code is wrong.",
     kind="progress",
 )
 NOT_SKIPPED = Rule(

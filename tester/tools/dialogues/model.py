@@ -73,7 +73,8 @@ SENDS_ITS_LOG = Rule(
     "§5.3, Fig. 13",
     kind="safety",
     observes="The requests of the server under test.",
-    infers="The server's log, from the `AppendEntries` requests and the commands that it has accepted.",
+    infers="What the server's log contains, based on the `AppendEntries` requests and the commands that the server "
+    "has accepted.",
 )
 REPLY_FIELDS = Rule(
     "reply-fields",
