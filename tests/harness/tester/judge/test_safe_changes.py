@@ -73,3 +73,9 @@ def test_a_pause_after_a_restart_does_not_hide_unsaved_entries(pause, tmp_path):
 def test_a_real_mistake_is_named_beside_a_safe_change(mistakes, change, test, rules, tmp_path):
     solution = with_mistakes(*mistakes).write([change], tmp_path)
     assert any(verdict.breaks(*rules) for seed in (1, 2, 3) for _, verdict in verdicts(solution, [test], seed))
+
+
+@pytest.mark.slow
+def test_a_server_in_a_newer_term_need_not_follow_the_old_leader(tmp_path):
+    solution = RAFT.write(["stale-refusal-echoes-the-term"], tmp_path)
+    assert list(verdicts(solution, ["test_rejoin", "test_late_acknowledgements"], 1)) == []
