@@ -386,4 +386,22 @@ def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _D
         return stuck + high + f" gives version {version} of {key!r} another value"
     if conflict.kind == "twice":
         return stuck + high + f" was done at version {version} of {key!r} as well"
-    return low + f" needs version {version} of {key!r}, but version {version + 1} was there before its call: " + high
+    own = operations[conflict.low]
+    err = getattr(own.output, "err", None)
+    if own.input.op == "put" and err == "VERSION":  # its clause has lifted the bound
+        had = (
+            f"{key!r} had version {own.input.version} before its call, and no other put can have changed that in time: "
+        )
+        return stuck + had + high + _reading(operations, own, describe)
+    needed = own.output.version if own.input.op == "get" else 0 if err == "NO_KEY" else own.input.version
+    return low + f" needs version {needed} of {key!r}, but version {version + 1} was there before its call: " + high
+
+
+def _reading(operations: Sequence[Operation], refused: Operation, describe: _Describe) -> str:
+    """Returns a clause that names a get which read what the put `refused` would have written, or "" if none did."""
+    written = "OK", refused.input.value, refused.input.version + 1
+    for get in operations:
+        is_answered = get.input.op == "get" and get.return_time is not None and get.output is not None
+        if is_answered and (get.output.err, get.output.value, get.output.version) == written:
+            return f"; the refused value was even read: {where(get, describe)}"
+    return ""

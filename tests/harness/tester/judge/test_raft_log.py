@@ -270,6 +270,15 @@ def test_without_disks_a_raft_with_fields_of_its_own_is_judged_by_what_has_reach
         wire.apply(0, 2)
 
 
+def test_without_disks_only_an_entry_of_an_older_term_is_explained_by_its_term():
+    wire = Wire(has_disks=False)
+    wire.accept(wire.append(0, 2, (0, 0), (2, "a"), target=1), 1, 2, answers=71)
+    for follower in (1, 2):
+        wire.accept(wire.append(0, 4, (0, 0), (2, "a"), target=follower), follower, 4, answers=72 + follower)
+    with breaks(ON_A_MAJORITY, 0, index=1):
+        wire.apply(0, 1)
+
+
 def test_a_number_in_a_reply_is_no_acknowledgement():
     """Figure 8 again, in a Raft whose replies say which request they answer."""
     wire = Wire()

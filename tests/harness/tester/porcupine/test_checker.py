@@ -172,6 +172,27 @@ STORIES: dict[str, tuple[Model, list[Operation], str]] = {
         "client 2's get('x') -> 'a' (version 1) (called at 4, returned at 5) needs version 1 of 'x', but version 2 was "
         "there before its call: client 1's put('x', 'b', version 1) -> OK (called at 2, returned at 3)",
     ),
+    "get that is two versions behind": (
+        kv_model(),
+        [put(1, "a", 0, "OK", 0, 1), put(3, "b", 1, "MAYBE", 2, 9), put(1, "c", 2, "OK", 2, 3), get(2, "a", 1, 4, 5)],
+        "client 2's get('x') -> 'a' (version 1) (called at 4, returned at 5) needs version 1 of 'x', but version 3 was "
+        "there before its call: client 1's put('x', 'c', version 2) -> OK (called at 2, returned at 3)",
+    ),
+    "put refused at the right version": (
+        kv_model(),
+        [put(1, "a", 0, "OK", 0, 1), put(1, "b", 1, "OK", 2, 3), put(2, "c", 2, "VERSION", 4, 5)],
+        "client 2's put('x', 'c', version 2) -> VERSION (called at 4, returned at 5) cannot be placed: 'x' had version "
+        "2 before its call, and no other put can have changed that in time: client 1's put('x', 'b', version 1) -> OK "
+        "(called at 2, returned at 3)",
+    ),
+    "refused put that took effect": (
+        kv_model(),
+        [put(1, "a", 0, "OK", 0, 1), put(1, "b", 1, "OK", 2, 3), put(2, "c", 2, "VERSION", 4, 5), get(3, "c", 3, 6, 7)],
+        "client 2's put('x', 'c', version 2) -> VERSION (called at 4, returned at 5) cannot be placed: 'x' had version "
+        "2 before its call, and no other put can have changed that in time: client 1's put('x', 'b', version 1) -> OK "
+        "(called at 2, returned at 3); the refused value was even read: client 3's get('x') -> 'c' (version 3) (called "
+        "at 6, returned at 7)",
+    ),
     "two puts done at one version": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), put(2, "b", 0, "OK", 0, 2)],
