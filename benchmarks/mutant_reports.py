@@ -58,7 +58,8 @@ def measure(name: str, root: Path, more_seeds: int) -> Measured | None:
 
 def _run(root: Path, mutant: mutants.Mutant, name: str, option: str) -> tuple[str, float]:
     def start(arguments: Sequence[str], **options: Any) -> subprocess.Popen[Any]:
-        return subprocess.Popen([root / ".venv" / "bin" / "pytest", *arguments], **options)
+        env = {**options.pop("env"), "PYTHONPATH": str(root)}  # two checkouts may share one environment
+        return subprocess.Popen([root / ".venv" / "bin" / "pytest", *arguments], env=env, **options)
 
     before = sum(os.times()[2:4])
     test = graded_test(name)
