@@ -33,7 +33,11 @@ def _as_in_a_new_process() -> Iterator[None]:
     options.forget_compiled_code()  # the test may have edited a solution since it last ran
     on_timeout, timer = signal.getsignal(signal.SIGALRM), signal.setitimer(signal.ITIMER_REAL, 0)
     try:
-        with mock.patch.object(HostBase, "has_terminal"), mock.patch.dict(os.environ, outside_of_pytest(), clear=True):
+        with (
+            mock.patch.object(HostBase, "has_terminal"),
+            mock.patch.dict(os.environ, outside_of_pytest(), clear=True),
+            mock.patch("tester.plugin.progress.SLOW_REPORT_S", 3600),  # or a busy machine would print more
+        ):
             yield
     finally:
         signal.signal(signal.SIGALRM, on_timeout)

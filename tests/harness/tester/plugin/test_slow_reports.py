@@ -1,0 +1,61 @@
+"""A failure whose report takes long is announced at once, and Ctrl-C then leaves its verdict and its replay command."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import outside_of_pytest
+
+TEST = """
+import os, signal, time
+import tester.plugin.progress
+
+tester.plugin.progress.SLOW_REPORT_S = {seconds}
+runs = []
+
+def test_lab(raft_cluster):
+    raft_cluster(servers=1)
+    runs.append(1)
+    if len(runs) == 2:  # the run is being repeated for its report
+        {meanwhile}
+    assert False, "it is wrong"
+"""
+WAIT = 'while not os.path.exists("seen"): time.sleep(0.01)'
+REPLAY = "to replay it: pytest test_lab.py::test_lab --seed 1"
+
+
+def start(folder, *arguments, **fields):
+    (folder / "test_lab.py").write_text(TEST.format(**fields))
+    command = [sys.executable, "-m", "pytest", "test_lab.py", "--seed=1", f"--solution={ROOT}", *arguments]
+    environment = {**outside_of_pytest(), "PYTHONPATH": str(ROOT)}
+    return subprocess.Popen(
+        command, cwd=folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["-n0"])
+@pytest.mark.parametrize("workers", ["-n0", "-n1"])
+def test_a_failure_is_announced_while_its_report_is_being_made(tmp_path, workers):
+    with start(tmp_path, workers, seconds=0.001, meanwhile=WAIT) as process:
+        try:
+            verdict = next(line for line in process.stderr if line.strip())
+            replay = next(process.stderr)
+        finally:
+            (tmp_path / "seen").touch()
+        printed, _ = process.communicate()
+    assert (verdict, replay.startswith(REPLAY)) == ("test_lab fails under seed 1: it is wrong\n", True)
+    assert (process.returncode, "rule  assertion" in printed) == (1, True)
+
+
+@pytest.mark.slow
+def test_ctrl_c_during_the_report_leaves_the_verdict_and_no_traceback(tmp_path):
+    with start(tmp_path, "-n0", seconds=3600, meanwhile="os.kill(os.getpid(), signal.SIGINT)") as process:
+        printed, errors = process.communicate()
+    assert (process.returncode, REPLAY in printed, REPLAY in errors) == (pytest.ExitCode.INTERRUPTED, True, True)
+    assert "def test_lab" not in printed + errors
+    assert "Traceback" not in printed + errors
