@@ -37,6 +37,8 @@ _PERSISTENT = frozenset({"current_term", "voted_for"})
 _COLLECTIONS: tuple[tuple[type, Any], ...] = ((list, list.__iter__), (tuple, tuple.__iter__), (dict, dict.values))
 """For each collection type, a function that iterates over it without calling a method of a subclass."""
 _LONGEST_NAME = 100
+_MOST_REPEATS = 300
+"""How many reports of one incarnation may repeat a line. The sandbox limits all reports; see `Bounds.reports`."""
 
 _get_attribute = object.__getattribute__
 
@@ -85,7 +87,10 @@ class _Suspicion(NamedTuple):
 
 
 class VariableWatch:
-    """Checks the watched variables of one incarnation. It reports each line of the code under test at most once."""
+    """Checks the watched variables of one incarnation. It reports each line at most once in a step of the host.
+
+    A line's later breaches are reported too, because the breach that explains a failure is usually the latest one.
+    """
 
     def __init__(self, host: WatchedHost) -> None:
         self._host = host
@@ -96,6 +101,7 @@ class VariableWatch:
         self._votes: dict[int, _Vote] = {}
         """Maps a class's id to the instance whose `voted_for` changed last, and to the term when that was judged."""
         self._reported: set[str] = set()
+        self._repeats = 0
         self.suspicions: list[_Suspicion] = []
         """The possible breaches that `settle` has not yet reported or dismissed."""
 
@@ -109,7 +115,7 @@ class VariableWatch:
     def clear(self) -> None:
         """Drops all references to objects of the code under test, and forgets which lines were reported."""
         self._before, self._votes, self._reported, self.suspicions = {}, {}, set(), []
-        self._unseen = {}
+        self._unseen, self._repeats = {}, 0
 
     def _assigning(self, owner: T, name: str, line: int) -> T:
         try:
@@ -210,7 +216,7 @@ class VariableWatch:
                 self._votes[id(type(owner))] = _Vote(owner, _term_of(owner))
             if undone is None:
                 return
-        if change.site and change.site not in self._reported and self._is_state(owner, variable):
+        if change.site and self._may_report(change.site) and self._is_state(owner, variable):
             how = (
                 f"changed from {old!r} to {new!r} within term {undone.term}" if undone else f"fell from {old} to {new}"
             )
@@ -218,6 +224,9 @@ class VariableWatch:
                 change.at, "breach", f"{name} {how}", change.site, "", variable=variable, old=old, new=new
             )
             self.suspicions.append(_Suspicion(report, thread, undone if term_may_follow else None))
+
+    def _may_report(self, site: str) -> bool:
+        return site not in self._reported or self._repeats < _MOST_REPEATS
 
     def _is_state(self, owner: object, variable: str) -> bool:
         """Whether `owner` holds a server's own state. Messages, copies and a leader's records of its peers do not."""
@@ -242,15 +251,19 @@ class VariableWatch:
 
         A report goes before the effects that followed its assignment, since one of them may end the run.
         """
-        suspicions, self.suspicions = self.suspicions, []
+        suspicions, self.suspicions, in_this_step = self.suspicions, [], set[str]()
         for suspicion in suspicions:
             report, thread, undone = suspicion
-            if report.site in self._reported or (undone is not None and _term_of(undone.voter) != undone.term):
+            if report.site in in_this_step or not self._may_report(report.site):
+                continue
+            if undone is not None and _term_of(undone.voter) != undone.term:
                 continue
             if undone is not None and not self._has_finished(thread):
                 self.suspicions.append(suspicion)
                 continue
+            self._repeats += report.site in self._reported
             self._reported.add(report.site)
+            in_this_step.add(report.site)
             report.at = max(report.at, began)
             bisect.insort_left(effects, report, key=lambda effect: effect.at)
 

@@ -63,13 +63,13 @@ def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
     )
     assert "voted for" in hunted or "voted_for" in hunted
     report = windows(lab, "pytest", "-k", "many_elections", "--runs", "10", "--seed", "1", "-x", "--solution=so wrong",
-                     "-n", "0", code=1)  # fmt: skip
+                     "-n", "0", "-v", code=1)  # fmt: skip
     printed, (seed,) = re.search(r"replay  (.*)", report)[1], re.findall(r"seed  (\d+)", report)
-    (lab / "again.bat").write_text(f"{printed}\nexit %errorlevel%\n")
+    (lab / "again.bat").write_text(f"{printed} -v\nexit %errorlevel%\n")
     hash_line = re.search(r"hash \w+", report)[0]
     assert hash_line in windows(lab, "cmd", "/c", "again.bat", code=1)
     run = ["test_many_elections", "--seed", seed, "--solution", "so wrong"]
-    assert hash_line in windows(lab, "tester", "replay", *run, code=1)
+    assert hash_line in windows(lab, "tester", "replay", *run, "-v", code=1)
     assert "shrunk" in windows(lab, "tester", "shrink", *run, "--budget", "5s")
     assert "votes for" in windows(lab, "tester", "timeline", f"test_many_elections-seed-{seed}")
     assert "voted_for = " in windows(lab, "tester", "timeline", "--watch", "voted_for")

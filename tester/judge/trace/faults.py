@@ -8,6 +8,7 @@ A kind that is not declared here is still shown: at its instant, with its kind a
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from labrpc.base.host_names import host_title
@@ -64,13 +65,16 @@ class Fault:
         """Returns the sentence that describes the beginning of the fault."""
         return self._filled(self.sentence, detail)
 
-    def describe(self, detail: str) -> str:
-        """Returns the text that timelines show while the fault lasts, or "" if its name and detail are enough."""
-        return self._filled(self.shown, detail)
+    def describe(self, detail: str, titles: Sequence[str] = ()) -> str:
+        """Returns the text that timelines show while the fault lasts, or "" if its name and detail are enough.
 
-    def _filled(self, text: str, detail: str) -> str:
+        `titles`, if given, are printed in place of the hosts that `detail` names.
+        """
+        return self._filled(self.shown, detail, titles)
+
+    def _filled(self, text: str, detail: str, titles: Sequence[str] = ()) -> str:
         hosts, rest = self.split(detail)
-        titles = [*map(host_title, hosts)]
+        titles = titles or [*map(host_title, hosts)]
         return text.format(*titles, link=" to ".join(titles), kind=self.kind, detail=detail, rest=rest).rstrip()
 
 

@@ -205,6 +205,30 @@ class CodeFacts:
     def body_around(self, code: Code) -> list[Code]:
         return self._bodies.get(code.definition, [])
 
+    def body_of(self, name: str) -> list[Code]:
+        """Returns the statements of all functions and methods that are called `name`."""
+        return self._functions.get(name, [])
+
+    @cached_property
+    def stop_flags(self) -> frozenset[str]:
+        """The names through which the code asks whether `kill` has been called.
+
+        They are the attributes that `kill` sets to a constant or calls `set` on, and the methods that only return one.
+        """
+        flags = {"is_set"}
+        for code in self.body_of("kill"):
+            match code.node:
+                case ast.Assign(value=ast.Constant()):
+                    flags |= code.changes
+                case ast.Expr(ast.Call(ast.Attribute(event, "set"))):
+                    flags.add(_name(event))
+        getters = set()
+        for name, body in self._functions.items():
+            results = [uses_of(*code.inputs).names for code in body if isinstance(code.node, ast.Return)]
+            if results and all(names and names <= flags for names in results):
+                getters.add(name)
+        return frozenset(flags | getters)
+
     def body_that_binds(self, code: Code, variable: str) -> list[Code]:
         """Returns the body of the nearest function around `code`'s own that assigns `variable` or takes it, or []."""
         function = code.function

@@ -62,7 +62,8 @@ class Dependencies:
 
     def __init__(self, trails: Sequence[Trail], source: CodeFacts) -> None:
         self.source = source
-        self.incarnations = [Steps(trail, source) for trail in trails]
+        firsts = {trail.host: trail for trail in reversed(trails)}
+        self.incarnations = [Steps(trail, source, is_first=firsts[trail.host] is trail) for trail in trails]
         self._constants: dict[str, Step] = {}
         self._deciding: dict[tuple[Steps, str], list[Code]] = {}
         self._edges: dict[Question, dict[Edge, list[Question]]] = {}

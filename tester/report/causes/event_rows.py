@@ -120,6 +120,7 @@ def rows_of(trace: RunTrace) -> list[Row]:
     ]
     rows.sort(key=lambda row: row.order)
     _hide_repeated_losses(rows)
+    _hide_repeated_breaches(rows, trace)
     _mark_second_votes(rows)
     return rows
 
@@ -136,6 +137,18 @@ def _hide_repeated_losses(rows: Iterable[Row]) -> None:
             if key in shown:
                 row.weight = ROUTINE
             shown.add(key)
+
+
+def _hide_repeated_breaches(rows: Iterable[Row], trace: RunTrace) -> None:
+    """Marks all breaches of Figure 2 by a server as routine, except its first and its last."""
+    breaches: dict[str, list[int]] = {}
+    for note in trace.notes:
+        if note.kind == "report" and note.topic == "breach":
+            breaches.setdefault(note.host, []).append(note.order)
+    repeated = {order for orders in breaches.values() for order in orders[1:-1]}
+    for row in rows if repeated else ():
+        if row.order in repeated:
+            row.weight = ROUTINE
 
 
 def _mark_second_votes(rows: Iterable[Row]) -> None:
@@ -248,7 +261,9 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
         shard = shard_in(request.body)
         if "key" not in asked and err_of(message.body) != "WRONG_LEADER":
             weight = DETAIL
-    term = body.get("term")
+    term = (
+        asked.get("term") if body.get("vote_granted") is True else body.get("term")
+    )  # a vote is for the request's term
     is_lost = message.dropped is not None and not message.arrivals
     row = Row(
         message.sent,
@@ -326,8 +341,8 @@ def _request(message: Message, kind: str, body: dict[str, Any]) -> _Described:
             entries = body["entries"]
             in_turn = groupby([entry.fields.get("term") for entry in entries if isinstance(entry, Record)])
             terms = dict.fromkeys(words(term) for term, _ in in_turn)
-            terms.pop(words(body.get("term")), None)
-            older = f" (term {', '.join(terms)})" if terms else ""
+            is_own = terms.keys() <= {words(body.get("term"))}
+            older = "" if is_own else f" (term{'s' * (len(terms) > 1)} {', '.join(terms)})"
             return DETAIL, f"appends index {{span}}{older} to {{targets}}", span
         return DETAIL, "appends to {targets}", None
     if kind == "snapshot":
@@ -347,11 +362,14 @@ def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Describ
     term = asked.get("term", body.get("term"))
     if "vote_granted" in body and request is not None and pre_vote_term(request):
         return DETAIL, f"would {'vote for' if body['vote_granted'] else 'refuse'} {{targets}}, term {term}", None
+    terms = f"term {term}"
+    if body.get("term", term) != term:
+        terms = f"request in term {term}, reply in term {words(body['term'])}"
     if "vote_granted" in body:
-        return DETAIL, f"{'votes for' if body['vote_granted'] else 'refuses'} {{targets}}, term {term}", None
+        return DETAIL, f"{'votes for' if body['vote_granted'] else 'refuses'} {{targets}}, {terms}", None
     if type(body.get("success")) is bool:
         span = _appended(asked)
-        what = f"{kind if kind == 'heartbeat' else 'append'}{' of index {span}' if span else ''}, term {term}"
+        what = f"{kind if kind == 'heartbeat' else 'append'}{' of index {span}' if span else ''}, {terms}"
         if body["success"]:
             return ROUTINE, f"accepts {{targets}}'s {what}", span
         return DETAIL, f"rejects {{targets}}'s {what}", span

@@ -9,10 +9,11 @@ from labrpc.base.verdict import RULES, Verdict
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.run_elements import Call, Message, RunTrace
 
-__all__ = ["last_interruption", "named_events", "span_of"]
+__all__ = ["answerers", "changes_of_leader", "last_interruption", "named_events", "span_of"]
 
 _MOST_PACKETS = 3
 
@@ -31,6 +32,13 @@ def named_events(trace: RunTrace, verdict: Verdict) -> Iterator[int]:
         yield event
 
 
+def answerers(trace: RunTrace, verdict: Verdict) -> set[str]:
+    """If the blamed event is the result of a clerk's operation, returns the servers that gave it the last answer."""
+    culprits = (call for call in trace.calls if call.end_order == verdict.blamed_event and is_clerk(call.host))
+    answers = {event for call in culprits for event in _last_answer(trace, call)}
+    return {message.source for message in trace.messages.values() if message.order in answers}
+
+
 def span_of(trace: RunTrace, verdict: Verdict) -> range:
     """Returns the numbers of the events at which a pause or a restart can explain `verdict`.
 
@@ -45,17 +53,36 @@ def span_of(trace: RunTrace, verdict: Verdict) -> range:
 def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
     """Returns the event of the last pause or restart in the verdict's span, or [] if there is none.
 
-    These hosts count: the one at fault, the first server that the verdict names, and the senders of its messages.
-    A verdict on a history may name only clients. Then a restart among its operations comes first.
+    These hosts count: the one at fault, the first server that the verdict names, the senders of its messages, and the
+    server that answered its operation. A verdict on a history may name only clients. Then a restart among its
+    operations comes first.
     """
     senders = (message.source for message in trace.messages.values() if message.order in verdict.events)
     servers = [host for host in verdict.hosts if not is_clerk(host)]
     if verdict.breaks(LINEARIZABLE) and not servers and (restart := _restart_among_operations(trace, verdict)):
         return restart
-    hosts, span = {*verdict.hosts[:1], *servers[:1], *senders}, span_of(trace, verdict)
+    hosts, span = {*verdict.hosts[:1], *servers[:1], *senders, *answerers(trace, verdict)}, span_of(trace, verdict)
     events = [band.order for band in trace.bands if band.kind == "paused" and not hosts.isdisjoint(band.hosts)]
     events += (note.order for note in trace.notes if note.kind == "boot" and note.value > 1 and note.host in hosts)
     return sorted(event for event in events if event in span)[-1:]
+
+
+def changes_of_leader(trace: RunTrace, verdict: Verdict) -> list[int]:
+    """If a command was not applied in time, returns the events of the first change of leader after its submission.
+
+    They are the start of the election, the end of the old leadership, and the start of the new one. A new leader may
+    overwrite the command, and the heartbeats at the end of the run would not show that. Returns [] if the verdict
+    blames one follower's refusals.
+    """
+    if not (verdict.breaks(APPLIED_IN_TIME) and verdict.events) or "follower" in verdict.facts:
+        return []
+    since = min(verdict.events)
+    leaders = {span.lane for span in {s.lane: s for s in trace.roles if s.order <= since}.values() if span.role == "L"}
+    later = [span for span in trace.roles if span.order > since]
+    ends = [span.order for span in later if span.role == "F" and span.lane in leaders][:1]
+    starts = [span.order for span in later if span.role == "L"][:1]
+    elections = [span.order for span in later if span.role == "C" and span.order < min([*ends, *starts], default=0)]
+    return [*elections[-1:], *ends, *starts]
 
 
 def _restart_among_operations(trace: RunTrace, verdict: Verdict) -> list[int]:
@@ -63,13 +90,10 @@ def _restart_among_operations(trace: RunTrace, verdict: Verdict) -> list[int]:
 
     A restart of the server that answered the culprit is preferred.
     """
-    answers = {
-        event for call in trace.calls if call.end_order == verdict.blamed_event for event in _last_answer(trace, call)
-    }
-    answerers = {message.source for message in trace.messages.values() if message.order in answers}
+    preferred = answerers(trace, verdict)
     span = range(min(verdict.events, default=0), span_of(trace, verdict).stop)
     starts = [note for note in trace.notes if note.kind == "boot" and note.value > 1 and note.order in span]
-    return [note.order for note in sorted(starts, key=lambda note: note.host in answerers)[-1:]]
+    return [note.order for note in sorted(starts, key=lambda note: note.host in preferred)[-1:]]
 
 
 def _last_answer(trace: RunTrace, call: Call) -> list[int]:

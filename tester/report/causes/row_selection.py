@@ -186,7 +186,13 @@ def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
 
 
 def near(
-    rows: Sequence[Row], *, most: int, focus: int | None = None, verdict: Verdict | None = None, loops: bool = False
+    rows: Sequence[Row],
+    *,
+    most: int,
+    focus: int | None = None,
+    verdict: Verdict | None = None,
+    loops: bool = False,
+    kept: Collection[int] = (),
 ) -> list[Row | Gap]:
     """Chooses at most `most` rows to show, and puts a `Gap` in place of the others.
 
@@ -199,6 +205,7 @@ def near(
         focus: the time of the failure in ns, or None for the end of the run.
         loops: whether to fold repeated sequences of rows too, so that A B A B becomes A B. The sequence ends at the
             first row that has never occurred before.
+        kept: the numbers of events whose rows are chosen even if that exceeds `most`.
     """
     for row in rows:
         row.cited = row.cited or names(verdict, row)
@@ -215,7 +222,7 @@ def near(
         worth = [number for number in early if rows[number].cited]
         worth += [number for number in early if rows[number].weight == KEY and not rows[number].cited]
         chosen.update(worth[: most - len(chosen)])
-    chosen.update(later)
+    chosen.update(later, (number for number, row in enumerate(rows) if row.order in kept))
     shown: list[Row | Gap] = []
     hidden: list[Row] = []
     for number, row in enumerate(rows):

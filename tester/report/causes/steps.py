@@ -97,6 +97,11 @@ class Step:
     def changes(self) -> list[Change]:
         return [entry for entry in map(self.of.trail.__getitem__, self.entries) if type(entry) is Change]
 
+    @property
+    def is_in_constructor(self) -> bool:
+        """Whether the step ran while the server was being built, in `__init__` or in a function that it called."""
+        return self.callers()[-1].code.function.endswith("__init__")
+
     def callers(self) -> list[Step]:
         """Returns the call stack: this step, its caller, and so on outwards."""
         found = [self]
@@ -106,10 +111,10 @@ class Step:
 
 
 class Steps:
-    """The steps of one incarnation."""
+    """The steps of one incarnation. `is_first` says whether it is the first incarnation of its host."""
 
-    def __init__(self, trail: Trail, source: CodeFacts) -> None:
-        self.trail, self._source = trail, source
+    def __init__(self, trail: Trail, source: CodeFacts, *, is_first: bool = True) -> None:
+        self.trail, self._source, self.is_first = trail, source, is_first
         self._starts = [turn.step for turn in trail.turns]
         self._threads: dict[int, list[Step]] = {}
         self._owners: dict[int, Step] = {}

@@ -46,7 +46,7 @@ class Breach(Clue):
 
 
 def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verdict]) -> list[Clue]:
-    """Returns the first breach in `journal` that is relevant to the verdict, if any. The others remain warnings.
+    """Returns the latest breach in `journal` that is relevant to the verdict, if any. The others remain warnings.
 
     Args:
         warned: the first breach at each line of code. A later one at that line may be on the verdict's server.
@@ -56,8 +56,8 @@ def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verd
     if not fitting:
         return []
     since = _start_of_the_term(run)
-    breaches = (breach for breach in _breaches_at(fitting, journal) if breach.orders[0] > since)
-    return list(islice(filter(Relevance(run).admits, breaches), 1))
+    breaches = [breach for breach in _breaches_at(fitting, journal) if breach.orders[0] > since]
+    return list(islice(filter(Relevance(run).admits, reversed(breaches)), 1))
 
 
 def _start_of_the_term(run: JudgedRun) -> int:
@@ -70,5 +70,5 @@ def _breaches_at(lines: Mapping[str, Verdict], journal: Iterable[Event]) -> Iter
     for order, event in enumerate(journal, 1):
         if type(event) is Reported and event.kind == "breach" and event.site in lines:
             text = f"{host_title(event.host)} at {seconds(event.at)}: {event.text} at {event.site}"
-            warning = lines[event.site].text
-            yield Breach(f"{text}, which Figure 2 does not allow", (order,), (event.host,), warning=warning)
+            text += ", which Figure 2 does not allow"
+            yield Breach(text, (order,), (event.host,), place=event.site, warning=lines[event.site].text)

@@ -23,12 +23,14 @@ class Clue:
         orders: the journal's numbers of the events that show the fact. The most telling one comes first.
         hosts: the server or clerk that acted, and then those that it acted on.
         key: the key of the store that the fact is about, if any.
+        place: the `file:line` of the code that the text names, if any.
     """
 
     text: str
     orders: tuple[int, ...] = ()
     hosts: tuple[str, ...] = ()
     key: str | None = None
+    place: str = ""
 
 
 class JudgedRun(RaftRun):

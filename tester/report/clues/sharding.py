@@ -31,10 +31,12 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
         requests = [msg for msg in recent if sent.get(msg.number) == (group, text)]
         errors = Counter(err_of(answer.body) for answer in answers)
         heard = f"got {listed(f'{count} {err}' for err, count in errors.most_common()) or 'no answer'}"
-        reads = "" if any(not pair[0] for pair in sent.values()) else "; it did not read the configuration in that time"
+        # Any other answer, such as that a key is locked, comes from a group that does serve the shard.
+        may_have_moved = host.startswith("c") and errors.keys() <= {"WRONG_GROUP", "WRONG_LEADER"}
+        has_read = any(not pair[0] for pair in sent.values())
+        reads = "; it did not read the configuration in that time" if may_have_moved and not has_read else ""
         yield Clue(
-            f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}"
-            f"{reads if host.startswith('c') else ''}",
+            f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}{reads}",
             tuple(message.order for message in leaders or requests[-1:]),
             (host,),
         )

@@ -17,6 +17,10 @@ def report_page(report: Report, title: str | None = None) -> str:
     """Returns the timeline page as HTML. The run must have a cluster."""
     assert report.trace is not None
     facts = {**report.facts, "replay": report.replay, "note": report.trace.what_is_left_out}
+    if report.verdict is not None:
+        facts |= {"rule": report.verdict.rule, "journal hash": report.journal_hash}
+        facts |= {"probe": report.probe, "fault": report.obstacle}
+        facts |= {f"warning {number}": text for number, text in enumerate(report.warnings, 1)}
     if report.recording is not None:  # a file cannot notice later edits
         facts["source"] = "as it was in this run; tester timeline names the files that you edit later"
     return page_html(

@@ -39,7 +39,8 @@ def report_text(
     parts = Sections(report, colour=colour, columns=columns)
     verdict, trace, causes = parts.verdict, report.trace, report.causes
     head = [Text(verdict.text, style="bold red"), *map(Text, report.more)]
-    head += [*parts.findings(causes.findings), *parts.races(_MOST_RACES)]
+    head += [Text(f"probe: {report.probe}")] if report.probe else []
+    head += [*parts.obstacle(), *parts.findings(causes.findings), *parts.races(_MOST_RACES)]
     head += (Text(f"warning: {warning}", style="yellow") for warning in report.warnings)
     head += (Text(f"clue: {clue.text}", style="bold") for clue in causes.clues)
     head += (Text(f"later symptom: {symptom}", style="dim") for symptom in report.symptoms)

@@ -54,6 +54,7 @@ _MARKS = {
 
 _MOST_LINES = 58
 _LEAST_ROWS = 2
+_LAST_ROWS = 4
 _MOST_TEXT = 160
 """Longer phrases are cut off. The report shows printed lines in full below the timeline."""
 
@@ -79,6 +80,7 @@ def lines(
     hosts: Collection[str] = (),
     verdict: Verdict | None = None,
     marked: Collection[int] = (),
+    kept: Collection[int] = (),
     focus: int | None = None,
     most_lines: int = _MOST_LINES,
 ) -> Iterator[Text]:
@@ -93,6 +95,7 @@ def lines(
         hosts: show only what these hosts did, what was sent to them, and faults.
         verdict: a row is marked with * if it is about the verdict's events, hosts, term or index.
         marked: more events to mark, by their numbers in the journal.
+        kept: events that are shown however little room there is, but not marked.
         focus: the time of the failure in ns. By default it is the return of the operation that `verdict` blames, or
             the end of the run if it blames none.
     """
@@ -117,7 +120,7 @@ def lines(
     most = most_lines - 4
     loops = bool(trace.services - {RAFT, STORE})  # we cannot know which messages of other services are routine
     while True:
-        drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops)))
+        drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops, kept=kept)))
         if len(drawn) <= most_lines or most <= 4:
             break
         most = max(4, most - (len(drawn) - most_lines))
@@ -132,16 +135,21 @@ def lines_of_events(
     width: int,
     most: int,
     kept: Sequence[int] = (),
+    faults: Sequence[Row] = (),
+    spare: Sequence[int] = (),
 ) -> list[Text]:
-    """Returns a timeline that shows only `events` and `others`, in at most `most` lines.
+    """Returns a timeline that shows only `faults`, `events` and `others`, in at most `most` lines.
 
     If the rows do not all fit, the events that are listed last are dropped first, but two rows always stay, and so do
-    those of `kept`. If `others` is given, the rows of `events` are marked with *. The result is empty if none of the
-    events has a row.
+    `faults` and the rows of `kept`. If `others` is given, the rows of `events` are marked with *. If none of the events
+    has a row, the events `spare` are shown instead, or else the run's last events.
     """
-    rows = rows_of_events(rows_of(trace), [*kept, *events, *others])
-    least = max(sum(row.order in kept or row.arrival in kept for row in rows), _LEAST_ROWS)
-    del rows[max(most, least) :]
+    all_rows = rows_of(trace)
+    rows = rows_of_events(all_rows, [*kept, *events, *others]) or rows_of_events(all_rows, spare)
+    rows = rows or between(all_rows)[: -_LAST_ROWS - 1 : -1] or all_rows[: -_LAST_ROWS - 1 : -1]
+    rows = [row for row in rows if row.order not in {fault.order for fault in faults}]
+    least = len(faults) + max(sum(row.order in kept or row.arrival in kept for row in rows), _LEAST_ROWS)
+    rows = [*faults, *rows][: max(most, least)]
     for row in rows if others else ():
         row.cited = row.order in events
     drawing = _Drawing(trace, width)

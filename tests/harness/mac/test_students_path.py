@@ -11,6 +11,9 @@ from pathlib import Path
 import pytest
 
 from labrpc.hosts.sandbox.confinement import CPU_SECONDS
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
 from tests.harness.conftest import ROOT
 from tests.harness.mac.stand_in import Mac, make_mac
 from tests.harness.solutions import plant_mutant
@@ -37,9 +40,10 @@ def test_a_student_gets_from_a_new_lab_past_a_failure_to_all_points(mac, tmp_pat
     assert "rule  is-implemented" in first
 
     shutil.copytree(plant_mutant("double-vote", tmp_path) / "raft", lab / "raft", dirs_exist_ok=True)
-    [journal_hash] = re.findall(r"journal hash \w+", run(mac, lab, "pytest", "-k", *failing, expected=1).stdout)
-    assert journal_hash in (ROOT / "README.md").read_text(), "the run is the same as on Linux"
-    assert journal_hash in run(mac, lab, "tester", "replay", *failing, expected=1).stdout
+    with attempt(graded_test(failing[0]), Run(2, Options(solution=lab))) as on_linux:
+        journal_hash = f"hash {on_linux.run.journal_hash}"
+    assert journal_hash in run(mac, lab, "pytest", "-v", "-k", *failing, expected=1).stdout
+    assert journal_hash in run(mac, lab, "tester", "replay", "-v", *failing, expected=1).stdout
 
     shutil.copytree(ROOT / "raft", lab / "raft", dirs_exist_ok=True)
     checked = run(mac, lab, "tester", "check", "--parts", "2A", "--runs", "1", "-n", "1")

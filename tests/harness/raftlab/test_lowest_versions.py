@@ -129,7 +129,7 @@ def test_a_student_gets_from_a_new_lab_past_a_failure_to_all_points(tmp_path):
     for workers in ("2", "0"):
         report = in_lab("pytest", "-k", test, "--seed", "2", "--runs", "9", "-x", "-n", workers, expected=1)
         assert f"rule  {ONE_VOTE.name}" in report
-    seed = re.search(r"seed  (\d+)", report)[1]
+    seed = re.search(r"replay  .*--seed (\d+)", report)[1]
     replayed = in_lab("tester", "replay", test, "--seed", seed, expected=1)
     assert f"rule  {ONE_VOTE.name}" in replayed
     assert test in in_lab("tester", "timeline")

@@ -21,10 +21,11 @@ class Difference(NamedTuple):
     other: str
 
 
-def difference(path: str, one: Any, other: Any) -> Difference:
+def difference(path: str, one: Any, other: Any, wanted: object = None) -> Difference:
     """Returns the first item or attribute in which `one` and `other` differ. They must not be equal.
 
-    Both are recorded copies of one field. `path` is that field's name, such as `Store.data`.
+    Both are recorded copies of one field. `path` is that field's name, such as `Store.data`. If the copies differ in
+    the dictionary key `wanted`, at any depth, that difference is preferred.
     """
     if type(one) is type(other) and (type(one) is not Instance or one.name == other.name):
         if type(one) is frozenset:
@@ -34,11 +35,24 @@ def difference(path: str, one: Any, other: Any) -> Difference:
             return Difference(f"len({path})", str(len(one)), str(len(other)))
         ones, others = _items(one), _items(other)
         is_short = type(one) is tuple and max(len(short_repr(one)), len(short_repr(other))) <= _SHORT
-        for key in () if is_short else {**ones, **others}:
+        keys = [] if is_short else [*{**ones, **others}]
+        if wanted is not None:
+            keys.sort(
+                key=lambda key: key != wanted and _under(wanted, ones.get(key)) == _under(wanted, others.get(key))
+            )
+        for key in keys:
             if (first := ones.get(key, _ABSENT)) != (second := others.get(key, _ABSENT)):
                 step = f".{key}" if type(one) is Instance else f"[{short_repr(key, 12 if type(key) is int else 24)}]"
-                return difference(path + step, first, second)
+                return difference(path + step, first, second, wanted)
     return Difference(path, *contrasted(one, other, _SHORT))
+
+
+def _under(key: object, copy: Any) -> list[Any]:
+    """Returns the values that the dictionaries within `copy` have under `key`."""
+    items = _items(copy)
+    if type(copy) is dict and key in items:
+        return [items[key]]
+    return [value for item in items.values() for value in _under(key, item)]
 
 
 def _items(copy: Any) -> dict[Any, Any]:

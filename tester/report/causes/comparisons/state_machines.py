@@ -21,6 +21,7 @@ from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.differences import difference
 from tester.report.causes.comparisons.relevance import can_explain
 from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
+from tester.report.causes.named_events import answerers
 
 __all__ = ["diverged_replicas", "lost_in_a_snapshot"]
 
@@ -87,7 +88,7 @@ def _describe(
     text = f"{host_title(after.origin.host)} restored {which} at {seconds(after.origin.at)}"
     events = _latest(trace, after.origin, ("boot", "snapshot"))
     if refusal is None:
-        found = difference(field, before.fields[field], after.fields[field])
+        found = difference(field, before.fields[field], after.fields[field], verdict.facts.get("key"))
         text += f": {found.path} was {found.one} at the snapshot, and {found.other} once restored"
     else:
         text += ", and then refused a repeated put that had taken effect"
@@ -105,25 +106,26 @@ def _describe(
 def diverged_replicas(
     trace: RunTrace, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
 ) -> Finding | None:
-    """Finds the lowest log index at which the recorded states of two replicas differ, if that can explain `verdict`."""
-    differing = _field_finder(states, source)
-    for _, (one, *others) in sorted(states.replicas.items()):
-        for other in others:
-            if one.origin.trail == other.origin.trail or not (field := differing(one, other)):
-                continue
-            if not can_explain(trace, verdict, one.origin, other.origin):
-                continue
-            found = difference(field, one.fields[field], other.fields[field])
-            second = (
-                "after its restart" if one.origin.host == other.origin.host else f"on {host_title(other.origin.host)}"
-            )
-            text = (
-                f"replicas differ at index {one.log_index}: {found.path} is {found.one} on "
-                f"{host_title(one.origin.host)}, and {found.other} {second}"
-            )
-            origins = tuple(_last_change(changes, field, state.origin) for state in (other, one))
-            events = (n for state in (one, other) for n in _latest(trace, state.origin, ("apply",), one.log_index))
-            return Finding(text, origins, tuple(events), _is_about_the_service(verdict))
+    """Finds the lowest log index at which the recorded states of two replicas differ, if that can explain `verdict`.
+
+    A difference on the server that gave the wrong answer is preferred, and so is one in the verdict's key.
+    """
+    differing, accused = _field_finder(states, source), answerers(trace, verdict)
+    pairs = [(one, other) for _, (one, *others) in sorted(states.replicas.items()) for other in others]
+    for one, other in sorted(pairs, key=lambda pair: accused.isdisjoint(state.origin.host for state in pair)):
+        if one.origin.trail == other.origin.trail or not (field := differing(one, other)):
+            continue
+        if not can_explain(trace, verdict, one.origin, other.origin):
+            continue
+        found = difference(field, one.fields[field], other.fields[field], verdict.facts.get("key"))
+        second = "after its restart" if one.origin.host == other.origin.host else f"on {host_title(other.origin.host)}"
+        text = (
+            f"replicas differ at index {one.log_index}: {found.path} is {found.one} on "
+            f"{host_title(one.origin.host)}, and {found.other} {second}"
+        )
+        origins = tuple(_last_change(changes, field, state.origin) for state in (other, one))
+        events = (n for state in (one, other) for n in _latest(trace, state.origin, ("apply",), one.log_index))
+        return Finding(text, origins, tuple(events), _is_about_the_service(verdict))
     return None
 
 

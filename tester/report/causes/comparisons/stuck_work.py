@@ -35,6 +35,8 @@ from tester.report.causes.comparisons.source_facts import SourceFacts, attribute
 __all__ = ["stuck_work"]
 
 _LONG_NS = 500_000_000
+_MOMENT_NS = 10_000_000
+"""A thread that has waited for a lock for less than this is not stuck, unless the lock's holder has waited longer."""
 _READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
 """Names that reveal what a thread is for. For example, the election thread's code uses one of `_ELECTS`."""
@@ -332,6 +334,8 @@ class _EndOfRun:
             if origin.thread.startswith((CALL, "task "))
             else f"thread {origin.thread}"
         )
+        if wait.holder is not None and self._trace.end - min(origin.at, wait.holder.at) < _MOMENT_NS:
+            return Finding(f"{step}; its {who} is still running, at {place(origin.stack[0])}", (origin,), events)
         text = f"{step}; at {place(origin.stack[0])}, its {who} {wait.state}"
         if wait.holder is not None and wait.holder.stack and wait.holder != origin:
             return Finding(f"{text} (at {place(wait.holder.stack[0])})", (wait.holder, origin), events, is_cause)

@@ -11,6 +11,7 @@ from labrpc.base.code_rules import FIGURE_2
 from labrpc.errors import CodeFault
 from labrpc.hosts.code import bundle
 from labrpc.hosts.code.project import Project
+from labrpc.virtual.untrusted_child import Bounds
 from labrpc.wire.journal import Reported
 from tester.clusters import options as options_module
 from tester.clusters.own_cluster import ClassCluster
@@ -251,12 +252,16 @@ def test_a_breach_can_be_a_failure(acted):
     )
 
 
+def test_a_line_that_keeps_breaking_an_invariant_warns_once_and_stays_within_the_sandboxs_bounds(acted):
+    run, _ = acted("self.commit_index = 9999\nfor _ in range(1100): self.commit_index -= 1; time.sleep(0.001)")
+    reports = [event for event in run.clusters[0].journal if isinstance(event, Reported) and event.host == "0"]
+    assert (len(run.warnings), 100 < len(reports) < Bounds().reports) == (1, True)
+
+
 def test_a_breach_is_the_first_clue(acted):
     run, _ = acted("self.current_term = 2")
     evidence, [breach] = Evidence(run, AssertionError("it failed"), "test"), run.breaches
-    assert (Report.of(evidence).causes.clues[0].text, Report.of(evidence).causes.clues[0].orders) == (
-        breach.text,
-        breach.events,
-    )
-    assert report_text(Report.of(evidence), place="").count(breach.text) == 1
+    [clue] = Report.of(evidence).causes.clues
+    assert (breach.hosts, clue.hosts, clue.place) == (("0",), ("1",), breach.place), "the clue is the latest breach"
+    assert report_text(Report.of(evidence), place="").count("which Figure 2 does not allow") == 1
     assert OldEvidence(run, evidence.error, "test").report(place="") == report_text(Report.of(evidence), place="")

@@ -19,7 +19,7 @@ from tester.course.runs.worker import answer_of
 from tester.engine.graded import graded_tests
 from tester.engine.sandboxed import sandboxed_run
 from tester.instructor.matrix import worker as matrix_worker
-from tester.report.failures.folder import kept
+from tester.report.failures.folder import FOLDER, kept
 from tests.harness.own_pytest import run_in_process, run_tester
 
 SERVER = """
@@ -120,14 +120,15 @@ def test_status_and_hash_are_the_same_everywhere(course, pytester, case):
     assert (properties.get("status", "skipped"), earned) == (status, "3" if status == "passed" else "0")
     assert [each.failure.journal_hash for each in kept(here)] == [digest] * (status in ("failed", "harness"))
 
-    code, printed = run_tester("replay", test.node_id, "--seed", "1")
+    code, printed = run_tester("replay", test.node_id, "--seed", "1", "-v")
     assert code == {"passed": 0, "failed": 1, "skipped": 2, "harness": 3}[status], printed
     assert (" is skipped" if status == "skipped" else f"hash {digest}") in printed
 
+    shutil.rmtree(here / FOLDER, ignore_errors=True)
     code, printed = run_tester("hunt", "7A", "--seed", "1", "--seconds", "0.001", "--no-shrink")
     assert code == {"passed": 0, "failed": 1, "skipped": 2, "harness": 3}[status], printed
     if status == "failed":
-        assert f"hash {digest}" in printed
+        assert [each.failure.journal_hash for each in kept(here)] == [digest]
         assert "shrunk_after" in under_pytest(pytester, "--shrink", "--shrink-budget=2runs")[0]
 
     if case in ONLY_FOR_PYTEST:

@@ -97,13 +97,13 @@ def test_seed_and_hash_are_in_every_report_and_junit_file_and_repeat(run_pytest,
 
 @pytest.mark.slow
 def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest, double_vote):
-    result = failing(run_pytest, double_vote)
+    result = failing(run_pytest, double_vote, "--junitxml=out.xml")
     text = result.stdout.str()
     verdict = re.search(
         r"server \d voted for \d and for \d in term \d+ \(§5\.2: at most one vote per term\) at [\d.]+ s", text
     )
     assert verdict is not None, text
-    for expected in ("seed  ", "rule  one-vote\n", "timeline:", "what happens", "votes for"):
+    for expected in ("rule  one-vote at ", "timeline:", "what happens", "votes for"):
         assert expected in text
     assert "tests/labs/test_2a_election.py:" in text
     assert "Traceback" not in text
@@ -114,7 +114,8 @@ def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest,
     assert again.ret == 1
     assert ("virtual time  " in text, "virtual time  " in again.stdout.str()) == (False, True)
     assert verdict.group(0) in again.stdout.str()
-    assert re.search(r"hash (\w+)", text).group(1) == re.search(r"hash (\w+)", again.stdout.str()).group(1)  # type: ignore[union-attr]
+    [digest] = set(re.findall(r'name="journal_hash" value="(\w+)"', Path("out.xml").read_text()))
+    assert (digest in text, f"hash {digest}" in again.stdout.str()) == (False, True)
 
 
 @pytest.mark.slow
@@ -129,8 +130,8 @@ def test_the_report_shows_what_servers_printed(run_pytest, double_vote, tmp_path
             "        self.role = Role.CANDIDATE\n        print('I stand for', self.current_term + 1)\n",
         )
     )
-    silent, talkative = failing(run_pytest, double_vote).stdout.str(), failing(run_pytest, solution).stdout.str()
-    assert "I stand for" in talkative
+    assert "I stand for" in failing(run_pytest, solution).stdout.str()
+    silent, talkative = (failing(run_pytest, code, "-v").stdout.str() for code in (double_vote, solution))
     assert re.search(r"hash (\w+)", silent).group(1) == re.search(r"hash (\w+)", talkative).group(1), (  # type: ignore[union-attr]
         "a print statement must not change the run"
     )

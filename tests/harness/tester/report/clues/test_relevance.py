@@ -11,7 +11,7 @@ import tester.report.clues
 from labrpc.base.code_rules import CALLS_RETURN, FIGURE_2
 from labrpc.base.verdict import Verdict
 from labrpc.wire.codec import Record, encode
-from labrpc.wire.journal import Applied, Booted, Controlled, Reported, Saving
+from labrpc.wire.journal import Applied, Booted, Controlled, Reported, Returned, Saving
 from labrpc.wire.races import Access, Race
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
@@ -22,11 +22,13 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.judge.trace.journal_reader import read
 from tester.judge.up_to_date import OFFERS_ITS_LOG
+from tester.report.clues.answering import refusal_forgotten
 from tester.report.clues.breaches import breach_clues
 from tester.report.clues.clue import Clue, Finder, JudgedRun, explains
 from tester.report.clues.find_clues import FINDERS, find_clues
 from tester.report.clues.racing import relevant_races
 from tester.report.clues.relevance import Relevance
+from tester.report.clues.sharding import what_it_keeps_asking
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.report_sections import Sections
@@ -178,9 +180,9 @@ def test_a_clue_about_a_key_must_be_about_the_verdicts():
     assert not relevance.admits(Clue("", (1,), ("2.0",), "key 1"))
 
 
-def test_the_first_breach_that_fits_the_verdict_is_its_clue():
+def test_the_latest_breach_that_fits_the_verdict_is_its_clue():
     story = Story()
-    for variable, host in ("last_applied", "1"), ("voted_for", "2"), ("voted_for", "1"):
+    for variable, host in ("last_applied", "1"), ("voted_for", "1"), ("voted_for", "1"), ("voted_for", "2"):
         story.add(Reported, host, "breach", f"{variable} changed", f"{variable}.py:1", "")
     warned = [FIGURE_2.broken("", place=f"{name}.py:1", variable=name) for name in ("last_applied", "voted_for")]
     verdicts = ONE_VOTE.broken("", "1"), IN_ORDER.broken("", "1"), TIMER_RESET.broken("", "1")
@@ -214,3 +216,23 @@ def test_a_race_that_is_not_shown_is_counted(host, lines):
         report = Report.of(evidence, races=[Race("Raft.log", access, access, host=host)])
     shown_lines = Sections(report, colour=False, columns=None).races(1)
     assert [line.plain.partition(": no lock")[0] for line in shown_lines] == lines
+
+
+def test_the_clue_about_a_forgotten_attempt_is_about_the_put_that_the_verdict_names():
+    story, ends = Story(), []
+    for clerk in ("c1", "c0", "c0", "c0"):
+        call = story.add(Controlled, clerk, story.now_ms + 1, "put", encode(("k", "v", 1)))
+        for error in ("WRONG_LEADER", "VERSION"):
+            story.rpc(clerk, "0", "KV.put", {"key": "k", "value": "v", "version": 1}, err=error)
+        story.add(Returned, clerk, call, encode("VERSION"))
+        ends.append(len(story.events))
+    verdict = LINEARIZABLE.broken("", "c0", events=[ends[2]], is_refused=True)
+    assert [clue.orders[1] for clue in refusal_forgotten(judged(story, verdict))] == [ends[2]]
+
+
+@pytest.mark.parametrize(("error", "is_mentioned"), [("WRONG_GROUP", True), ("LOCKED", False)])
+def test_the_configuration_is_mentioned_only_if_the_shard_may_have_moved(error, is_mentioned):
+    story = Story()
+    story.rpc("c0", "1.0", "KV.get", {"key": "k"}, err=error)
+    [text] = story.clues(what_it_keeps_asking)
+    assert ("configuration" in text) == is_mentioned

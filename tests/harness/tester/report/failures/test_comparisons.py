@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 import sys
 
 import pytest
 
+from labrpc.analysis.recording.recording import Origin
+from labrpc.analysis.recording.thread_waits import Wait
+from labrpc.base.code_rules import HANDLERS_RETURN
+from labrpc.wire.journal import Booted
 from tester.base.text import contrasted
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.engine.attempt import attempt
@@ -15,12 +20,18 @@ from tester.instructor import correct_designs
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.saved_first import VOTE_SAVED
+from tester.judge.trace.journal_reader import read
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.comparisons.compare import compare
+from tester.report.causes.comparisons.differences import difference
+from tester.report.causes.comparisons.source_facts import SourceFacts
+from tester.report.causes.comparisons.stuck_work import stuck_work
+from tester.report.causes.find_causes import find_causes
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
 from tests.harness.conftest import ROOT
+from tests.harness.journals import MS
 from tests.harness.solutions import changed_reference, plant_mutant
 from tests.harness.verdicts import golden
 
@@ -170,3 +181,33 @@ def test_an_entry_that_is_changed_in_place_is_no_loss_in_a_restart(tmp_path):
     solution = ChangedSolution("in place", ROOT, "a-thread-a-call", (in_place, marked)).write(tmp_path)
     findings, observations = compared(solution, "test_snapshot_all_crash")
     assert (findings, bool(observations.rafts.restarts)) == ([], True)
+
+
+def test_a_difference_in_the_verdicts_key_is_preferred():
+    one, other = ({7: {"a": 1}, 11: {"b": 1, "k": 1}}, {7: {"a": 2}, 11: {"b": 2, "k": 2}})
+    assert [difference("data", one, other, key).path for key in ("k", "absent", None)] == [
+        "data[11]['k']",
+        "data[7]['a']",
+        "data[7]['a']",
+    ]
+
+
+@pytest.mark.slow
+def test_a_loss_long_before_the_failure_does_not_replace_the_code(tmp_path):
+    solution = plant_mutant("installed-snapshot-not-saved", tmp_path)
+    with attempt(graded_test("test_snapshot_init"), Run(1, Options(solution=solution))) as made:
+        recorder = second_run(made).recorder
+        evidence = Evidence(made.run, made.error, "", recorder=recorder)
+        late = dataclasses.replace(evidence.trace, end=evidence.trace.end + 14 * 10**9)
+        soon, later = (find_causes(trace, evidence.verdict, (), recorder) for trace in (evidence.trace, late))
+    assert soon.findings[0].text == later.findings[0].text
+    assert (bool(soon.chain), bool(later.chain)) == (False, True)
+
+
+@pytest.mark.parametrize(("since_ms", "is_stuck"), [(999, False), (100, True)])
+def test_a_thread_that_has_just_come_to_a_lock_is_not_said_to_wait_for_it(since_ms, is_stuck):
+    handler, holder = (Origin(since_ms * MS, "0", name, ("rsm.py:1",), 0, 0) for name in ("KV.get", "replicator"))
+    waits = {"0": [Wait(handler, "waits for Raft.mu, held by replicator", holder)]}
+    trace = read([Booted(0, "0", 1, 0, 0)], end=1000 * MS)
+    finding = stuck_work(trace, HANDLERS_RETURN.broken("", "0"), waits, SourceFacts({}), ())
+    assert (holder in finding.origins, "held by" in finding.text) == (is_stuck, is_stuck)

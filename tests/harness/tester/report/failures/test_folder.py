@@ -157,7 +157,7 @@ def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_pat
     (elsewhere := tmp_path / "elsewhere").mkdir()
     monkeypatch.chdir(elsewhere)
     file = f"{pytester.path}/test_pytest_keeps_failing_runs_and_says_where.py"
-    result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5", "--rootdir", pytester.path, file)
+    result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5", "--rootdir", pytester.path, "-v", file)
     [named] = re.findall(r"more: tester timeline (\S+) --full", result.stdout.str())
     assert (elsewhere / named / "timeline.html").exists()
     monkeypatch.chdir(pytester.path)

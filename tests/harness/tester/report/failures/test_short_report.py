@@ -5,10 +5,14 @@ from __future__ import annotations
 import math
 import re
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
+from labrpc.analysis.recording.recording import Origin
+from labrpc.base.code_rules import FIGURE_2
+from labrpc.base.verdict import ASSERTION, Verdict
+from labrpc.wire.races import Access, Race
+from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
@@ -16,9 +20,11 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
 from tester.report.causes.chain import ChainLine, Finding, Link
 from tester.report.causes.event_rows import rows_of
+from tester.report.causes.find_causes import Causes
 from tester.report.clues.clue import Clue
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
+from tester.report.failures.report_page import report_page
 from tester.report.failures.report_text import report_text
 from tester.report.failures.short_report import SCREEN, short_report
 from tester.report.timeline import terminal
@@ -40,8 +46,7 @@ def report(tmp_path_factory):
 
 def texts(report, columns=110, **causes):
     """The short report and the whole one."""
-    none = dict.fromkeys(("chain", "findings", "clues", "marked", "behind"), ())
-    report = replace(report, causes=SimpleNamespace(raised=None, **none | causes))
+    report = replace(report, causes=Causes(**causes, brief_chain=causes.get("chain", ())))
     return [render(report, place="test.py:1", columns=columns) for render in (short_report, report_text)]
 
 
@@ -51,21 +56,78 @@ def times(text):
 
 @pytest.mark.parametrize("columns", [80, 110])
 def test_a_long_chain_fits_one_screen_and_only_the_whole_report_has_whole_statements(report, columns):
-    short, whole = texts(report, columns, chain=[LINK] * 4, behind=range(1, report.events))
+    short, whole = texts(report, columns, chain=[LINK] * 4, clues=[Clue("", tuple(range(report.events, 0, -1)))])
     assert sum(max(1, math.ceil(len(line) / columns)) for line in short.splitlines()) <= SCREEN
     assert len(re.findall(r"raft/raft.py:7 .*…  → x = 3\n", short)) == len(re.findall(r" end\b", whole)) == 20
     assert short.count("in Raft.vote\n") == 4
     assert {"0.8708", "0.8712"} <= set(times(short)), "the verdict's events come first"
 
 
-def test_the_timeline_has_only_the_rows_of_the_verdict_and_the_chain(report):
+def test_the_timeline_has_only_the_events_of_the_verdict_and_the_clue_and_the_faults_in_force(report):
     leads = next(row for row in rows_of(report.trace) if row.text == "leads term 1")
-    short, whole = texts(report, chain=[LINK], behind=[0, leads.order])
-    assert times(short) == [f"{leads.at / 1e9:.4f}", "0.8708", "0.8712"]
+    short, whole = texts(report, chain=[LINK._replace(event=leads.order - 1)], clues=[Clue("a guess", (leads.order,))])
+    assert times(short) == [f"{leads.at / 1e9:.4f}", f"{report.trace.bands[-1].start / 1e9:.4f}", "0.8708", "0.8712"]
+    assert "== disconnected 0, 3, 4 (still in force)" in short
     assert set(times(short)) < set(times(whole))
 
 
-def test_without_a_chain_the_report_shows_the_last_events_and_the_threads(report):
+def test_without_any_code_the_timeline_has_the_last_events_and_still_the_faults_in_force(report):
+    short, _ = texts(report)
+    assert len(times(short)) > 6
+    assert "== disconnected 0, 3, 4" in short
+
+
+def test_a_verdict_without_events_still_has_a_timeline(report):
+    short, _ = texts(replace(report, verdict=ASSERTION.broken("it failed")), chain=[LINK])
+    assert "0.8712" in times(short)
+
+
+@pytest.mark.parametrize(("line", "is_shown"), [(7, True), (8, False)], ids=["in the rows", "elsewhere"])
+def test_a_race_is_a_clue_only_if_its_unlocked_line_is_shown(report, line, is_shown):
+    unlocked, locked = Access("raft/raft.py", line, "Raft.get_state", False), Access("raft/raft.py", 7, "Raft.f", True)
+    short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[LINK])
+    assert ("data race" in short, "data race" in whole) == (is_shown, True)
+
+
+@pytest.mark.parametrize(("variables", "shown"), [({"voted_for"}, "of the field"), ((), "of the server")])
+def test_one_warning_is_shown_about_a_field_in_the_rows_or_else_about_the_verdicts_server(report, variables, shown):
+    warnings = [
+        Verdict("", "of a safe habit"),
+        FIGURE_2.broken("of another server", "5", variable="commit_index"),
+        FIGURE_2.broken("of the server", "2", variable="commit_index"),
+        FIGURE_2.broken("of the field", "5", variable="voted_for"),
+    ]
+    report = replace(report, warnings=[*map(str, warnings)], last_warnings=warnings)
+    short, whole = texts(report, chain=[LINK], variables=variables)
+    assert (re.findall("warning: (.*)", short), whole.count("warning: ")) == ([shown], 4)
+    assert all(warning.text in report_page(report) for warning in warnings)
+
+
+def test_the_warnings_of_an_earlier_cluster_name_it_and_are_not_in_the_short_report():
+    run = Run(1)
+    with RaftCluster(run, 1) as first, RaftCluster(run, 1) as second:
+        first.coordinator.warnings.append("early")
+        second.coordinator.warnings.append("late")
+        short, whole = texts(Report.of(Evidence(run, AssertionError("it failed"), "test")))
+    assert re.findall("warning: (.*)", short) == ["late"]
+    assert re.findall("warning: (.*)", whole) == ["in cluster 1 of the test: early", "late"]
+
+
+@pytest.mark.parametrize(("site", "is_shown"), [("raft/raft.py:7", False), ("raft/raft.py:8", True)])
+def test_a_finding_that_repeats_the_verdicts_line_is_left_out(report, site, is_shown):
+    finding = Finding("a thread waits", (Origin(0, "2", "main", (site,), 0, 0),))
+    report = replace(report, verdict=LEADER_IN_TIME.broken("it waits", place="raft/raft.py:7"))
+    short, whole = texts(report, findings=[finding])
+    assert (finding.text in short, finding.text in whole) == (is_shown, True)
+
+
+def test_only_the_whole_report_and_the_page_have_the_probe_and_the_hash(report):
+    report = replace(report, probe="a made-up request")
+    for cut in (report.probe, report.journal_hash):
+        assert [cut in text for text in (*texts(report), report_page(report))] == [False, True, True]
+
+
+def test_without_a_chain_the_report_shows_the_verdicts_events_and_the_threads(report):
     short, whole = texts(replace(report, detail="\n".join(f"thread {number}." for number in range(99))))
     assert times(short)[-2:] == ["0.8708", "0.8712"]
     assert ["thread 0." in short, "thread 50." in short, "thread 98." in short] == [True, False, True]

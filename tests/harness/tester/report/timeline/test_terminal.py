@@ -297,6 +297,27 @@ def test_entries_of_older_terms_are_told_in_the_order_of_the_log():
     golden(story([*booted("1", "2"), append])[-1])
 
 
+def test_a_reply_in_another_term_than_its_request_shows_both_terms():
+    entries = [Record("LogEntry", {"term": 1, "command": 0})] * 4
+    events = [
+        sent(20, 1, "2", "0", "append_entries", term=1, prev_log_index=1, entries=entries),
+        sent(21, 2, "0", "2", "append_entries", 1, term=3, success=False),
+        sent(22, 3, "2", "0", "request_vote", term=2),
+        sent(23, 4, "0", "2", "request_vote", 3, term=3, vote_granted=False),
+    ]
+    golden("\n".join(row for row in story([*booted("0", "2"), *events]) if row.startswith("0")))
+
+
+def test_a_second_vote_is_one_for_the_same_term_of_the_request_whatever_term_the_replies_have():
+    events = booted("0", "1", "2")
+    for number, (candidate, term) in enumerate([("1", 1), ("2", 2), ("1", 2)], 1):
+        events.append(sent(20 * number, 2 * number, candidate, "0", "request_vote", term=term))
+        events.append(
+            sent(21 * number, 2 * number + 1, "0", candidate, "request_vote", 2 * number, term=0, vote_granted=True)
+        )
+    assert [bool(row.earlier) for row in rows_of(read(events)) if row.kind == "reply vote"] == [False, False, True]
+
+
 def test_long_lines_count_as_what_they_take():
     events = [*ELECTION, *(Printed(1_000 + n, "1", "main", f"{n} " + "word " * 60) for n in range(200))]
     assert len(drawn(events)) <= 60

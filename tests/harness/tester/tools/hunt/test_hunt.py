@@ -18,6 +18,7 @@ from tester.clusters.run import Options
 from tester.engine.interrupts import TIME_LIMIT
 from tester.instructor import correct_designs
 from tester.judge.elections import NO_LATE_REQUEST
+from tester.report.failures.folder import kept
 from tester.tools.hunt.never_ran import never_ran
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
@@ -208,16 +209,13 @@ def project(pytester):
     return write
 
 
-def replayed(pytester, printed):
-    """What the report's command prints."""
+def assert_replays(pytester, printed):
+    """The report's command must repeat the run that the hunt has kept."""
+    digest = kept(pytester.path)[0].failure.journal_hash
     command = shlex.split(re.search(r"replay  pytest (.*)", printed)[1])
-    result = run_in_process(pytester, *command)
+    result = run_in_process(pytester, *command, "-v")
     result.assert_outcomes(failed=1)
-    return result.stdout.str()
-
-
-def journal_hash(report):
-    return re.search(r"journal hash (\w+)", report)[1]
+    assert f"hash {digest}" in result.stdout.str()
 
 
 @pytest.mark.slow
@@ -228,7 +226,7 @@ def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester,
     assert code == 1, printed
     assert re.search(r"found after \d+ runs? and [\d.]+ CPU seconds: test_shelf fails", printed)
     assert ("--shrunk" in printed) == (more != "--no-shrink")
-    assert journal_hash(replayed(pytester, printed)) == journal_hash(printed)
+    assert_replays(pytester, printed)
 
 
 @pytest.mark.slow
@@ -249,8 +247,7 @@ def test_a_mistake_is_found_with_as_many_faults_as_it_needs(project, pytester, n
     code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", "3", *more.split())
     assert code == 1, printed
     assert f"test_shelf fails with {needed} fault" in printed
-    again = replayed(pytester, printed)
-    assert journal_hash(again) == journal_hash(printed)
+    assert_replays(pytester, printed)
     if not more:
         assert printed.count("put to server 0, is lost") == needed
 
@@ -386,7 +383,7 @@ def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
     code, printed = run_tester("hunt", "--seed", "1", "--seconds", "5", *more.split())
     assert code == 1, printed
     assert "with faults aimed at a warning" in printed
-    assert journal_hash(replayed(pytester, printed)) == journal_hash(printed)
+    assert_replays(pytester, printed)
 
 
 @pytest.mark.slow

@@ -11,6 +11,7 @@ from labrpc.wire.frames import StalledLine
 from tester.clusters.run import Options, Plan
 from tester.engine.attempt import execute
 from tester.engine.run_spec import RunSpec
+from tester.report.failures.folder import kept
 from tester.tools.hunt.search import Hunt
 from tester.tools.hunt.seeds import Seeds
 from tester.tools.hunt.trials import Target, TrialResult
@@ -44,8 +45,8 @@ def test_tickets(own_cluster):
 """
 
 
-def repeated(pytester, label, printed):
-    return run_in_process(pytester, *shlex.split(re.search(rf"{label} +pytest (.*)", printed)[1]))
+def repeated(pytester, label, printed, *more):
+    return run_in_process(pytester, *shlex.split(re.search(rf"{label} +pytest (.*)", printed)[1]), *more)
 
 
 @pytest.mark.slow
@@ -55,7 +56,8 @@ def test_stalls_at_the_racing_line_make_a_failure_that_replays(pytester, variabl
     code, printed = run_tester("hunt", "--seed", "1", "--seconds", "20", more)
     assert code == 1, printed
     assert "stalled at the race in tickets.py:9" in printed
-    assert re.search(r"hash \w{32}", printed)[0] in repeated(pytester, "replay", printed).stdout.str()
+    digest = kept(pytester.path)[0].failure.journal_hash
+    assert f"hash {digest}" in repeated(pytester, "replay", printed, "-v").stdout.str()
 
 
 @pytest.mark.slow

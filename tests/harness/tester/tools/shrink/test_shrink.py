@@ -419,7 +419,7 @@ def test_a_failing_run_gets_small_and_replays(
     run_pytest, tmp_path, pytester, mutant, test, seed, schedule, most, times
 ):
     solution = planted(mutant, tmp_path)
-    command = ["--seed", seed, "--solution", str(solution), "--schedule", schedule]
+    command = ["--seed", seed, "--solution", str(solution), "--schedule", schedule, "-v"]
     found = [
         run_pytest(*command, "--shrink", "--shrink-budget", "300runs", tests=str(LABS / test)) for _ in range(times)
     ]
@@ -441,7 +441,7 @@ def test_a_failing_run_gets_small_and_replays(
     named = [] if schedule == "mix" else ["--schedule", schedule]
     assert replay[-2 - len(named) :] == [*named, "--shrunk", f".raftlab/shrunk/{name}-{seed}.json"]
     assert ShrunkRun.load(file).schedule == schedule
-    again = run_pytest(*replay, tests=None).stdout.str()
+    again = run_pytest(*replay, "-v", tests=None).stdout.str()
     assert re.search(r"hash (\w+)", again)[1] == hashes[0]
     verdict = texts[0].partition("___\n")[2].partition("\n")[0]
     assert verdict in again

@@ -1,0 +1,97 @@
+"""Chooses the rows of a call that the default report shows. `pytest -v` and the page show all rows.
+
+Two kinds of rows are left out: those from which no dependence leads to the failure, and routine ones, such as taking a
+lock. A statement is recognised as routine by its syntax tree and by the functions that it calls, because students name
+their own locks, flags and helpers freely.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection
+
+from labrpc.base.verdict import RULES, Verdict
+from tester.judge.recoverable import OF_SAVES
+from tester.judge.trace.run_elements import RunTrace
+from tester.report.causes.code_facts import Code, CodeFacts, uses_of
+from tester.report.causes.shown_calls import Call
+from tester.report.causes.steps import Frame, Step
+
+__all__ = ["EssentialRows"]
+
+_LOCKING = frozenset({"acquire", "release"})
+_WAITING = frozenset({"join", "notify", "notify_all", "result", "set", "sleep", "wait", "wait_for"})
+"""The methods of the standard library with which a thread waits, or wakes another thread."""
+_SAVING = frozenset({"save", "save_async"})
+
+
+class EssentialRows:
+    """Shortens the calls of one failure.
+
+    Args:
+        reached: the steps of the backward slice.
+        named: the `file:line` of each statement that the report's sentences name. Such a row always stays.
+    """
+
+    def __init__(
+        self, trace: RunTrace, verdict: Verdict, source: CodeFacts, reached: Collection[Step], named: Collection[str]
+    ) -> None:
+        self._source, self._reached = source, reached
+        self._named = {source.at[site] for site in named if site in source.at}
+        # A wait can explain a missed deadline, or a failure at a line of code, such as a thread that has died.
+        self._keeps_waits = verdict.rule not in RULES or RULES[verdict.rule].kind != "safety" or bool(verdict.place)
+        has_restarts = any(note.kind == "boot" and note.value > 1 for note in trace.notes)
+        self._keeps_saves = has_restarts or verdict.breaks(*OF_SAVES)
+
+    def of(self, call: Call) -> Call:
+        """Returns `call` with only its essential rows. At least one row stays, and so do the callers of each row."""
+        steps = [row.step for row in call.rows]
+        kept = [step for step in steps if step.code in self._named or self._is_essential(step, steps)] or [call.step]
+        needed = {caller for step in kept for caller in step.callers()}
+        rows = [row for row in call.rows if row.step in needed]
+        return call._replace(rows=rows or call.rows[-1:])
+
+    def _is_essential(self, step: Step, shown: list[Step]) -> bool:
+        path = [caller for caller in step.callers() if caller in shown]
+        if step not in self._reached or _repeats_a_value(step, shown) or any(self._is_idle(each.code) for each in path):
+            return False
+        if not self._keeps_waits and any(self._only_waits(caller.code) for caller in path):
+            return False
+        return self._keeps_saves or not any(self._saves(caller.frame) for caller in path[:-1])
+
+    def _is_idle(self, code: Code) -> bool:
+        """Whether the statement only takes or releases a lock, steers a loop, or asks whether the server was killed."""
+        match code.node:
+            case ast.With(items) | ast.AsyncWith(items):
+                return not code.calls and all(item.optional_vars is None for item in items)
+            case ast.Expr():
+                return bool(code.calls) and code.calls.keys() <= _LOCKING
+            case ast.If(test) | ast.While(test):
+                return not code.compares and uses_of(test).names <= self._source.stop_flags
+        return isinstance(code.node, ast.Break | ast.Continue | ast.Try)
+
+    def _only_waits(self, code: Code) -> bool:
+        """Whether the statement only waits or wakes a thread, directly or through a helper that does nothing else."""
+        if not isinstance(code.node, ast.Expr) or len(code.calls) != 1:
+            return False
+        [name] = code.calls
+        if not (body := self._source.body_of(name)):
+            return name in _WAITING
+        calls = {called for statement in body for called in statement.calls}
+        return bool(calls) and calls <= _WAITING and not any(statement.changes for statement in body)
+
+    def _saves(self, frame: Frame) -> bool:
+        """Whether the call is of a helper that only encodes the state and hands it to the persister."""
+        body = self._source.body_around(frame.steps[0].code)
+        saving = [code for code in body if not _SAVING.isdisjoint(code.calls)]
+        return bool(saving) and not any(code.changes for code in body if code not in saving)
+
+
+def _repeats_a_value(step: Step, shown: list[Step]) -> bool:
+    """Whether `step` returns a variable whose assignment has a row, or only gives a field a local name."""
+    match step.code.node:
+        case ast.Assign([ast.Name(name)], ast.Attribute(ast.Name("self"), field)):
+            return name == field.lstrip("_") and all(type(value) is str for value in step.values.values())
+        case ast.Return(ast.Name(name)):
+            return any(other.frame is step.frame and name in other.code.assigns for other in shown)
+    return False

@@ -1,0 +1,55 @@
+"""Chooses the findings, clues, data race and warning that the default report prints below its verdict.
+
+A student believes what stands next to the verdict, so a remark is printed only if something links it to the failure.
+`pytest -v` prints all of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from labrpc.base.verdict import RULES, Verdict
+from labrpc.wire.races import Race
+from tester.report.causes.chain import Finding
+from tester.report.clues.clue import Clue
+from tester.report.failures.report import Report
+
+__all__ = ["Remarks", "relevant_remarks"]
+
+_MOST_FINDINGS = 2
+
+
+class Remarks(NamedTuple):
+    findings: Sequence[Finding]
+    clues: Sequence[Clue]
+    races: Sequence[Race]
+    warnings: Sequence[Verdict]
+
+
+def relevant_remarks(report: Report) -> Remarks:
+    verdict, causes = report.verdict, report.causes
+    assert verdict is not None
+    certain = [finding for finding in causes.findings if finding.is_cause]
+    news = [finding for finding in causes.findings if finding.places != {verdict.place}]
+    findings = (certain or news)[:_MOST_FINDINGS]
+    clues = [] if certain else causes.clues[:1] if causes.chain else causes.clues
+    named = {verdict.place, *(clue.place for clue in clues), *(site for each in findings for site in each.places)}
+    links = filter(None, (causes.raised, *causes.brief_chain))
+    cited = named | {line.site for link in links for line in link.lines}
+    # Without a recording the report has no rows, so nothing can show that an unlocked write is harmless.
+    races = [race for race in report.races if race.first.site in cited or (race.first.writes and not report.recording)]
+    warnings = [warning for warning in report.last_warnings if not (warning.place and warning.place in named)]
+    about_a_field = [warning for warning in warnings if warning.facts.get("variable") in causes.variables]
+    about_a_host = [warning for warning in warnings if _concerns(warning, verdict)]
+    return Remarks(findings, clues, races[:1], (about_a_field or about_a_host)[:1])
+
+
+def _concerns(warning: Verdict, verdict: Verdict) -> bool:
+    """Whether `warning` may be about a host of `verdict`.
+
+    The judge's warnings without hosts are about habits that cannot break safety.
+    """
+    if not warning.hosts:
+        return verdict.rule not in RULES or RULES[verdict.rule].kind != "safety"
+    return not verdict.hosts or not set(warning.hosts).isdisjoint(verdict.hosts)

@@ -1,0 +1,70 @@
+"""A report names the faults that are still in force, and the one that keeps a call waiting. The runs are made up."""
+
+from __future__ import annotations
+
+import pytest
+
+from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.wire.codec import encode
+from labrpc.wire.journal import Booted, Controlled, Faulted, Stopped
+from tester.judge.elections import ONE_VOTE
+from tester.judge.trace.journal_reader import read
+from tester.report.causes.lasting_faults import fault_rows, obstacle
+from tests.harness.journals import MS, sent
+from tests.harness.verdicts import golden
+
+
+def faults(*texts, at_ms=100):
+    return [Faulted(at_ms * MS, *text.split(" ", 1)) for text in texts]
+
+
+def run_with(events):
+    """A run in which clerk 0 waits for server 1, and the test waits for a `submit` call on server 2."""
+    return read(
+        [
+            *(Booted(0, host, 1, 0, 0) for host in ("0", "1", "2", "c0")),
+            sent(1, 1, "1", "0", "Raft.append_entries", term=1),
+            *events,
+            Controlled(300 * MS, "c0", 1, "get", encode(("k",))),
+            Controlled(300 * MS, "2", 2, "submit", encode(("x",))),
+            sent(301, 2, "c0", "1", "KV.get", key="k"),
+        ],
+        end=5000 * MS,
+    )
+
+
+@pytest.mark.parametrize(
+    ("host", "events"),
+    [
+        ("c0", faults("disconnect 1")),
+        ("c0", faults("cut 1->c0")),
+        ("c0", faults("pause 1")),
+        ("c0", [Stopped(100 * MS, "1", 1, "crash")]),
+        ("c0", faults("partition 1 | 0 2 c0")),
+        ("c0", faults("partition 1 c0 | 0 2")),
+        ("2", [*faults("disconnect 0"), *faults("cut 2->1", at_ms=200)]),
+    ],
+    ids=["disconnected", "replies", "paused", "down", "other side", "minority", "a call on a server"],
+)
+def test_the_fault_that_cuts_off_the_awaited_server_is_named(host, events):
+    golden(obstacle(run_with(events), CALLS_RETURN.broken("", host)))
+    assert not obstacle(run_with(events), ONE_VOTE.broken("", host)), "no wait breaks a safety rule"
+    assert not obstacle(run_with(events), CALLS_RETURN.broken("", "0")), "the verdict is about another host"
+
+
+@pytest.mark.parametrize(
+    "events",
+    [faults("disconnect 0"), faults("disconnect 1", "connect 1"), faults("partition 0 | 1 2"), faults("cut 2->c0")],
+    ids=["a follower", "over", "majority", "another server's replies"],
+)
+def test_a_fault_that_is_not_in_the_way_is_no_obstacle(events):
+    assert not obstacle(run_with(events), CALLS_RETURN.broken("", "c0"))
+
+
+def test_faults_in_force_that_began_together_share_a_row():
+    cuts = [f"cut {server}->{clerk}" for server in "01" for clerk in ("c0", "c1")]
+    crashes = [Stopped(200 * MS, server, 1, "crash") for server in "012"]
+    restart = Booted(250 * MS, "2", 2, 0, 0)
+    trace = run_with([*faults(*cuts, "cut 2->0", "disconnect 0", "disconnect 2", "connect 0"), *crashes, restart])
+    golden("\n".join(row.phrase for row in fault_rows(trace, trace.events)))
+    assert fault_rows(trace, 5) == []

@@ -1,0 +1,176 @@
+"""A report shows the calls that its clue, its finding and its action lead to, and only their essential rows."""
+
+from __future__ import annotations
+
+import contextlib
+
+import pytest
+
+from tester.clusters.own_cluster import ClassCluster
+from tester.judge.elections import ONE_VOTE
+from tester.report.causes.named_events import changes_of_leader
+from tester.report.failures.short_report import short_report
+from tests.harness.audit.failures import CATCHES, failure_of
+from tests.harness.solutions import changed_reference, plant_mutant
+from tests.harness.tester.report.failures.test_first_call import report_of
+
+
+@pytest.fixture
+def report(tmp_path):
+    """A function that returns the report of a mutant, or of the reference with one change."""
+    with contextlib.ExitStack() as stack:
+
+        def make(mutant="", change=(), run=()):
+            solution = plant_mutant(mutant, tmp_path / "code") if mutant else changed_reference(tmp_path, *change)
+            return stack.enter_context(failure_of(solution, *run or CATCHES[mutant])).report
+
+        yield make
+
+
+def rows(link):
+    return [line.text.strip() for line in link.lines]
+
+
+@pytest.mark.slow
+def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
+    line = "        self._become_follower_locked(term)\n        self._reset_election_timer_locked()\n"
+    found = report(change=(line, f"{line}        self.voted_for = None\n"), run=("test_many_elections", 2))
+    clue, second = found.causes.clues[0], found.causes.brief_chain[1]
+    assert (found.verdict.rule, clue.hosts) == (ONE_VOTE.name, found.verdict.hosts[:1])
+    assert clue.place in [line.site for line in second.lines]
+    assert "! voted_for changed" in short_report(found, place="")
+
+
+@pytest.mark.slow
+def test_the_commit_that_allowed_an_apply_is_the_second_call(report):
+    second = report("older-term-committed").causes.brief_chain[1]
+    assert (second.function, rows(second)[-1]) == ("Raft._advance_commit_locked", "self.commit_index = index")
+
+
+@pytest.mark.slow
+def test_an_unsaved_own_vote_leads_to_the_election_and_not_to_the_first_start(report):
+    found = report(change=("        self.voted_for = self.me\n", ""), run=("test_persist_more", 1))
+    assert "self.current_term += 1" in rows(found.causes.brief_chain[1])
+    assert all(link.at for link in found.causes.chain)
+
+
+@pytest.mark.exhaustive
+def test_a_refusal_that_a_finding_names_leads_to_the_leaders_handling_of_it(report):
+    line = "self.next_index[peer] = self._step_back_locked(peer, args, reply)"
+    mistake = "self.next_index[:][peer] = self._step_back_locked(peer, args, reply)"
+    assert mistake in rows(report(change=(line, mistake), run=("test_fail_agree", 1)).causes.brief_chain[0])
+
+
+@pytest.mark.slow
+def test_the_timeline_of_a_late_command_has_the_change_of_leader_after_its_submission(report):
+    found = report("leader-without-progress-steps-down")
+    roles = {span.order: span.role for span in found.trace.roles}
+    assert [roles[event] for event in changes_of_leader(found.trace, found.verdict)] == ["C", "F", "L"]
+    assert "leads term 2" in short_report(found, place="")
+
+
+@pytest.mark.slow
+def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):
+    before = "            for message in batch:\n                self.apply_ch.put(message)\n"
+    after = """\
+            copies = []
+            for message in batch:
+                copies.append(ApplyMsg(True, message.command, message.command_index + (len(batch) > 1)))
+            for copy in copies:
+                self.apply_ch.put(copy)
+"""
+    first = report(change=(before, after), run=("test_fail_agree", 1)).causes.chain[0]
+    assert first.text.startswith("applies ")
+    assert any(row.startswith("copies.append") for row in rows(first))
+    assert "self.apply_ch.put(copy)" not in rows(first)
+
+
+GATE = """\
+import threading, time
+
+class Server:
+    def __init__(self):
+        self.guard, self.over, self.bell = threading.Lock(), False, threading.Event()
+        self.count = 0
+
+    def kill(self):
+        self.over = True
+
+    def is_gone(self):
+        return self.over
+
+    def ring(self):
+        self.bell.set()
+
+    def enter(self):
+        self.guard.acquire()
+        if self.is_gone():
+            return 0
+        self.guard.release()
+        with self.guard:
+            if self.count >= 0:
+                self.count += 2
+                self.ring()
+        total = self.count + 1
+        return total
+"""
+
+
+class Entry:
+    name = "test_entry"
+
+    def attempt(self, run):
+        cluster = ClassCluster(run, "gate:Server", 1)
+        cluster.server(0).enter()
+        try:
+            with cluster.examining():
+                raise ONE_VOTE.broken("it counted wrongly", 0).error()
+        except AssertionError as error:
+            return error
+
+
+def test_routine_rows_are_recognised_whatever_their_names(tmp_path):
+    causes = report_of(Entry(), "gate", GATE, tmp_path).causes
+    essential = ["if self.count >= 0:", "self.count += 2", "total = self.count + 1"]
+    routine = ["self.guard.acquire()", "if self.is_gone():", "self.guard.release()", "self.ring()", "return total"]
+    assert rows(causes.brief_chain[0]) == essential
+    assert {*essential, *routine} <= {*rows(causes.chain[0])}
+
+
+SLOW = """\
+import time
+from labrpc import rpc
+
+class Server:
+    @rpc
+    def ask(self, request: str) -> str:
+        return request
+
+class Client:
+    def __init__(self, servers):
+        self.server = servers[0]
+
+    def ask(self):
+        reply = self.server.call("Server.ask", "x")
+        time.sleep(1)
+        print("the recording goes on until the last event")
+        time.sleep(100 + len(reply))
+"""
+
+
+class LongWait:
+    name = "test_long_wait"
+
+    def attempt(self, run):
+        cluster = ClassCluster(run, "slow:Server", 1)
+        try:
+            cluster.client("slow:Client").ask()
+        except AssertionError as error:
+            return error
+
+
+def test_the_heading_of_a_long_call_says_when_its_message_arrived(tmp_path):
+    report = report_of(LongWait(), "slow", SLOW, tmp_path)
+    _, reply = report.trace.messages.values()
+    waiting = report.causes.chain[0]
+    assert (waiting.at > 1e9, f"(arrived {reply.arrivals[0] / 1e9:.4f})" in waiting.text) == (True, True)
