@@ -1,8 +1,8 @@
 """Chooses the rows of a call that the default report shows. `pytest -v` and the page show all rows.
 
-Two kinds of rows are left out: those from which no dependence leads to the failure, and routine ones, such as taking a
-lock. A statement is recognised as routine by its syntax tree and by the functions that it calls, because students name
-their own locks, flags and helpers freely.
+Two kinds of rows are left out: those that neither lead to the failure nor have a lasting effect, and routine ones, such
+as taking a lock. A statement is recognised as routine by its syntax tree and by the functions that it calls, because
+students name their own locks, flags and helpers freely.
 """
 
 from __future__ import annotations
@@ -53,7 +53,8 @@ class EssentialRows:
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
         path = [caller for caller in step.callers() if caller in shown]
-        if step not in self._reached or _repeats_a_value(step, shown) or any(self._is_idle(each.code) for each in path):
+        matters = step in self._reached or step.code.changes or "Thread" in step.code.calls
+        if not matters or _repeats_a_value(step, shown) or any(self._is_idle(each.code) for each in path):
             return False
         if not self._keeps_waits and any(self._only_waits(caller.code) for caller in path):
             return False

@@ -37,8 +37,8 @@ def relevant_remarks(report: Report) -> Remarks:
     named = {verdict.place, *(clue.place for clue in clues), *(site for each in findings for site in each.places)}
     links = filter(None, (causes.raised, *causes.brief_chain))
     cited = named | {line.site for link in links for line in link.lines}
-    # Without a recording the report has no rows, so nothing can show that an unlocked write is harmless.
-    races = [race for race in report.races if race.first.site in cited or (race.first.writes and not report.recording)]
+    # An unlocked read, as in `get_state`, can only mislead its own call. An unlocked write can affect any other call.
+    races = [race for race in report.races if race.first.site in cited or race.first.writes]
     warnings = [warning for warning in report.last_warnings if not (warning.place and warning.place in named)]
     about_a_field = [warning for warning in warnings if warning.facts.get("variable") in causes.variables]
     about_a_host = [warning for warning in warnings if _concerns(warning, verdict)]

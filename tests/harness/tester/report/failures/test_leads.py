@@ -85,6 +85,12 @@ def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):
     assert "self.apply_ch.put(copy)" not in rows(first)
 
 
+@pytest.mark.slow
+def test_a_row_that_starts_a_thread_stays_although_no_dependence_leads_to_it(report):
+    chain = report("applies-on-many-threads").causes.brief_chain
+    assert any(row.startswith("threading.Thread(target=self._put_all") for link in chain for row in rows(link))
+
+
 GATE = """\
 import threading, time
 

@@ -82,9 +82,9 @@ def test_a_verdict_without_events_still_has_a_timeline(report):
     assert "0.8712" in times(short)
 
 
-@pytest.mark.parametrize(("line", "is_shown"), [(7, True), (8, False)], ids=["in the rows", "elsewhere"])
-def test_a_race_is_a_clue_only_if_its_unlocked_line_is_shown(report, line, is_shown):
-    unlocked, locked = Access("raft/raft.py", line, "Raft.get_state", False), Access("raft/raft.py", 7, "Raft.f", True)
+@pytest.mark.parametrize(("line", "writes", "is_shown"), [(7, False, True), (8, False, False), (8, True, True)])
+def test_an_unlocked_read_is_a_clue_only_if_its_line_is_shown(report, line, writes, is_shown):
+    unlocked, locked = Access("raft/raft.py", line, "Raft.g", writes), Access("raft/raft.py", 7, "Raft.f", True)
     short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[LINK])
     assert ("data race" in short, "data race" in whole) == (is_shown, True)
 
