@@ -23,6 +23,8 @@ _LOCKING = frozenset({"acquire", "release"})
 _WAITING = frozenset({"join", "notify", "notify_all", "result", "set", "sleep", "wait", "wait_for"})
 """The methods of the standard library with which a thread waits, or wakes another thread."""
 _SAVING = frozenset({"save", "save_async"})
+_LASTING = frozenset({"Thread", "put", "put_nowait"})
+"""The calls that have a lasting effect although they change no field."""
 
 
 class EssentialRows:
@@ -41,7 +43,9 @@ class EssentialRows:
         # A wait can explain a missed deadline, or a failure at a line of code, such as a thread that has died.
         self._keeps_waits = verdict.rule not in RULES or RULES[verdict.rule].kind != "safety" or bool(verdict.place)
         has_restarts = any(note.kind == "boot" and note.value > 1 for note in trace.notes)
-        self._keeps_saves = has_restarts or verdict.breaks(*OF_SAVES)
+        blames_a_save = any(note.kind == "save" and note.order == verdict.blamed_event for note in trace.notes)
+        self._is_about_saves = blames_a_save or verdict.breaks(*OF_SAVES)
+        self._keeps_saves = has_restarts or self._is_about_saves
 
     def of(self, call: Call) -> Call:
         """Returns `call` with only its essential rows. At least one row stays, and so do the callers of each row."""
@@ -53,7 +57,10 @@ class EssentialRows:
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
         path = [caller for caller in step.callers() if caller in shown]
-        matters = step in self._reached or step.code.changes or "Thread" in step.code.calls
+        # A condition that has skipped a save, or the wait for one, has no effect that the slice could follow.
+        may_skip_a_save = self._is_about_saves and isinstance(step.code.node, ast.If)
+        has_effect = step.code.changes or not _LASTING.isdisjoint(step.code.calls)
+        matters = step in self._reached or has_effect or may_skip_a_save
         if not matters or _repeats_a_value(step, shown) or any(self._is_idle(each.code) for each in path):
             return False
         if not self._keeps_waits and any(self._only_waits(caller.code) for caller in path):

@@ -40,7 +40,7 @@ _EXPLAINS: dict[str, tuple[Rule | str, ...]] = {
 
 @dataclass(frozen=True)
 class Breach(Clue):
-    """A breach as a clue. It is shown instead of `warning`, which is about the first breach at the same line."""
+    """A breach as a clue. It is shown instead of `warning`, which is about the first breach of the same kind."""
 
     warning: str = ""
 

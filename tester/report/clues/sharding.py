@@ -1,18 +1,22 @@
-"""A clue about a clerk or a controller of the sharded store that waits for ever."""
+"""Clues about the sharded store: a clerk or controller that waits for ever, and a wrong reply to a move."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.verdict import Verdict
 from tester.base.text import listed
+from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
+from tester.judge.shard_rules import OLD_IS_REFUSED, ONLY_OLD_IS_OLD
 from tester.judge.trace.message_text import request_text
 from tester.judge.trace.payload_decoding import err_of
+from tester.report.clues.breaches import Breach
 from tester.report.clues.clue import Clue, JudgedRun, explains
 
-__all__ = ["what_it_keeps_asking"]
+__all__ = ["harmful_replies", "what_it_keeps_asking"]
 
 _LAST_NS = 5_000_000_000
 
@@ -40,3 +44,15 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
             tuple(message.order for message in leaders or requests[-1:]),
             (host,),
         )
+
+
+def harmful_replies(verdict: Verdict, waived: Mapping[str, Verdict]) -> Iterator[Clue]:
+    """Turns the warning about a group's wrong reply into a clue, if that reply can have caused `verdict`.
+
+    A wrong `OLD` makes a controller give up its change. A wrong `OK` may have changed the shard that it was about.
+    """
+    wrong_old, wrong_ok = waived.get(ONLY_OLD_IS_OLD.name), waived.get(OLD_IS_REFUSED.name)
+    causes = [wrong_old] if wrong_old and verdict.breaks(CHANGE_SUCCEEDS, RIGHT_CONFIGURATION) else []
+    causes += [wrong_ok] if wrong_ok and wrong_ok.facts["shard"] == verdict.facts.get("shard") else []
+    for cause in causes:
+        yield Breach(cause.text.rpartition("; rule ")[0], (cause.blamed_event,), cause.hosts, warning=cause.text)

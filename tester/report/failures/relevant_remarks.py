@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.races import Race
 from tester.report.causes.chain import Finding
@@ -38,18 +39,26 @@ def relevant_remarks(report: Report) -> Remarks:
     links = filter(None, (causes.raised, *causes.brief_chain))
     cited = named | {line.site for link in links for line in link.lines}
     # An unlocked read, as in `get_state`, can only mislead its own call. An unlocked write can affect any other call.
-    races = [race for race in report.races if race.first.site in cited or race.first.writes]
+    shows_code = bool(causes.chain or report.detail)
+    races = [race for race in report.races if race.first.site in cited or _writes_unlocked(race) or not shows_code]
     warnings = [warning for warning in report.last_warnings if not (warning.place and warning.place in named)]
     about_a_field = [warning for warning in warnings if warning.facts.get("variable") in causes.variables]
     about_a_host = [warning for warning in warnings if _concerns(warning, verdict)]
     return Remarks(findings, clues, races[:1], (about_a_field or about_a_host)[:1])
 
 
+def _writes_unlocked(race: Race) -> bool:
+    return race.first.writes or not race.second.locks
+
+
 def _concerns(warning: Verdict, verdict: Verdict) -> bool:
     """Whether `warning` may be about a host of `verdict`.
 
-    The judge's warnings without hosts are about habits that cannot break safety.
+    The judge's warnings without hosts are about habits that cannot break safety. A warning about a line of code names
+    only the first host that ran the line, but the same line may hold up a call on any host.
     """
+    if warning.place and verdict.breaks(CALLS_RETURN):
+        return True
     if not warning.hosts:
         return verdict.rule not in RULES or RULES[verdict.rule].kind != "safety"
     return not verdict.hosts or not set(warning.hosts).isdisjoint(verdict.hosts)

@@ -180,3 +180,19 @@ def test_the_heading_of_a_long_call_says_when_its_message_arrived(tmp_path):
     _, reply = report.trace.messages.values()
     waiting = report.causes.chain[0]
     assert (waiting.at > 1e9, f"(arrived {reply.arrivals[0] / 1e9:.4f})" in waiting.text) == (True, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mutant", "code"),
+    [
+        ("candidate-defies-the-leader", "if args.term < self.current_term or"),
+        ("slow-service-misses-a-message", "self.apply_ch.put(message, timeout=0.1)"),
+        ("nothing-new-nothing-to-wait-for", "if saved is not earlier:"),
+        ("snapshots-though-told-never", "if self.max_raft_state <= self.raft.persist_bytes():"),
+        ("install-again-is-old", "if args.number <= shard.number:"),
+    ],
+    ids=["a refusal", "a message to the service", "a skipped wait", "a forbidden save", "a wrong reply to a move"],
+)
+def test_the_default_report_keeps_the_faulty_line(report, mutant, code):
+    assert any(row.startswith(code) for link in report(mutant).causes.brief_chain for row in rows(link))

@@ -84,7 +84,10 @@ def test_a_verdict_without_events_still_has_a_timeline(report):
 
 @pytest.mark.parametrize(("line", "writes", "is_shown"), [(7, False, True), (8, False, False), (8, True, True)])
 def test_an_unlocked_read_is_a_clue_only_if_its_line_is_shown(report, line, writes, is_shown):
-    unlocked, locked = Access("raft/raft.py", line, "Raft.g", writes), Access("raft/raft.py", 7, "Raft.f", True)
+    unlocked, locked = (
+        Access("raft/raft.py", line, "Raft.g", writes),
+        Access("raft/raft.py", 7, "Raft.f", True, ("Raft.mu",)),
+    )
     short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[LINK])
     assert ("data race" in short, "data race" in whole) == (is_shown, True)
 
