@@ -23,8 +23,6 @@ _LOCKING = frozenset({"acquire", "release"})
 _WAITING = frozenset({"join", "notify", "notify_all", "result", "set", "sleep", "wait", "wait_for"})
 """The methods of the standard library with which a thread waits, or wakes another thread."""
 _SAVING = frozenset({"save", "save_async"})
-_LASTING = frozenset({"Thread", "put", "put_nowait"})
-"""The calls that have a lasting effect although they change no field."""
 
 
 class EssentialRows:
@@ -59,8 +57,7 @@ class EssentialRows:
         path = [caller for caller in step.callers() if caller in shown]
         # A condition that has skipped a save, or the wait for one, has no effect that the slice could follow.
         may_skip_a_save = self._is_about_saves and isinstance(step.code.node, ast.If)
-        has_effect = step.code.changes or not _LASTING.isdisjoint(step.code.calls)
-        matters = step in self._reached or has_effect or may_skip_a_save
+        matters = step in self._reached or _has_effect(step) or may_skip_a_save
         if not matters or _repeats_a_value(step, shown) or any(self._is_idle(each.code) for each in path):
             return False
         if not self._keeps_waits and any(self._only_waits(caller.code) for caller in path):
@@ -93,6 +90,13 @@ class EssentialRows:
         body = self._source.body_around(frame.steps[0].code)
         saving = [code for code in body if not _SAVING.isdisjoint(code.calls)]
         return bool(saving) and not any(code.changes for code in body if code not in saving)
+
+
+def _has_effect(step: Step) -> bool:
+    """Whether `step` changes a field, creates a thread, or calls a library for its effect, as `queue.put(…)` does."""
+    code = step.code
+    calls_a_library = isinstance(code.node, ast.Expr) and not step.callees and _WAITING.isdisjoint(code.calls)
+    return bool(code.changes) or "Thread" in code.calls or (calls_a_library and bool(code.calls))
 
 
 def _repeats_a_value(step: Step, shown: list[Step]) -> bool:

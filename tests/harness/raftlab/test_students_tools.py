@@ -138,7 +138,7 @@ def test_a_run_that_fails_meets_each_breakpoint_once(lab):
     line = with_raft(lab, MORE + "\n    def get_state(self):\n        return 0, False\n")
     session = debugged(sys.executable, lab, ["-k", "test_initial_election", "--seed", "1"], [line])
     assert "1 failed" in session.output
-    assert session.stops == [("breakpoint", "raft.py", line)] * 4, "three servers, and the judge's own"
+    assert session.stops == [("breakpoint", "raft.py", line)] * 5, "three servers, and two starts of the judge's own"
 
 
 # ------------------------------------------------------------------ linters and coverage

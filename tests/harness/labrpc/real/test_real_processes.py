@@ -206,7 +206,7 @@ labrpc.storage.disk_store.DiskStore.commit = lambda self, state, *rest: state ==
 @pytest.mark.slow
 def test_a_persister_that_forgets_a_save_is_caught_at_the_next_crash(tmp_path, monkeypatch):
     """The store is broken only in the servers' processes."""
-    start = "import sys; sys.path.insert(0, {root!r})\n" + FORGETFUL
+    start = "import sys; sys.path[:0] = {first!r}\n" + FORGETFUL
     monkeypatch.setattr(
         fork_server_module, "_START", start + "from labrpc.fork_server_main import main; main({descriptor})"
     )

@@ -52,9 +52,9 @@ def journal_hash(result):
 @pytest.mark.parametrize("scope", ["nonlocal", "global"])
 def test_a_lost_update_shrinks_to_a_stall_at_its_line_and_replays(pytester, scope):
     write(pytester, scope, "threading.Lock()")
-    found = run_in_process(pytester, "--seed", "1", "--shrink")
+    found = run_in_process(pytester, "--seed", "1", "--shrink", "-v")
     assert re.search(r"is stalled for .* at counting.py:13", found.stdout.str())
-    again = run_in_process(pytester, "--shrunk=.raftlab/shrunk/test_count-1.json")
+    again = run_in_process(pytester, "--shrunk=.raftlab/shrunk/test_count-1.json", "-v")
     assert journal_hash(again) == journal_hash(found)
 
 
