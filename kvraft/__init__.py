@@ -1,13 +1,13 @@
-"""A fault-tolerant key/value store on Raft.
+"""A fault-tolerant key/value store that is built on Raft.
 
     Clerk --KV.get, KV.put--> ReplicatedKVServer --submit--> RSM --start--> Raft --apply_ch--> RSM --do_op--> Store
 
     rpc.py                the messages between clerks and servers
     store.py              keys with versions: pure
-    server.py             part 3A: one server
-    clerk.py, lock.py     part 3A: the client, and a lock that uses it
-    rsm.py                part 3B: a state machine replicated by Raft
-    replicated_server.py  parts 4A and 4B: the store as that state machine
+    server.py             part 3A: a single server, without replication
+    clerk.py, lock.py     part 3A: the clerk, and a distributed lock that uses it
+    rsm.py                part 3B: RSM, which uses Raft to replicate any state machine
+    replicated_server.py  parts 4A and 4B: a server that replicates the store with an RSM
 
 Read them in this order. These folders are not part of the lab:
 

@@ -33,7 +33,7 @@ class Lock:
         self.holder = f"{random.getrandbits(64):016x}"
 
     def acquire(self) -> None:
-        """Waits until the lock is free, and takes it.
+        """Waits until the lock is free, and then acquires it.
 
         Raises:
             UsageError: this object already holds it.

@@ -13,12 +13,12 @@ __all__ = ["ReplicatedKVServer"]
 
 
 class ReplicatedKVServer:
-    """A replica of the `Store`. The replica that leads answers clerks.
+    """One replica of the key/value store from part 3A. Only the leader serves the clerks' requests.
 
     Gets go through the log like puts, so that a get sees every put that ended before it began.
 
     Args:
-        peers, me, persister, max_raft_state: as for `RSM`.
+        peers, me, persister, max_raft_state: see `RSM` in rsm.py.
     """
 
     service_name = "KV"
@@ -28,13 +28,16 @@ class ReplicatedKVServer:
 
     @rpc
     def get(self, args: GetArgs) -> GetReply:
-        """See `KVServer.get`. Err.WRONG_LEADER: this server could not commit the get."""
+        """Works like `KVServer.get`, but replies with Err.WRONG_LEADER if this server cannot commit the request."""
         err, reply = self.rsm.submit(args)
         return reply if err is Err.OK else GetReply("", 0, err)
 
     @rpc
     def put(self, args: PutArgs) -> PutReply:
-        """See `KVServer.put`. Err.WRONG_LEADER: this server could not commit the put, which may still take effect."""
+        """Works like `KVServer.put`, but replies with Err.WRONG_LEADER if this server cannot commit the request.
+
+        A request that received Err.WRONG_LEADER may still take effect later.
+        """
         err, reply = self.rsm.submit(args)
         return reply if err is Err.OK else PutReply(err)
 

@@ -12,9 +12,9 @@ __all__ = ["KVServer"]
 
 
 class KVServer:
-    """Serves a `Store` to clerks.
+    """A key/value server. It must not store anything per client, so that more clients do not need more memory.
 
-    It remembers nothing about a clerk. A put that comes twice finds another version the second time.
+    A `put` request that arrives twice is harmless, because the key has another version the second time.
     """
 
     service_name = "KV"
@@ -26,12 +26,12 @@ class KVServer:
 
     @rpc
     def get(self, args: GetArgs) -> GetReply:
-        """Returns the value and version of a key; Err.NO_KEY if it was never put."""
+        """Replies with the key's value and version, or with Err.NO_KEY if the key does not exist."""
         with self.mu:
             return self.store.get(args)
 
     @rpc
     def put(self, args: PutArgs) -> PutReply:
-        """Sets a key if it has the version that the put expects; else returns Err.VERSION or Err.NO_KEY."""
+        """Stores the value if the key has the expected version. Otherwise replies with Err.VERSION or Err.NO_KEY."""
         with self.mu:
             return self.store.put(args)
