@@ -53,7 +53,7 @@ def test_clerk_pauses_at_each_request(txn_cluster):
     INTERRUPTED_COMMIT.demand(bank.cluster)
     bank.cluster.close()
 
-    pause_for_long(bank_in_two_groups(txn_cluster, **FOR_LONG_WAITS))
+    pause_for_long(bank_in_two_groups(txn_cluster, accounts=2, **FOR_LONG_WAITS))
 
 
 def pause_for_long(parted: Bank) -> None:
