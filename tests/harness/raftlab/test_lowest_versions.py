@@ -24,6 +24,7 @@ from tester.judge.elections import ONE_VOTE
 from tests.harness.commands import all_commands
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
+from tests.harness.skips import NotApplicable
 
 pytestmark = pytest.mark.exhaustive
 
@@ -101,7 +102,7 @@ def lowest(tmp_path_factory) -> Path:
 
 def test_each_dependency_is_installed_at_its_bound(lowest):
     if not sys.version.startswith(f"{OLDEST_PYTHON}."):
-        pytest.skip(f"some of the lowest versions have no wheel for a Python after {OLDEST_PYTHON}")
+        pytest.skip(NotApplicable(f"some of the lowest versions have no wheel for a Python after {OLDEST_PYTHON}"))
     needs = bounds([*SETTINGS["project"]["dependencies"], *(need for extra in FOR_USERS for need in EXTRAS[extra])])
     installed = bounds(uv("pip", "list", "--python", lowest / "python", "--format", "freeze").splitlines())
     assert {name: installed[name] for name in needs} == needs

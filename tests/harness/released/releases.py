@@ -56,7 +56,9 @@ def check_out(release: str, folder: Path, *paths: str) -> Path:
     try:
         subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=True)
     except (OSError, subprocess.CalledProcessError):
-        pytest.skip(f"release {release} is built from git's history, and there is no commit {commit[:7]} here")
+        pytest.skip(
+            f"commit {commit[:7]} (release {release}) is missing; in a shallow clone, run git fetch --unshallow"
+        )
     return _extract(subprocess.check_output(["git", "archive", commit, *paths], cwd=ROOT), folder)
 
 

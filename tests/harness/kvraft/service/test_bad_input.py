@@ -26,6 +26,7 @@ from kvraft.service.node.identity import check_identity, claim
 from kvraft.service.node.settings import Settings, parse_peers, read_token
 from labrpc.errors import UsageError
 from tests.harness.kvraft.conftest import PATIENT, kvraft_process, on_loop
+from tests.harness.skips import NotApplicable
 from tests.harness.waiting import eventually
 
 
@@ -181,7 +182,7 @@ def small_disk(tmp_path):
     command = ["mount", "-t", "tmpfs", "-o", "size=1m", "none", str(disk)]
     made = subprocess.run(command, capture_output=True, text=True, check=False)
     if made.returncode:
-        pytest.skip(f"no file system can be mounted here (it takes root): {made.stderr.strip()}")
+        pytest.skip(NotApplicable(f"no file system can be mounted here (it takes root): {made.stderr.strip()}"))
     yield disk
     subprocess.run(["umount", "-l", str(disk)], check=True)
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.harness.conftest import ROOT
+from tests.harness.skips import NotApplicable
 
 pytestmark = pytest.mark.slow
 
@@ -33,7 +34,7 @@ def small_disk(tmp_path) -> Iterator[Path]:
         ["mount", "-t", "tmpfs", "-o", "size=2m", "none", str(tmp_path)], capture_output=True, text=True, check=False
     )
     if made.returncode:
-        pytest.skip(f"no file system can be mounted here (it takes root): {made.stderr.strip()}")
+        pytest.skip(NotApplicable(f"no file system can be mounted here (it takes root): {made.stderr.strip()}"))
     yield tmp_path
     subprocess.run(["umount", "-l", str(tmp_path)], check=True)
 

@@ -28,6 +28,7 @@ from labrpc.virtual.host import Host
 from labrpc.virtual.loader import VirtualLoader
 from labrpc.virtual.stdlib.local import local
 from labrpc.wire.frames import HostSettings
+from tests.harness.skips import NotApplicable
 
 MODULES = ("test.lock_tests", "test.test_queue", "test.test_sched", "test.test_threading_local")
 for _module in MODULES:
@@ -108,7 +109,7 @@ def cases() -> list[Any]:
         cls = getattr(importlib.import_module(suite.module), suite.base)
         for case in unittest.defaultTestLoader.getTestCaseNames(cls):
             reason = NOT_APPLICABLE.get((name, case)) or NOT_APPLICABLE.get((name, "*"))
-            marks = [pytest.mark.skip(reason=reason)] if reason else []
+            marks = [pytest.mark.skip(reason=NotApplicable(reason))] if reason else []
             if case in LONG_CASES:
                 marks.append(pytest.mark.slow)
             found.append(pytest.param(name, case, id=f"{name}-{case}", marks=marks))
@@ -132,7 +133,7 @@ def test_cpython_case_passes_on_a_host_under_preemption(name: str, case: str) ->
         assert result.testsRun == 1
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11, 7), reason="earlier ones have fewer cases")
+@pytest.mark.skipif(sys.version_info < (3, 11, 7), reason=NotApplicable("earlier ones have fewer cases"))
 def test_every_exception_from_the_suites_still_exists() -> None:
     known = {(param.values[0], case) for param in cases() for case in (param.values[1], "*")}
     assert set(NOT_APPLICABLE) <= known

@@ -21,6 +21,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 OTHER_PYTHONS = [path for path in sorted(ROOT.glob(".venv*/bin/python")) if path.parents[1] != Path(sys.prefix)]
+# CI installs the other versions after the quick tier, so the tests that need them are in the slow tier.
+needs_other_pythons = pytest.mark.skipif(not OTHER_PYTHONS, reason="no other Python is set up; run make pythons")
 
 SAMPLE = r'''
 """A docstring."""
@@ -64,6 +66,8 @@ def test_the_form_of_a_sample_is_fixed():
     assert hashlib.sha256(form(SAMPLE).encode()).hexdigest()[:16] == "b799afc335cc0d50"
 
 
+@pytest.mark.slow
+@needs_other_pythons
 @pytest.mark.parametrize("python", OTHER_PYTHONS, ids=lambda path: path.parents[1].name)
 def test_other_pythons_give_the_sample_the_same_form(python):
     program = "import ast, sys, tester.engine.canonical_code as c; print(c.canonical(ast.parse(sys.argv[1])))"
@@ -71,6 +75,7 @@ def test_other_pythons_give_the_sample_the_same_form(python):
 
 
 @pytest.mark.slow
+@needs_other_pythons
 @pytest.mark.parametrize("python", OTHER_PYTHONS, ids=lambda path: path.parents[1].name)
 def test_other_pythons_give_a_grading_the_same_fingerprint(python):
     program = "import sys, tester.engine.code_fingerprint as f; print(f.with_tests(*sys.argv[1:]))"

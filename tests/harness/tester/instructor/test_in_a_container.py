@@ -12,12 +12,15 @@ import pytest
 
 from tests.harness.conftest import REACH, ROOT
 from tests.harness.container import in_container, unavailable
+from tests.harness.skips import NotApplicable
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.a_class import make_class
 
 CANNOT = unavailable()
 
-pytestmark = pytest.mark.skipif(bool(CANNOT), reason=f"this machine cannot refuse namespaces to a command: {CANNOT}")
+pytestmark = pytest.mark.skipif(
+    bool(CANNOT), reason=NotApplicable(f"this machine cannot refuse namespaces to a command: {CANNOT}")
+)
 
 SECRET = "correct horse battery staple"
 

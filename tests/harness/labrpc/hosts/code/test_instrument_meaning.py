@@ -17,6 +17,7 @@ from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSe
 from labrpc.hosts.code.instrument import instrument
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings
+from tests.harness.skips import NotApplicable
 
 FILE = "/server/raft.py"
 
@@ -592,7 +593,7 @@ def comparable(value: Any) -> Any:
     return value
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="syntax of Python 3.12")
+@pytest.mark.skipif(sys.version_info < (3, 12), reason=NotApplicable("syntax of Python 3.12"))
 def test_generic_syntax_stays_unchanged() -> None:
     source = """
         type Pair[T] = tuple[T, T] | None
@@ -605,7 +606,7 @@ def test_generic_syntax_stays_unchanged() -> None:
     assert result == (2, 5, "tuple[T, T] | None", "int | str")
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason="syntax of Python 3.14")
+@pytest.mark.skipif(sys.version_info < (3, 14), reason=NotApplicable("syntax of Python 3.14"))
 def test_syntax_of_python_3_14_stays_unchanged() -> None:
     source = """
         class Log:

@@ -24,12 +24,15 @@ from tester.clusters.run import Options, protections
 from tester.course.rules.grading_options import sandbox
 from tester.engine.sandboxed import require_protections, sandboxed_run
 from tests.harness.conftest import ROOT, Lab
+from tests.harness.skips import NotApplicable, reason_without
 
 LACKS = {name: reason for name, reason in protections().items() if reason}
 NO_NAMESPACES = shared_fork_server(sandboxed=True).no_namespaces
 
-whole = pytest.mark.skipif(bool(LACKS), reason=f"no whole sandbox here: {LACKS}")
-with_namespaces = pytest.mark.skipif(bool(NO_NAMESPACES), reason=f"no namespaces here: {NO_NAMESPACES}")
+whole = pytest.mark.skipif(bool(LACKS), reason=NotApplicable(f"no whole sandbox here: {LACKS}"))
+with_namespaces = pytest.mark.skipif(
+    bool(NO_NAMESPACES), reason=reason_without("bwrap", f"no namespaces here: {NO_NAMESPACES}")
+)
 
 CHILD = (Path(__file__).parent / "system_calls.py").read_text()
 
@@ -77,7 +80,7 @@ def test_without_namespaces_no_file_can_be_opened_and_the_rest_still_holds():
 
 
 @whole
-@pytest.mark.skipif(not own_user.is_available(), reason="this user may not change to another one")
+@pytest.mark.skipif(not own_user.is_available(), reason=NotApplicable("this user may not change to another one"))
 def test_without_namespaces_a_child_of_root_has_a_user_of_its_own_and_an_empty_folder():
     _, facts = confined("bubblewrap is not installed")
     user, group, *_ = facts["ids"]  # type: ignore[misc]
@@ -108,7 +111,7 @@ def test_landlock_alone_refuses_all_files(tmp_path):
     command = [sys.executable, "-c", LANDLOCKED, str(Path(labrpc.__file__).parent.parent)]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     if done.stderr.startswith("no Landlock here"):
-        pytest.skip(done.stderr)
+        pytest.skip(NotApplicable(done.stderr))
     assert (done.stdout.split(), done.stderr) == (["/etc/passwd", "/", "new", "empty"], "")
     assert [path.name for path in tmp_path.iterdir()] == ["empty"]
 
@@ -180,7 +183,7 @@ def test_it_works_for_the_systems_python_too(tmp_path):
     )  # fmt: skip
     here = ".".join(map(str, sys.version_info[:2]))
     if known.returncode or known.stdout.strip() != here or os.path.realpath(python) == os.path.realpath(sys.executable):
-        pytest.skip(f"there is no other Python {here} of the system's")
+        pytest.skip(NotApplicable(f"there is no other Python {here} of the system's"))
     packages = [str(ROOT), *(path for path in sys.path if path.endswith("site-packages"))]
     done = subprocess.run(
         [python, "-c", "from tester.clusters.run import protections; print(protections())"],

@@ -13,6 +13,7 @@ import pytest
 from labrpc.hosts.code.libraries.grpcio import NEWEST_TESTED, OLDEST_TESTED
 from tests.harness.conftest import ROOT
 from tests.harness.raftlab.test_lowest_versions import run, uv
+from tests.harness.skips import NotApplicable
 
 CASES = Path(__file__).with_name("cases.py")
 
@@ -36,7 +37,9 @@ def test_a_host_prints_what_native_grpcio_prints(unused_port):
 @pytest.mark.parametrize("version", [OLDEST_TESTED, NEWEST_TESTED], ids=["oldest", "newest"])
 def test_it_does_so_with_other_versions_of_grpcio(version, unused_port, tmp_path):
     if version == OLDEST_TESTED and (sys.version_info >= (3, 12) or sys.platform != "linux"):
-        pytest.skip(f"grpcio {version} is tested only with Python 3.11 on Linux, for which it has a wheel")
+        pytest.skip(
+            NotApplicable(f"grpcio {version} is tested only with Python 3.11 on Linux, for which it has a wheel")
+        )
     python = tmp_path / "bin" / "python"
     uv("venv", "--python", sys.executable, tmp_path)
     uv("pip", "install", "--python", python, "--only-binary", ":all:", "-r", "pyproject.toml", f"grpcio=={version}")

@@ -25,6 +25,7 @@ from labrpc.simulation.network_climate import Climate
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Options, Run
+from tests.harness.skips import NotApplicable
 from tests.harness.waiting import eventually
 
 FUTEX = {"x86_64": b"202", "aarch64": b"98"}.get(platform.machine())
@@ -32,7 +33,7 @@ FUTEX = {"x86_64": b"202", "aarch64": b"98"}.get(platform.machine())
 
 pytestmark = pytest.mark.skipif(
     sys.platform != "linux" or FUTEX is None or not os.path.exists("/proc/self/syscall"),
-    reason="the oracle is a Linux that shows the system calls of threads",
+    reason=NotApplicable("the oracle is a Linux that shows the system calls of threads"),
 )
 
 HERE = Path(__file__).parent

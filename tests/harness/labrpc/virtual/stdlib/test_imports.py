@@ -10,6 +10,7 @@ import pytest
 
 from labrpc.hosts.code import allowed_modules
 from tests.harness.labrpc.virtual.stdlib.conftest import Run
+from tests.harness.skips import NotApplicable
 
 
 @pytest.mark.parametrize(
@@ -24,7 +25,7 @@ from tests.harness.labrpc.virtual.stdlib.conftest import Run
         pytest.param(
             "import concurrent.futures; concurrent.futures.InterpreterPoolExecutor()",
             "ThreadPoolExecutor",
-            marks=pytest.mark.skipif(sys.version_info < (3, 14), reason="it came with Python 3.14"),
+            marks=pytest.mark.skipif(sys.version_info < (3, 14), reason=NotApplicable("it came with Python 3.14")),
         ),
         *((f"import {name}", advice) for name, advice in sorted(allowed_modules.REFUSED.items()) if name != "urllib"),
         ("import urllib.request", "end.call"),
@@ -162,7 +163,7 @@ def test_type_hints_of_a_class_are_resolved_in_its_own_module(run: Run) -> None:
     assert run(source, files).lines == [expected]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 15), reason="lazy imports came with Python 3.15")
+@pytest.mark.skipif(sys.version_info < (3, 15), reason=NotApplicable("lazy imports came with Python 3.15"))
 def test_lazy_imports_get_the_servers_own_modules(run: Run) -> None:
     importlib.import_module("concurrent.futures.thread")  # this process has the real one, too
     source = """

@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from tests.harness.labrpc.virtual.stdlib.conftest import Run
+from tests.harness.skips import NotApplicable
 
 DRAWS = """
     import os, random, secrets, statistics, uuid
@@ -51,7 +52,7 @@ def test_uuids_are_well_formed(run: Run) -> None:
     assert outcome.lines == ["4 1 True True", "True"]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason="they came with Python 3.14")
+@pytest.mark.skipif(sys.version_info < (3, 14), reason=NotApplicable("they came with Python 3.14"))
 def test_time_based_uuids_sort_by_time(run: Run) -> None:
     source = """
         import time, uuid

@@ -9,6 +9,7 @@ import sys
 import pytest
 
 from tester.course.submission.limited_process import Overrun, apart
+from tests.harness.skips import NotApplicable
 
 MB = 1 << 20
 
@@ -53,5 +54,5 @@ def test_a_parent_may_have_many_open_files():
             for _ in range(1100):
                 stack.callback(os.close, os.open(os.devnull, os.O_RDONLY))
         except OSError:
-            pytest.skip("this process may not open so many files")
+            pytest.skip(NotApplicable("this process may not open so many files"))
         assert apart(lambda: 7) == 7

@@ -32,6 +32,7 @@ from tester.instructor.lists.safe_text import cell, plain
 from tester.instructor.results.results_folder import MADE, ResultsWriter
 from tester.instructor.results.write_results import write
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK
+from tests.harness.skips import NotApplicable
 from tests.harness.tester.course.made_up import (
     COURSE,
     FAILED,
@@ -427,7 +428,7 @@ def test_an_artefact_with_a_path_for_a_name_is_refused(tmp_path: Path) -> None:
         write(store, COURSE, tmp_path)
 
 
-@pytest.mark.skipif(os.geteuid() == 0, reason="root may write anywhere")
+@pytest.mark.skipif(os.geteuid() == 0, reason=NotApplicable("root may write anywhere"))
 def test_a_folder_that_cannot_be_written_is_the_users_mistake(tmp_path: Path) -> None:
     tmp_path.chmod(0o500)
     with pytest.raises(UsageError, match="cannot write results"):

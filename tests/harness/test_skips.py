@@ -1,0 +1,76 @@
+"""In CI, a test that cannot run because something is missing is an error. Elsewhere, that test is skipped."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tests.harness import skips
+from tests.harness.conftest import ROOT
+
+HEADER = "import unittest, pytest\nfrom tests.harness.skips import NotApplicable\n"
+WAYS_TO_SKIP = {
+    "in the test": "def test_it(): pytest.skip(REASON)",
+    "in a fixture": "@pytest.fixture(scope='session')\ndef shell(): pytest.skip(REASON)\ndef test_it(shell): pass",
+    "skip marker": "@pytest.mark.skip(reason=REASON)\ndef test_it(): pass",
+    "skipif marker": "pytestmark = pytest.mark.skipif(True, reason=REASON)\ndef test_it(): pass",
+    "whole file": "pytest.importorskip('no_such_package', reason=REASON)",
+}
+
+
+def run(pytester, code, *options):
+    pytester.makepyfile(HEADER + code)
+    return pytester.runpytest_inprocess("-pno:raftlab", "-pno:hypothesispytest", *options, plugins=[skips])
+
+
+@pytest.mark.parametrize(
+    "code", [*WAYS_TO_SKIP.values(), "raise unittest.SkipTest(REASON)"], ids=[*WAYS_TO_SKIP, "unittest"]
+)
+def test_a_skip_is_an_error_only_with_strict_skips(pytester, code):
+    code = code.replace("REASON", "'zsh is missing'")
+    run(pytester, code).assert_outcomes(skipped=1)
+    result = run(pytester, code, "--strict-skips")
+    assert result.parseoutcomes() in ({"failed": 1}, {"errors": 1})
+    assert result.ret in (pytest.ExitCode.TESTS_FAILED, pytest.ExitCode.INTERRUPTED)
+    assert "zsh is missing" in result.stdout.str()
+
+
+@pytest.mark.parametrize("code", WAYS_TO_SKIP.values(), ids=WAYS_TO_SKIP)
+def test_a_test_that_is_not_applicable_is_still_skipped(pytester, code):
+    run(pytester, code.replace("REASON", "NotApplicable('one core')"), "--strict-skips").assert_outcomes(skipped=1)
+
+
+def test_an_expected_failure_is_not_a_skip(pytester):
+    run(pytester, "@pytest.mark.xfail\ndef test_it(): assert 0", "--strict-skips").assert_outcomes(xfailed=1)
+
+
+@pytest.mark.parametrize(("program", "is_accepted"), [("sh", True), ("no-such-program", False)])
+def test_a_program_that_does_not_work_excuses_a_test_only_if_it_is_installed(program, is_accepted):
+    assert isinstance(skips.reason_without(program, "no permission"), skips.NotApplicable) == is_accepted
+
+
+@pytest.mark.slow
+def test_ci_runs_each_tier_with_strict_skips_but_a_plain_make_does_not(tmp_path):
+    """Runs a copy of .ci/run in which make and pytest only print their commands, and nothing is installed."""
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    shutil.copy(ROOT / "Makefile", tmp_path)
+    (tmp_path / "tests/harness").mkdir(parents=True)
+    (tmp_path / "tests/harness/pythons.py").touch()
+    programs = tmp_path / ".venv/bin"
+    programs.mkdir(parents=True)
+    scripts = {"make": f'"{shutil.which("make")}" --dry-run "$@"', "pytest": 'echo pytest "$@"', "apt-get": ""}
+    for name, script in scripts.items():
+        (programs / name).write_text(f"#!/bin/sh\n{script}\n")
+        (programs / name).chmod(0o755)
+    (programs / "python3").symlink_to(sys.executable)
+
+    def are_strict(*command):
+        variables = {**os.environ, "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
+        printed = subprocess.check_output(command, cwd=tmp_path, env=variables, text=True).replace("\\\n", "")
+        return ["--strict-skips" in line for line in re.findall(r"pytest .*--seed.*", printed)]
+
+    assert are_strict("bash", ".ci/run") == [True, True, True]
+    assert are_strict("make", "test", "test-slow") == [False, False]
