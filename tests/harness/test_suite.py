@@ -52,7 +52,7 @@ def test_an_exception_that_names_no_case_is_refused(pytester):
 def test_quick_tests_that_take_too_long_are_named_and_still_pass(pytester, monkeypatch):
     pytester.makepyfile(TESTS)
     with monkeypatch.context() as patch:
-        patch.setattr(tiers, "MOST_QUICK_CPU_S", -1)
+        patch.setattr(tiers, "MOST_QUICK_S", -1)
         result = run(pytester)
     named = re.findall(r" s  \S+::test_(\S+)", result.stdout.str())
     assert (result.ret, sorted(named)) == (pytest.ExitCode.OK, ["cases[a]", "plain"])
@@ -100,12 +100,12 @@ def test_only_runs_nothing_but_the_tests_of_one_folder(target):
     assert "no folder or file tests/nothing" in commands_of_make(target, "ONLY=tests/nothing")
 
 
-def test_each_command_has_a_smoke_test():
+def test_each_command_has_exactly_one_smoke_test():
     texts = (file.read_text(encoding="utf-8") for file in (ROOT / "tests" / "harness").glob("*/**/test_*.py"))
     marks = [mark for text in texts for mark in re.findall(r"@pytest\.mark\.smoke\((.*)\)", text)]
     programs = {"tester": cli.app, "kvraft": make_app()}
     commands = {f"{name} {command}" for name, app in programs.items() for command in typer.main.get_group(app).commands}
-    assert set(re.findall(r'"(.*?)"', " ".join(marks))) == commands
+    assert sorted(re.findall(r'"(.*?)"', " ".join(marks))) == sorted(commands)
 
 
 def test_a_test_gets_only_the_variables_that_say_where_things_are():

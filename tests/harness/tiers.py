@@ -5,7 +5,7 @@ the third. Both take `but`, patterns of the ids of cases that the marker leaves 
 `@pytest.mark.smoke("tester hunt")` marks a command's test in the first tier. It may take longer than the others there.
 """
 
-import os
+import time
 from collections.abc import Generator
 from fnmatch import fnmatchcase
 
@@ -13,8 +13,8 @@ import pytest
 
 TIERS = "quick", "slow", "exhaustive"
 
-MOST_QUICK_CPU_S = 0.5
-_TOO_SLOW = "too_slow_cpu_s"
+MOST_QUICK_S = 1
+_TOO_SLOW = "too_slow_s"
 
 
 def tier_of(item: pytest.Item) -> str:
@@ -59,14 +59,14 @@ def _check_exceptions(items: list[pytest.Item]) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
-    """Measures the test with the children that it has waited for. Fixtures serve many tests, and do not count."""
-    before = sum(os.times()[:4])
+    """Measures wall-clock time, because many tests mostly wait. Fixtures serve many tests, and do not count."""
+    before = time.monotonic()
     try:
         return (yield)
     finally:
-        seconds = sum(os.times()[:4]) - before
+        seconds = time.monotonic() - before
         is_exempt = item.get_closest_marker("smoke") or item.nodeid.startswith("tests/labs/")
-        if seconds > MOST_QUICK_CPU_S and tier_of(item) == "quick" and not is_exempt:
+        if seconds > MOST_QUICK_S and tier_of(item) == "quick" and not is_exempt:
             item.user_properties.append((_TOO_SLOW, seconds))
 
 
@@ -76,6 +76,6 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         (seconds, report.nodeid) for report in reports for name, seconds in report.user_properties if name == _TOO_SLOW
     ]
     if slow:
-        terminalreporter.section(f"quick tests of over {MOST_QUICK_CPU_S} CPU s: mark them slow, or make them quicker")
+        terminalreporter.section(f"quick tests that took over {MOST_QUICK_S} s; if they always do, mark them slow")
         for seconds, test in sorted(slow, reverse=True):
             terminalreporter.line(f"{seconds:5.1f} s  {test}")

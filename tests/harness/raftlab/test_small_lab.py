@@ -176,11 +176,13 @@ def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
     result.stdout.fnmatch_lines(["PASSED *test_initial_election*"] * 3)
 
 
+@pytest.mark.slow
 def test_all_pages_begin_with_the_same_part(files):
     pages = files["README.md"], files["docs/handouts/0.md"], (ROOT / "README.md").read_bytes()
     assert {part for page in pages for part in re.findall(rb"pytest -m (\w+)", page)} == {b"2A"}
 
 
+@pytest.mark.slow
 def test_an_item_that_loses_its_link_in_a_release_still_explains_itself(files):
     items = [
         rest

@@ -186,6 +186,7 @@ def series_of(case: str, labels: str) -> list[dict[str, str]]:
     ]
 
 
+@pytest.mark.slow
 @needs_prometheus
 @pytest.mark.parametrize(
     ("well", "ill"),

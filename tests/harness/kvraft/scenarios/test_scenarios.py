@@ -633,6 +633,7 @@ def test_no_node_is_taken_away_while_another_is_not_back(tmp_path):
     run.nodes.close()
 
 
+@pytest.mark.slow
 def test_the_load_of_a_run_that_is_ended_early_ends_there_and_not_when_all_is_undone(tmp_path, monkeypatch):
     def load(*arguments: Any, on_second: Any, stop: threading.Event, **others: Any) -> None:
         on_second(a_second())

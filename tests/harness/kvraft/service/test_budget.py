@@ -54,7 +54,7 @@ def stalled(cluster, kind, count):
     eventually(lambda: not budget.accounts and not any(budget.held().values()))
 
 
-@pytest.mark.slow(but=["backup"])
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CALLS)
 def test_stalled_readers_stay_within_the_budget_and_block_no_small_client(cluster, kind, monkeypatch):
     monkeypatch.setattr("kvraft.service.node.budget.STALL_SECONDS", 1000)
@@ -69,6 +69,7 @@ def test_stalled_readers_stay_within_the_budget_and_block_no_small_client(cluste
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CALLS)
 def test_a_stalled_reader_is_disconnected_when_another_needs_its_room(cluster, kind, monkeypatch):
     monkeypatch.setattr("kvraft.service.node.budget.STALL_SECONDS", 0.1)
@@ -78,7 +79,7 @@ def test_a_stalled_reader_is_disconnected_when_another_needs_its_room(cluster, k
         assert on_loop(call.code()) is grpc.StatusCode.UNAVAILABLE
 
 
-@pytest.mark.slow(but=["lease"])
+@pytest.mark.slow
 @pytest.mark.parametrize("reads", ["index", "lease", "log"])
 def test_many_times_the_budget_passes_through_one_client(cluster, reads):
     values = {"a": VALUE, "wide": "\U0001f600" * 50_000, "short": "v", "missing": ""}

@@ -151,6 +151,7 @@ def test_a_directory_that_lacks_any_of_its_files_is_refused_or_has_everything(lo
             assert contents(data) == before, missing
 
 
+@pytest.mark.slow
 def test_a_log_that_is_cut_short_older_or_another_nodes_is_refused(local):
     cluster, other = alone(local), alone(local)
     log = cluster.folder / "0" / "raft" / "log"
@@ -254,6 +255,7 @@ def test_a_not_found_of_another_program_removes_no_node(local, monkeypatch, capl
 # ------------------------------------------------------------------ the last survivor
 
 
+@pytest.mark.slow
 def test_a_stopped_nodes_directory_is_backed_up_and_left_as_it_is(local, tmp_path):
     cluster = alone(local)
     data, file = cluster.folder / "0", tmp_path / "saved"
@@ -271,6 +273,7 @@ def test_a_stopped_nodes_directory_is_backed_up_and_left_as_it_is(local, tmp_pat
     assert next(read_backup(file))[1] == "AMOUNT-1000"
 
 
+@pytest.mark.slow
 def test_a_restore_in_a_stopped_nodes_log_is_backed_up_only_if_it_is_whole(local, tmp_path):
     cluster = local(1)
     command = "backup", str(tmp_path / "saved"), "--data", str(cluster.folder / "0")

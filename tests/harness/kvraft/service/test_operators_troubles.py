@@ -130,6 +130,7 @@ def test_a_thousand_clients_that_connect_at_once_are_answered(processes):
     assert set(background_loop().later(crowd(1000, processes().peers, 90)).result()) == {("", 0, Err.NO_KEY)}
 
 
+@pytest.mark.slow
 def test_who_comes_over_the_limit_is_refused_and_does_not_wait_for_the_timeout(local):
     cluster = local(1, limits=Limits(streams=1))
     with cluster.client() as first, cluster.client(timeout=1000) as late:

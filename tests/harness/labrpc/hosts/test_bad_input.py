@@ -201,6 +201,7 @@ HOSTILE = {
 }
 
 
+@pytest.mark.slow(but=HOSTILE.keys() - {"closes its connection"})
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_child_process_that_fails_is_named_and_leaves_nothing_behind(lab, name):
     statement, expected = HOSTILE[name]

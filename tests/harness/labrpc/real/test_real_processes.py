@@ -323,6 +323,7 @@ HOSTILE = {
 }
 
 
+@pytest.mark.slow(but=HOSTILE.keys() - {"closes its connection"})
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_child_that_fails_is_reported_with_how(boot, name):
     statement, expected = HOSTILE[name]
@@ -361,6 +362,7 @@ def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(b
     assert not is_running(server.process.pid)
 
 
+@pytest.mark.slow
 def test_a_child_for_which_too_much_waits_is_reported(boot, monkeypatch):
     monkeypatch.setattr(processes, "MOST_UNREAD", 1 << 20)
     server = boot(STUCK)

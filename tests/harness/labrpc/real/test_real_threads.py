@@ -54,6 +54,7 @@ def new_threads(before) -> set[str]:
 # ------------------------------------------------------------------ the same tests, the same judge
 
 
+@pytest.mark.slow
 def test_servers_elect_and_agree_and_leave_no_thread_behind(real_run, threads_before):
     cluster = RaftCluster(real_run, 3)
     began = time.monotonic()

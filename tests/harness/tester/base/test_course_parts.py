@@ -119,6 +119,7 @@ def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     assert fingerprint() != first
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("course_first", [True, False])
 def test_the_fingerprint_follows_the_course_in_use(course, course_first):
     change(course / TESTS, "class Register", "import tester.instructor.similar.fingerprints\nclass Register")

@@ -97,6 +97,7 @@ def test_a_wrong_commit_is_caught_before_anything_is_saved(tmp_path, mistake, te
     assert verdict in str(error)
 
 
+@pytest.mark.slow
 def test_a_leader_that_waits_for_no_reply_is_caught_before_anything_is_saved(tmp_path):
     raft = changed_reference(tmp_path, "committed_index(self.match_index)", "self.log.last_index") / "raft" / "raft.py"
     replace(raft, "save_async(encode(state), snapshot)", 'save_async(b"")')

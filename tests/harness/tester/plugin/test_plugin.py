@@ -241,6 +241,7 @@ def test_bad_options_are_refused_in_one_line(run_pytest, arguments, expected):
     assert "Traceback" not in result.stderr.str()
 
 
+@pytest.mark.slow
 def test_a_solution_that_does_not_import_fails_with_its_line(run_pytest, tmp_path):
     package = tmp_path / "raft"
     package.mkdir()

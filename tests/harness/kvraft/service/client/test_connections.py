@@ -50,6 +50,7 @@ def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local
     eventually(lambda: opened[0]() is None)
 
 
+@pytest.mark.slow
 def test_what_is_given_up_is_closed_at_once(opened):
     """The nodes accept connections and never answer, as if the network dropped all packets."""
     with socket.create_server(("127.0.0.1", 0)) as silent, socket.create_server(("127.0.0.1", 0)) as other:
@@ -72,6 +73,7 @@ def test_a_client_leaves_a_node_that_reads_nothing(local):
         assert client.get("key-9")[1] == 1
 
 
+@pytest.mark.slow
 def test_an_answer_that_takes_long_is_waited_for():
     """Over a slow link, a long value takes longer than a client waits for a silent leader."""
 

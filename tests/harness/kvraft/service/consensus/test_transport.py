@@ -71,6 +71,7 @@ class Counts(Listener):
         self.heard["peer_connected"] += 1
 
 
+@pytest.mark.slow
 def test_a_transport_that_calls_the_nodes_alone_carries_a_cluster_and_is_heard(tmp_path: Path) -> None:
     async def run() -> tuple[Any, list[Counts]]:
         nodes: dict[int, Node] = {}

@@ -82,6 +82,7 @@ def test_answers_fit_into_what_a_client_receives(local, reads):
         assert [len(each.result()[0]) for each in later] == [1_000_000] * 20
 
 
+@pytest.mark.slow
 def test_a_client_that_takes_no_answers_is_not_read_for_ever(local):
     """Otherwise its answers would fill the node's memory."""
     cluster = local(1)

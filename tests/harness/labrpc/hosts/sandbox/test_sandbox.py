@@ -213,6 +213,7 @@ def test_the_fork_server_sees_what_it_needs_and_no_more():
     assert "'labrpc'" in done.stdout
 
 
+@pytest.mark.slow
 @whole
 def test_the_fork_server_ends_with_its_judge():
     code = (

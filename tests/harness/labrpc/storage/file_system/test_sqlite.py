@@ -175,7 +175,7 @@ def keeps_its_commits(cluster, journal, folder, setting=""):
     return True
 
 
-@pytest.mark.slow(but=["1"])
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_loss_of_power_keeps_each_commit_and_no_part_of_a_transaction(seed, shells, tmp_path):
     assert keeps_its_commits(shells(seed, power_loss=True), JOURNALS[seed % 4], tmp_path)

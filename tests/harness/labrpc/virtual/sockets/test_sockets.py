@@ -64,6 +64,7 @@ def test_a_stream_stays_whole_and_in_order_under_every_fault(connected):
     assert b"".join(server.read_all()) == b"".join(sent)
 
 
+@pytest.mark.slow
 def test_only_an_unreliable_network_splits_what_was_sent_at_once(connected):
     cluster, server, client = connected()
 

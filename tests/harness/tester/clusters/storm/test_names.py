@@ -39,6 +39,7 @@ def test_a_run_that_was_shrunk_before_its_storm_had_a_name_keeps_its_steps(new_r
     assert replayed.journal_hash == old.journal_hash
 
 
+@pytest.mark.slow
 def test_graded_storms_on_the_same_servers_draw_their_steps_from_different_streams(new_run, monkeypatch):
     def stop(storm, course):
         raise Enough(storm._cluster.program, course.key)

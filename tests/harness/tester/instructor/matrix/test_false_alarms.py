@@ -295,7 +295,9 @@ def test_a_run_counts_until_its_design_changes(tmp_path):
         (["batching", "--part", "1A"], "no test of part 1A applies to batching"),
         (["--out", "no/such/page.md"], "no/such is not a folder"),
         (["--record", "no/such/passed.json"], "no/such is not a folder"),
-        (["--record", f"{ROOT}/README.md"], "it is not a record of passed runs: remove it"),
+        pytest.param(
+            ["--record", f"{ROOT}/README.md"], "it is not a record of passed runs: remove it", marks=pytest.mark.slow
+        ),
         (["--carry-over"], "name one that exists with --record"),
         (["--carry-over", "--record", "missing.json"], "name one that exists with --record"),
     ],

@@ -124,7 +124,6 @@ def test_there_are_enough_mistakes_of_each_part_and_no_two_are_the_same():
     assert len({mutant.difference(ROOT) for mutant in known}) == len(known)
 
 
-@pytest.mark.smoke("tester gallery")
 def test_a_mutant_that_no_longer_fits_is_an_error(tmp_path):
     path = tmp_path / "stale.toml"
     text = (FOLDER / "double-vote.toml").read_text()

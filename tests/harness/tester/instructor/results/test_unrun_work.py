@@ -54,6 +54,7 @@ def command(tmp_path, monkeypatch):
     return lambda line: CliRunner().invoke(app, line.split()).output
 
 
+@pytest.mark.slow
 def test_a_dry_run_names_what_the_source_shows_and_runs_nothing(command, tmp_path):
     make_folder(tmp_path / "class" / "writes", {"raft/__init__.py": f"open({str(tmp_path / 'ran')!r}, 'w')".encode()})
     assert_causes(listed(command("grade class --parts 2A --out grades --dry-run"), "will not run"), FORESEEN)

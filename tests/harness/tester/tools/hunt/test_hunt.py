@@ -103,6 +103,7 @@ def test_the_same_seed_finds_the_same_run(tmp_path):
     assert replace(first.finding[1], cpu_s=0) == replace(second.finding[1], cpu_s=0)
 
 
+@pytest.mark.slow
 def test_one_placed_fault_shows_a_double_vote(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
     hunt = hunt_graded(["2A"], options, seconds=60, seed=1, strategy=lambda *given: Placements(*given, 1))
