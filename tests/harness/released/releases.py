@@ -9,6 +9,7 @@ them. HTML pages were then removed to save room, also from the gradings' table o
     0.3.0           gradings (3), of which one was migrated; cause.json; the release.json of a small lab
     0.4.0           a recording and a cause with values, a grading with scales
     0.5.0           a kept failure with its blamed event and the times of a race; a grading with a draft from Moodle
+    0.6.0           a grading that records the version of its tests and the grades that were written for an upload
 """
 
 from __future__ import annotations

@@ -132,7 +132,7 @@ def test_the_marker_of_a_small_lab_has_its_fields(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["0.3.0"])
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0"])
 def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
     source, lab = check_out(release, tmp_path / "source"), tmp_path / "lab"
     environment = {**outside_of_pytest(), "PYTHONPATH": str(source)}

@@ -36,6 +36,7 @@ POINTS = {
     "0.3.0/term": {"ann": "48", "bo": "45"},
     "0.4.0/term": {"ann": "48", "bo": "45"},
     "0.5.0/term": {"ann": "48", "bo": "45"},
+    "0.6.0/term": {"ann": "48", "bo": "45"},
 }
 """Each stored grading, with the points that its release gave."""
 
@@ -82,7 +83,8 @@ def gradebook(*students: str) -> dict[str, str]:
 @pytest.mark.parametrize("course", POINTS)
 def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     grades = enter(course)
-    stored = dict(rows_of(grades, "SELECT name, value FROM facts"))
+    # The two facts about uploads have their own tests below.
+    stored = dict(rows_of(grades, "SELECT name, value FROM facts WHERE name NOT IN ('tests', 'written grades')"))
     with Store(grades) as store:
         read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
@@ -111,7 +113,7 @@ def test_every_stored_fact_is_asked_for_by_its_name(enter, course):
 
 
 def test_the_facts_of_uploads_are_read_field_by_field(tmp_path):
-    """The sample has the two facts that were added to format 3 after 0.5.0, from a term on Moodle 5.1.3."""
+    """The sample has the two facts that 0.6.0 added to format 3, from a term on Moodle 5.1.3."""
     stored = json.loads(Path(__file__).with_name("facts-of-uploads.json").read_bytes())
     work = Submission("ann", min(stored["tests"]["7A"]), {})
     with Store(tmp_path) as store:
@@ -202,6 +204,24 @@ def test_a_term_on_moodle_keeps_its_draft_and_gives_the_same_upload(enter):
     succeed("gradebook --parts 2A")
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "75"}
     assert Path("2A/upload.csv").read_bytes() == Path("stored.csv").read_bytes()
+
+
+@pytest.mark.slow
+def test_a_term_remembers_its_upload_and_does_not_undo_a_grade_that_was_edited_since(enter):
+    enter("0.6.0/term")
+    worksheet, upload = Path("2A/worksheet.csv"), Path("2A/upload.csv")
+    worksheet.write_text(worksheet.read_text().replace(",,100", ",95.00,100", 1))
+    upload.unlink()
+    run_tester("gradebook", "--parts", "2A")
+    assert column_of("2A/upload.csv", "Grade", "Full name") == {"bo": "75"}
+
+
+@pytest.mark.parametrize(("version", "warnings"), [("cb2869c80dc62e1f1ce2d5afb073eb85", 0), ("another", 1)])
+def test_a_term_remembers_the_version_of_its_tests(enter, monkeypatch, version, warnings):
+    monkeypatch.setattr("tester.instructor.term.changed_tests.file_of_tests", lambda path: version)
+    with Store(enter("0.6.0/term")) as store:
+        scores = [SubmissionScore((PartScore("2A", (), work, LateRule()),)) for work in store.submissions()]
+        assert len(outdated_results(store, ["2A"], scores)) == warnings
 
 
 @pytest.mark.slow
