@@ -344,7 +344,7 @@ def test_without_metadata_a_submission_is_in_time(tmp_path: Path, capsys: pytest
 def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     fixed = ["gradescope", "--course", inputs[0], "--hidden-seed-file", inputs[1], "--out", tmp_path / "a.zip"]
     all_parts = CliRunner().invoke(app, [str(each) for each in fixed])
-    needs = "a correct submission may need 65 minutes with a whole CPU and 129 with half a CPU, Gradescope's default"
+    needs = "a correct submission may need 88 minutes with a whole CPU and 175 with half a CPU, Gradescope's default"
     assert f"{needs}, but the limit is 10: missing runs are unresolved" in all_parts.stderr
     one_part = CliRunner().invoke(app, [str(each) for each in [*fixed, "--parts", "2A", "--runs", "5"]])
     assert "minutes" not in one_part.stderr
