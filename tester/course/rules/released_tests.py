@@ -21,5 +21,8 @@ RELEASED_TESTS = frozenset({
     # 0.5.0
     "53899690fafe", "e05ddd2dbd2c", "4138d71a0a4e", "240cdcab3d49", "32f17271f3a8", "8f5226897060", "60c1b645e6c3",
     "dbbd98a17bda", "2b7079a6469b", "7fe1ebf5b516", "01934cc23a95", "3045a4995c45", "eff4df7cd0ed", "d5fb561dc063",
+    # 0.6.0
+    "84f385d9aee5", "60a40b168911", "009ee7559614", "336995bd99dd", "8a01cba31085", "e64eae1d3dac", "df6f275379fb",
+    "f407523723f9", "97ba3652fe0b", "d5342c75e4df", "3f73e41c5228", "8971c794d8e3", "62f3f2eca7cb",
 })  # fmt: skip
 """The `code_hash` of each file in tests/labs, under the release that first had it."""
