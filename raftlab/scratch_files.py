@@ -32,10 +32,13 @@ def prefer_standard_library(lab: Path) -> None:
         return
     standard, inherited = _standard_library(), os.environ.get("PYTHONPATH", "")
     sys.path.sort(key=lambda entry: entry not in standard)
-    if inherited.startswith(os.pathsep.join(standard)):  # the parent process has warned
+    prefix = os.pathsep.join(standard)
+    if inherited.startswith(prefix):  # the parent process has done the rest
         return
-    os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (*standard, inherited)))
+    os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (prefix, inherited)))
     os.environ["PYTHONSAFEPATH"] = "1"  # or pytest's workers would search the current folder first
+    if prefix in inherited:  # the parent process has warned, but `use_lab` has put the lab in front again
+        return
     for file in files:
         print(
             f"raftlab: {file} has the same name as Python's own module {file.stem}, so the tests ignore it, and "
