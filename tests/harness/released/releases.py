@@ -37,7 +37,7 @@ COMMITS = {
     "0.3.0": "b5663fab644e47663cce04b470e157a9b42cc06c",
     "0.4.0": "5b1aa0b3a2e5aef1210adc189eb3d1b2e8b6f0cd",
     "0.5.0": "09193ce7cee35420b89e5806324506f28fddb176",
-    "0.6.0": "21f4886323650bbd96e64886801be9aefaa0d54e",
+    "0.6.0": "3f209f7bfaabfe5690d10fd76130b1a1dda8d76a",
 }
 """The commit of each release, the earliest first. The second release had the version number of the first."""
 
