@@ -82,5 +82,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     if seed is not None:
         items.sort(key=place)
-    elif config.option.dist == "loadfile":
+    # xdist hides --dist from its workers, so look for --no-loadscope-reorder, which its older versions lack.
+    elif not config.getoption("loadscopereorder", default=True):
         items.sort(key=lambda item: (*LONGEST, item.path.name).index(item.path.name))

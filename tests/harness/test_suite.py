@@ -113,3 +113,15 @@ def test_a_test_gets_only_the_variables_that_say_where_things_are():
     habits = {"NO_COLOR": "1", "COLUMNS": "40", "KVRAFT_NODES": "a:1", "RAFTLAB_SEED": "7", "PYTHONWARNINGS": "error"}
     assert shell_variables.for_tests(machine | habits) == shell_variables.for_tests(machine)
     assert shell_variables.for_tests(machine).items() > machine.items()
+
+
+@pytest.mark.slow
+def test_workers_start_with_the_longest_files(pytester, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    pytester.makepyfile(**dict.fromkeys(["test_brief", "test_docs"], "def test_plain(): pass"))
+
+    result = pytester.runpytest_subprocess(
+        "-v", "-ptests.harness.suite", "-n1", "--dist=loadfile", "--no-loadscope-reorder"
+    )
+
+    assert re.findall(r"PASSED (\w+)\.py", result.stdout.str()) == ["test_docs", "test_brief"]
