@@ -58,6 +58,19 @@ def test_quick_tests_that_take_too_long_are_named_and_still_pass(pytester, monke
     assert (result.ret, sorted(named)) == (pytest.ExitCode.OK, ["cases[a]", "plain"])
 
 
+def test_a_test_that_replaces_the_clock_is_timed_by_the_real_one(pytester, monkeypatch):
+    monkeypatch.setattr(tiers, "MOST_QUICK_S", 3600)
+    pytester.makepyfile("""
+        from time import monotonic
+
+        def test_a_day_passes(monkeypatch):
+            monkeypatch.setattr("time.monotonic", lambda: monotonic() + 86400)
+    """)
+    result = run(pytester)
+    result.assert_outcomes(passed=1)
+    assert "mark them slow" not in result.stdout.str()
+
+
 @pytest.mark.slow
 def test_each_file_is_in_exactly_one_shard(pytester):
     files = [f"test_{number}" for number in range(12)]

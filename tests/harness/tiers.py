@@ -5,9 +5,9 @@ the third. Both take `but`, patterns of the ids of cases that the marker leaves 
 `@pytest.mark.smoke("tester hunt")` marks a command's test in the first tier. It may take longer than the others there.
 """
 
-import time
 from collections.abc import Generator
 from fnmatch import fnmatchcase
+from time import monotonic  # imported by name, because some tests replace `time.monotonic`
 
 import pytest
 
@@ -60,11 +60,11 @@ def _check_exceptions(items: list[pytest.Item]) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
     """Measures wall-clock time, because many tests mostly wait. Fixtures serve many tests, and do not count."""
-    before = time.monotonic()
+    before = monotonic()
     try:
         return (yield)
     finally:
-        seconds = time.monotonic() - before
+        seconds = monotonic() - before
         is_exempt = item.get_closest_marker("smoke") or item.nodeid.startswith("tests/labs/")
         if seconds > MOST_QUICK_S and tier_of(item) == "quick" and not is_exempt:
             item.user_properties.append((_TOO_SLOW, seconds))
