@@ -2,13 +2,14 @@
 
     late.csv --read_tables--> Table: columns, rows with their line numbers
 
-Lines above the header are ignored, and so are empty lines.
+Lines above the header are not rows of the table, and empty lines are ignored.
 """
 
 from __future__ import annotations
 
 import contextlib
 import csv
+import functools
 import io
 import itertools
 import re
@@ -88,6 +89,7 @@ class Table:
         other_sheets: the names of a workbook's sheets that were not read.
         numbers: for a workbook, the position in the sheet of each of `columns`, from 1. The positions may have gaps,
             because empty columns are left out. Empty for a CSV file.
+        above: the cells of the lines above the header.
     """
 
     columns: tuple[str, ...]
@@ -95,6 +97,7 @@ class Table:
     written: tuple[str, ...] = ()
     other_sheets: tuple[str, ...] = ()
     numbers: tuple[int, ...] = ()
+    above: tuple[tuple[str, ...], ...] = ()
 
     def ignored(self, path: Path, is_known: Callable[[str], bool]) -> list[str]:
         """Returns a list with one warning that names the ignored sheets and columns, or [] if nothing was ignored.
@@ -145,11 +148,22 @@ def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bo
 
 def list_bytes(path: Path, option: str) -> bytes:
     """Returns the file's content. Raises `UsageError` if it cannot be read or is too large."""
-    with on_os_error(f"{option} {path} cannot be read"), path.open("rb") as file:
-        data = file.read(_MOST_BYTES + 1)
+    with on_os_error(f"{option} {path} cannot be read"):
+        data = _read_pipe(path, path.stat().st_ino) if path.is_fifo() else _read(path)
     if len(data) > _MOST_BYTES:
         raise UsageError(f"{option} {path} has more than {_MOST_BYTES >> 20} MiB, too large for a list of students")
     return data
+
+
+def _read(path: Path) -> bytes:
+    with path.open("rb") as file:
+        return file.read(_MOST_BYTES + 1)
+
+
+@functools.cache
+def _read_pipe(path: Path, inode: int) -> bytes:
+    """Remembers the content, because a pipe can be read only once, but a list is tried in several formats."""
+    return _read(path)
 
 
 def _from_csv(text: str) -> Iterator[_Lines]:
@@ -163,11 +177,14 @@ def _from_csv(text: str) -> Iterator[_Lines]:
 
 def _table(path: Path, parses: Iterable[_Lines], is_header: Callable[[Sequence[str]], bool], expected: str) -> Table:
     for lines in parses:
+        above: list[tuple[str, ...]] = []
         with contextlib.suppress(csv.Error):
             for _, line in itertools.islice(lines, _HEADER_LINES):
                 columns = tuple(" ".join(re.sub(r"[\W_]+", " ", alike(cell)).split()) for cell in line)
                 if is_header(columns):
-                    return Table(columns, tuple(_rows(path, columns, lines)), tuple(line))
+                    return Table(columns, tuple(_rows(path, columns, lines)), tuple(line), above=tuple(above))
+                if any(map(str.strip, line)):
+                    above.append(tuple(line))
     raise UsageError(f"{path}: its first line must name the columns: {expected}")
 
 

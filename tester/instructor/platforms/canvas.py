@@ -31,8 +31,9 @@ __all__ = [
     "SECONDS_LATE",
     "TEST_STUDENT",
     "UNCOUNTED",
+    "assignment_id",
     "columns_to_upload",
-    "is_assignment",
+    "is_export",
     "is_gradebook",
     "is_test_student",
     "joined_names",
@@ -112,9 +113,17 @@ def is_test_student(name: str, row: SheetRow) -> bool:
     return name.lower() in ("student, test", "test student") or is_hash
 
 
-def is_assignment(column: str) -> bool:
-    """Whether a gradebook column belongs to an assignment. Such a title ends in a number, as in `Lab 2A (1234)`."""
-    return re.fullmatch(r".*\(\d+\)\s*", column, re.DOTALL) is not None
+def is_export(table: Table) -> bool:
+    """Whether `table` is Canvas's gradebook, and not an instructor's list that also has the columns ID and Section."""
+    has_maximums = any(row.written[0].strip().lower() == POINTS_POSSIBLE for row in table.rows)
+    has_headings = not {"student", "lastname"}.isdisjoint(table.columns) and any(map(assignment_id, table.written))
+    return is_gradebook(table.columns) and (has_maximums or has_headings or "sis login id" in table.columns)
+
+
+def assignment_id(column: str) -> str:
+    """Returns the ID in the title of an assignment's column, such as `Lab 2A (1234)`, or "" for any other title."""
+    found = re.fullmatch(r".*\((\d+)\)\s*", column, re.DOTALL)
+    return found[1] if found else ""
 
 
 def columns_to_upload(gradebook: Table, assignment: int) -> list[int]:

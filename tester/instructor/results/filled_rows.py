@@ -24,14 +24,26 @@ __all__ = ["FilledRows", "number_in"]
 
 _WHY_HELD = {
     Held.PRESENT: "left out, because the gradebook already has their grades: {}",
-    Held.EDITED: "left out, because their grades were changed in the gradebook since these points were written: {}",
+    Held.EDITED: "not written, because their grades were changed in the gradebook since these points were written: {}",
     Held.REOPENED: "left out, because Moodle has reopened their submissions since these grades were written, and the "
     "same grade again would use up the new attempt: {}",
     Held.NEWER_WORK: "left out, because Moodle has newer work than that which earned these grades, so grade a new "
     "download: {}",
 }
 _ENTER = "enter them yourself if they count"
-_ALL_ROWS = "if you never uploaded the earlier file, or want to overwrite these grades, add --all-rows"
+_ALL_ROWS = "to write these grades anyway, add --all-rows"
+_WITHHELD_IN_DOUBT = (
+    "cannot tell whether you uploaded the earlier file, so these students' grades are not written: {}; if you did not "
+    "upload it, add --all-rows"
+)
+_WRITTEN_IN_DOUBT = (
+    "cannot tell which of the earlier files you uploaded, so these students' grades are written again: {}; look at "
+    "their earlier attempts in Moodle before you upload"
+)
+_UNRECORDED = (
+    "the gradebook already has some of these grades, but this results folder has no record of an upload, so the new "
+    "file may overwrite grades that were changed by hand: {}; to keep such a grade, delete its line before you upload"
+)
 _REPEATED = (
     "written again, because this list does not show the grades that were written for them earlier: {}. If you have "
     "uploaded those grades, export the list again and repeat this command"
@@ -50,9 +62,11 @@ class FilledRows:
     """Fills the column `at` of the exported `table` with the grades of `upload`.
 
     The keyword arguments are those of `gradebook.fill`. The reports are added to `reports`, unless that is None.
+    `is_written_file` says that `table` is not an export, but a file that an earlier command wrote for an upload.
 
     Attributes:
-        lines: the cells of each row to upload.
+        is_own_list: whether the table comes from neither Moodle nor Canvas.
+        lines: the cells of each row that gets a grade, by its `SheetRow.where`.
         scores: the scores in those rows, by the name of the student or the team.
         left_out, notes, missing, earlier: as in `gradebook.Filled`.
     """
@@ -69,13 +83,20 @@ class FilledRows:
         missing_as_zero: bool,
         with_comments: bool,
         all_rows: bool,
+        is_written_file: bool,
     ) -> None:
         self._store, self._upload, self._table, self._at = store, upload, table, at
         self._scale, self._reports = scale, reports
+        self._of = sum(map(upload.course.points_of, scale.parts), Decimal(0))
         self._missing_as_zero, self._with_comments, self._all_rows = missing_as_zero, with_comments, all_rows
+        self._is_moodle, self._is_canvas = moodle.is_worksheet(table.columns), canvas.is_export(table)
+        self.is_own_list = not (self._is_moodle or self._is_canvas)
+        self._is_written_file = is_written_file and not self.is_own_list
+        self._has_unrecorded_grade = False
+        """Whether the table has a student's correct grade, although this results folder has never written it."""
         self._names: dict[Held | str, list[str]] = defaultdict(list)
         """The students to name in each message that is about several of them."""
-        self.lines: list[tuple[str, ...]] = []
+        self.lines: dict[str, tuple[str, ...]] = {}
         self.scores: dict[str, SubmissionScore] = {}
         self.left_out: list[str] = []
         self.notes: list[str] = []
@@ -87,7 +108,11 @@ class FilledRows:
         students, titles = self._upload.students, self._upload.matcher.facts.roster.titles()
         cells = [self._cell(row, student) for row, student in zip(rows, students, strict=True)]
         assignment = f"{','.join(self._scale.parts)} {self._table.written[self._at].strip()}"
-        self._written = WrittenGrades(self._store, assignment, cells)
+        if self._is_written_file:
+            cells = [*map(WrittenGrades(self._store, assignment, (), is_canvas=self._is_canvas).as_exported, cells)]
+        self._written = WrittenGrades(self._store, assignment, cells, is_canvas=self._is_canvas)
+        if self.is_own_list and not self._written.is_any_shown:  # this is not the list that was filled before
+            self._all_rows = True
         for row, cell, keys, student in zip(rows, cells, keys_of_rows, students, strict=True):
             name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
             if keys and student:
@@ -98,7 +123,11 @@ class FilledRows:
             self._written.save(self._store)
         names = {kind: "; ".join(own) for kind, own in self._names.items()}
         self.earlier = [text.format(names[held]) for held, text in _WHY_HELD.items() if held in names]
-        self.earlier += [_ALL_ROWS] * bool(names.keys() & _WHY_HELD.keys() - {Held.PRESENT})
+        if names.keys() & _WHY_HELD.keys() - {Held.PRESENT} and _WITHHELD_IN_DOUBT not in names:
+            self.earlier.append(_ALL_ROWS)
+        self.left_out += [text.format(names[text]) for text in (_WITHHELD_IN_DOUBT, _WRITTEN_IN_DOUBT) if text in names]
+        if self._has_unrecorded_grade and _UNRECORDED in names:
+            self.left_out.append(_UNRECORDED.format(names[_UNRECORDED]))
         self.earlier += [text.format(names[text]) for text in (_REPEATED, _USES_ATTEMPT) if text in names]
         if self._reports and self._reports.untold:
             self.notes.append(_UNTOLD.format("; ".join(self._reports.untold), self._store.path.parent / "submissions"))
@@ -111,7 +140,7 @@ class FilledRows:
         return Cell(who, number_in(row.written[self._at]), moodle.attempt_of(row), is_reopened)
 
     def _add_ungraded(self, row: SheetRow, cell: Cell, name: str) -> None:
-        why = _why_not_missing(row) if moodle.is_worksheet(self._table.columns) else ""
+        why = _why_not_missing(row) if self._is_moodle else ""
         if why and not self._written.is_reopened_by_zero(cell):
             # Uploading only a part of the class is no error, unless every cell was to be filled.
             (self.left_out if self._missing_as_zero else self.notes).append(f"{name}: {why}")
@@ -121,7 +150,7 @@ class FilledRows:
             if held := self._offer(cell, name, Decimal(0), ""):
                 self._hold(held, cell, name, Decimal(0))
             else:
-                self.lines.append(_with_cell(row.written, self._at, "0"))
+                self.lines[row.where] = _with_cell(row.written, self._at, "0")
 
     def _add_graded(self, row: SheetRow, cell: Cell, name: str, student: Student, keys: dict[str, str]) -> None:
         upload = self._upload
@@ -130,7 +159,7 @@ class FilledRows:
                 self._add_report(row, name, student, keys)
             return
         score = upload.score(keys)
-        grade = Grade(self._scale, score.total, sum(map(upload.course.points_of, self._scale.parts), Decimal(0)))
+        grade = Grade(self._scale, score.total, self._of)
         new = grade.value
         if why := _why_kept(row, self._at):
             self.left_out.append(f"{name}: {why}, so {shown(new)} points are not written; {_ENTER}")
@@ -144,34 +173,48 @@ class FilledRows:
         if held and (held is not Held.PRESENT or line == row.written):  # a new comment needs its row
             self._hold(held, cell, name, new)
             return
-        self.lines.append(_with_cell(line, self._at, shown(new)))
+        self.lines[row.where] = _with_cell(line, self._at, shown(new))
         self.scores[score.name] = score
         if grade.is_cut:
             points = f"{shown(score.total)} of {shown(grade.of)} points"
             self.notes.append(f"{name}: {points}, but Moodle takes at most {shown(new)}")
-        if cell.number not in (None, new):
+        if number_in(row.written[self._at]) not in (None, new):
             self.notes.append(f"{name}: {shown(new)} replaces {row.written[self._at].strip()}")
         if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
             self.notes += _team_warnings(row, score, student.name)
 
     def _offer(self, cell: Cell, name: str, grade: Decimal, work: str) -> Held | None:
         """Returns why `grade` is left out, or None if it is written, in which case any risks are noted."""
+        written, must_ask = self._written, not (self._all_rows or self.is_own_list)
+        is_in_doubt = written.is_in_doubt(cell, grade, work)
+        is_unrecorded = must_ask and written.is_first(cell) and bool(cell.number)
+        self._has_unrecorded_grade |= is_unrecorded and cell.shows(grade)
         risks = {
-            _REPEATED: self._written.is_repeat(cell, grade) and not self._all_rows,
-            _USES_ATTEMPT: self._written.is_on_ungraded_attempt(cell, work),
+            _REPEATED: must_ask and written.is_repeat(cell, grade),
+            _USES_ATTEMPT: written.is_on_ungraded_attempt(cell, work),
+            _WRITTEN_IN_DOUBT: must_ask and is_in_doubt,
+            _UNRECORDED: is_unrecorded and not cell.shows(grade),
         }
-        held = self._written.offer(cell, grade, work)
+        held = written.offer(cell, grade, work)
+        if held is Held.PRESENT and not self._is_moodle:  # only in Moodle can a repeated grade open a new attempt
+            held = None
         if held and not self._all_rows:
-            return held
+            if must_ask and is_in_doubt:
+                self._names[_WITHHELD_IN_DOUBT].append(name)
+            # The points are as they were, so a doubt is no conflict. Nobody has to upload an instructor's own list.
+            return Held.EDITED if held is Held.CONFLICT and is_in_doubt else held
         for text in filter(risks.get, risks):
             self._names[text].append(name)
         return None
 
     def _hold(self, held: Held, cell: Cell, name: str, grade: Decimal) -> None:
         if held is Held.CONFLICT:
+            assert cell.number is not None
+            points = cell.number * self._of / self._scale.out_of if self._scale.out_of else cell.number
             self.left_out.append(
-                f"{name}: the grade was changed to {cell.number} in the gradebook, so {shown(grade)} points are not "
-                f"written; {_ENTER}, or else set the student's points in exceptions.csv"
+                f"{name}: the grade was changed to {cell.number} in the gradebook, so {shown(grade)} is not written; "
+                f"enter {shown(grade)} yourself, or keep {cell.number} by giving the student a total of "
+                f"{shown(points)} points in exceptions.csv"
             )
         elif held is Held.EDITED:
             self._names[held].append(f"{name} ({cell.number} instead of {shown(grade)})")

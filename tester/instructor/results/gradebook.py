@@ -32,7 +32,7 @@ from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.intake.students_in_list import WHO, staff_warning, students_of
 from tester.instructor.lists.archives import zipped
 from tester.instructor.lists.safe_text import csv_text
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, Table, list_bytes, read_tables
 from tester.instructor.platforms import canvas, moodle
 from tester.instructor.results.class_page import REPORT
 from tester.instructor.results.feedback import Reports
@@ -40,6 +40,7 @@ from tester.instructor.results.filled_rows import FilledRows, number_in
 from tester.instructor.results.results_folder import edited, keep_copy
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.upload import Upload
+from tester.instructor.results.written_grades import is_written_file, record_file
 from tester.instructor.term.facts import open_grading
 from tester.instructor.term.teams import best_reading
 
@@ -52,15 +53,18 @@ class Filled:
 
     Attributes:
         lines: the cells of the file to upload: the header, then a row for each student whose grade is uploaded.
+            An instructor's own list keeps its other rows too.
         column: the name of the column with the points.
-        count: the number of those students.
-        left_out: a message for each student whose points or report could not be written.
+        count: the number of students whose grades are written.
+        left_out: a message for each student whose points or report could not be written, or whose grade the
+            instructor must check because of an earlier upload.
         notes: warnings that did not stop any points from being written.
         reports: maps each report's file name, as the course system expects it, to the report's content.
         missing: the names of the students who have neither a submission nor points set by hand.
         unrun: messages about work that gets 0 because it never ran.
         steps: instructions that tell the instructor how to upload the files to the course system.
         earlier: messages that name the students whose grades are left out or repeated because of an earlier upload.
+        above: the lines above the header of an instructor's own list, such as a title.
     """
 
     lines: tuple[tuple[str, ...], ...]
@@ -73,6 +77,7 @@ class Filled:
     unrun: tuple[str, ...] = ()
     steps: tuple[str, ...] = ()
     earlier: tuple[str, ...] = ()
+    above: tuple[tuple[str, ...], ...] = ()
 
     def write(self, path: Path) -> Path | None:
         """Writes the list as CSV, in the form that Moodle and Canvas read.
@@ -83,7 +88,7 @@ class Filled:
         Raises:
             UsageError: the file cannot be written.
         """
-        return _write(path, csv_text(self.lines).encode(), "--out")
+        return _write(path, csv_text((*self.above, *self.lines)).encode(), "--out")
 
     def write_reports(self, path: Path) -> Path | None:
         """Writes the reports as a zip archive. Backs up an existing file as `write` does."""
@@ -152,7 +157,7 @@ def fill(
         scale = Scale(tuple(sorted(parts)), None if most is None else Decimal(str(most)), is_capped=is_moodle)
         _check_maximum(table, at, heads, scale.most(of))
         upload.set_scale(scale)
-        if with_reports and not is_moodle and not canvas.is_gradebook(table.columns):
+        if with_reports and not is_moodle and not canvas.is_export(table):
             raise UsageError(
                 f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
                 f"hand out the reports in {grades / 'submissions'} yourself"
@@ -167,8 +172,17 @@ def fill(
         filled = FilledRows(
             store, upload, table, at, scale, reports,
             missing_as_zero=missing_as_zero, with_comments=with_comments, all_rows=all_rows,
+            is_written_file=is_written_file(store, list_bytes(gradebook, "")),
         )  # fmt: skip
         filled.fill(rows, keys_of_rows)
+        if filled.is_own_list:
+            lines = [table.written, *(filled.lines.get(row.where, row.written) for row in table.rows)]
+        else:
+            kept = _columns_to_upload(table, at, with_comments=with_comments)
+            whole = [table.written, *(row.written for row in heads), *filled.lines.values()]
+            lines = [tuple(line[index] for index in kept) for line in whole]
+            with store.transaction():
+                record_file(store, csv_text(lines).encode())
     listed = {(key, part) for keys in keys_of_rows for part, key in keys.items()}
     left_out = [
         f"{name}: {why or f'not in {gradebook}'}"
@@ -183,10 +197,8 @@ def fill(
         f"{grades / file} was changed by hand; these changes are not in the {'feedback' if file in pages else 'points'}"
         for file in edited(grades, ("class.csv", "class.xlsx", "class.json", *pages))
     ]
-    lines = [table.written, *(row.written for row in heads), *filled.lines]
-    kept = _columns_to_upload(table, at, with_comments=with_comments)
     return Filled(
-        lines=tuple(tuple(line[index] for index in kept) for line in lines),
+        lines=tuple(lines),
         column=table.written[at],
         count=len(filled.lines),
         left_out=(*dict.fromkeys(left_out), *filled.left_out),
@@ -196,13 +208,14 @@ def fill(
         unrun=tuple(unrun_lines((score, unrun_causes(score)) for score in filled.scores.values())),
         steps=tuple(_steps(table, at, filled, has_reports=with_reports, has_comments=with_comments)),
         earlier=tuple(filled.earlier),
+        above=table.above if filled.is_own_list else (),
     )
 
 
 def _columns_to_upload(table: Table, at: int, *, with_comments: bool) -> Sequence[int]:
     if moodle.is_worksheet(table.columns):
         return sorted({at, *moodle.columns_to_upload(table, WHO, with_comments=with_comments)})
-    return canvas.columns_to_upload(table, at) if canvas.is_gradebook(table.columns) else range(len(table.columns))
+    return canvas.columns_to_upload(table, at)
 
 
 def _steps(table: Table, at: int, filled: FilledRows, *, has_reports: bool, has_comments: bool) -> list[str]:
@@ -211,7 +224,7 @@ def _steps(table: Table, at: int, filled: FilledRows, *, has_reports: bool, has_
         return moodle.steps(
             table, has_grades=has_grades, has_reports=has_reports, has_deductions=is_late, has_comments=has_comments
         )
-    if canvas.is_gradebook(table.columns):
+    if canvas.is_export(table):
         return canvas.steps(table, at, has_grades=has_grades, has_reports=has_reports, has_deductions=is_late)
     return []
 
@@ -227,7 +240,7 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
         return table.columns.index(moodle.GRADE)
     found = [place for place, name in enumerate(names) if any(part.lower() in name.lower() for part in parts)]
     if len(found) != 1:
-        which = ", ".join(name for name in names if canvas.is_assignment(name)) or ", ".join(filter(None, names))
+        which = ", ".join(name for name in names if canvas.assignment_id(name)) or ", ".join(filter(None, names))
         raise UsageError(
             f"which column of {gradebook} is for the points of {', '.join(parts)}? Add --column with one of: {which}"
         )
@@ -259,7 +272,8 @@ def register(app: typer.Typer) -> None:
     app.command(
         "gradebook",
         epilog="Exit codes: 0 if all points were written or had been uploaded before, 1 if some students' points or "
-        "reports could not be written, 2 for a usage error, and 3 for an internal error of raftlab.",
+        "reports could not be written or it is unclear what you uploaded earlier, 2 for a usage error, and "
+        "3 for an internal error of raftlab.",
     )(with_course_defaults(gradebook_command, *_FROM_COURSE, grades="results", out="upload"))
 
 
@@ -355,14 +369,15 @@ def gradebook_command(
     course.toml and the current exceptions in exceptions.csv. Every member of a
     team gets the team's points.
 
-    The new file lists only the students who get points, so uploading it does not
-    change anyone else's grade. A cell that contains text, such as EX for an
-    excused student, is not overwritten.
+    For Moodle and Canvas, the new file lists only the students who get points,
+    so uploading it does not change anyone else's grade. Any other list keeps all
+    its rows and columns. A cell that contains text, such as EX for an excused
+    student, is not overwritten.
 
     Before you upload grades a second time, export the list of students again.
-    The command then leaves out the grades that your course system already has.
-    It also leaves out any grade that somebody has changed there since your
-    upload. It prints the names of all the students whom it leaves out.
+    The command then keeps any grade that somebody has changed since your upload.
+    For Moodle, it also leaves out the grades that have already arrived. It
+    prints the names of all the students whose grades it does not write.
 
     For example, if tester grade has saved its results in the folder grades:
 

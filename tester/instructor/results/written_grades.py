@@ -1,19 +1,20 @@
 """Remembers the grades that `tester gradebook` has written, and decides which of them an upload must not repeat.
 
     command 1: the cell is empty, and 80 is written --> the instructor may or may not upload the file
-    command 2: the cell says 80                         it was uploaded                      left out
-               the cell says 95                         somebody has changed the grade       left out
-               the cell is empty, on a new attempt      Moodle has reopened the submission   left out
+    command 2: the cell says 80                         it was uploaded                      PRESENT
+               the cell says 95                         somebody has changed the grade       EDITED or CONFLICT
+               the cell is empty, on a new attempt      Moodle has reopened the submission   REOPENED or NEWER_WORK
                the row is as it was                     nothing shows an upload              written again
 
-A written file proves nothing, so a grade is left out only if a later export shows a change. The caller must name every
-student who is left out.
+Only an export that shows a file's grades proves that the file was uploaded. The caller must name every student whose
+grade it withholds, and must report an error if such a proof is needed but missing (see `is_in_doubt`).
 """
 
 from __future__ import annotations
 
 import enum
-from collections import Counter
+import hashlib
+from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
 from decimal import ROUND_HALF_UP, Decimal
@@ -21,10 +22,11 @@ from decimal import ROUND_HALF_UP, Decimal
 import msgspec
 
 from tester.course.runs.grades_database import Store
+from tester.instructor.platforms import canvas
 
-__all__ = ["Cell", "Held", "Written", "WrittenGrades"]
+__all__ = ["Cell", "Held", "Written", "WrittenGrades", "is_written_file", "record_file"]
 
-_FACT = "written grades"
+_FACT, _FILES = "written grades", "written files"
 
 
 @dataclass(frozen=True)
@@ -81,7 +83,7 @@ class Written(msgspec.Struct, omit_defaults=True):
 
 
 class Held(enum.Enum):
-    """The reason why a grade is left out of an upload."""
+    """A reason not to write a grade."""
 
     PRESENT = enum.auto()
     """The gradebook has the grade."""
@@ -99,25 +101,51 @@ class WrittenGrades:
     """The grades that were written for one assignment. Nothing is stored until `save` is called.
 
     Args:
-        assignment: identifies the assignment among those of the term.
+        assignment: identifies the assignment among those of the term, as in "2A Lab (1234)".
         cells: the cells of all students in the current export.
+        is_canvas: whether only the ID at the end of `assignment` counts. It stays when a teacher renames the
+            assignment. Moodle's worksheet has no such ID, but its students get new numbers in each assignment.
+
+    Attributes:
+        is_any_shown: whether a cell holds a grade other than 0 that was written for it.
     """
 
-    def __init__(self, store: Store, assignment: str, cells: Iterable[Cell]) -> None:
+    def __init__(self, store: Store, assignment: str, cells: Iterable[Cell], *, is_canvas: bool = False) -> None:
         self._all = msgspec.json.decode(store.fact(_FACT, "{}"), type=dict[str, dict[str, Written]])
+        if is_canvas and (number := canvas.assignment_id(assignment)):
+            assignment = next((key for key in reversed(self._all) if canvas.assignment_id(key) == number), assignment)
         self._written = self._all.setdefault(assignment, {})
         self._file = max((old.file for old in self._written.values()), default=0) + 1
-        self._votes = Counter[int]()
-        """For each earlier file, how many more of its rows have changed than have not.
-
-        A teacher may also reopen or grade a few students by hand, so only a majority shows that a file was uploaded.
-        """
-        for cell in cells:
-            if (old := self._written.get(cell.student)) and not old.has_arrived and old.found != old.grade:
-                self._votes[old.file] += -1 if old.is_untouched(cell) else 1
+        known = [(self._written[cell.student], cell) for cell in cells if cell.student in self._written]
+        self.is_any_shown = any(
+            grade and cell.shows(grade) for old, cell in known for grade in (old.grade, *old.earlier)
+        )
+        files: dict[int, list[tuple[Written, Cell]]] = defaultdict(list)
+        for old, cell in known:
+            if not old.has_arrived and old.found != old.grade:  # an upload would not have changed any other row
+                files[old.file].append((old, cell))
+        self._uploads = {file: _was_uploaded(rows) for file, rows in files.items()}
 
     def save(self, store: Store) -> None:
         store.set_fact(_FACT, msgspec.json.encode(self._all).decode())
+
+    def as_exported(self, cell: Cell) -> Cell:
+        """Returns a cell of a file that we wrote as it was in the export from which that file was made."""
+        old = self._written.get(cell.student)
+        return cell if old is None else Cell(cell.student, old.found, old.attempt)
+
+    def is_first(self, cell: Cell) -> bool:
+        """Whether no grade has been written for `cell` yet."""
+        return cell.student not in self._written
+
+    def is_in_doubt(self, cell: Cell, grade: Decimal, work: str) -> bool:
+        """Whether the right treatment of `grade` depends on an upload that the export neither proves nor rules out."""
+        old = self._written.get(cell.student)
+        if old is None or grade != old.grade:  # no earlier file has this grade
+            return False
+        if old.has_rival and self.is_on_ungraded_attempt(cell, work):
+            return self._has_arrived(old) is not False
+        return self._has_arrived(old) is None and self._why_held(old, cell, grade, work) not in (None, Held.PRESENT)
 
     def is_repeat(self, cell: Cell, grade: Decimal) -> bool:
         """Whether `grade` was written before, although `cell` does not show it."""
@@ -151,27 +179,60 @@ class WrittenGrades:
             has_rival = not old.has_arrived and old.attempt == cell.attempt and (old.has_rival or old.grade != grade)
             new = Written(grade, work, self._file, cell.number, cell.attempt, earlier, has_rival)
             self._written[cell.student] = new
-        elif held is Held.CONFLICT:
-            old.earlier, old.file = sorted({*old.earlier, grade}), self._file  # the instructor may now enter the grade
         else:
-            old.has_arrived = True
+            # The next export may no longer prove the upload, because the other rows are then in a newer file.
+            old.has_arrived = bool(self._has_arrived(old))
+            if held is Held.CONFLICT:  # the instructor may now enter the grade by hand
+                old.earlier = sorted({*old.earlier, grade} - {old.grade})
         return held
 
+    def _has_arrived(self, old: Written) -> bool | None:
+        needed_no_upload = old.found == old.grade and not old.earlier
+        return old.has_arrived or needed_no_upload or self._uploads.get(old.file)
+
     def _why_held(self, old: Written, cell: Cell, grade: Decimal, work: str) -> Held | None:
-        has_arrived = old.has_arrived or self._votes[old.file] > 0
         if cell.number is None:
-            if grade != old.grade or cell.attempt == old.attempt or old.has_rival or not has_arrived:
-                return None
-            return Held.REOPENED if cell.is_reopened else Held.NEWER_WORK if work == old.work else None
+            return self._why_held_if_empty(old, cell, grade, work)
         if grade == old.grade and cell.shows(grade):
             # An export that has not changed may be older than the upload of another grade.
-            is_doubtful = old.earlier and not old.has_arrived and cell.number == old.found
-            return None if is_doubtful else Held.PRESENT
-        if cell.number == grade and (old.has_arrived or not old.is_from_us(cell)) and not cell.shows(old.grade):
-            return Held.PRESENT
-        if old.is_from_us(cell):
+            may_be_outdated = old.earlier and not old.has_arrived and cell.number == old.found
+            return None if may_be_outdated else Held.PRESENT
+        if old.is_from_us(cell):  # replacing our own number undoes nobody's decision
             return None
-        return Held.EDITED if grade == old.grade and has_arrived else Held.CONFLICT
+        if cell.number == grade:  # somebody has entered the new points by hand
+            return Held.PRESENT
+        # A change overrules the points only if the person who made it could see them in the gradebook.
+        return Held.EDITED if grade == old.grade and self._has_arrived(old) else Held.CONFLICT
+
+    def _why_held_if_empty(self, old: Written, cell: Cell, grade: Decimal, work: str) -> Held | None:
+        if cell.attempt == old.attempt:  # the grade goes on the attempt that it was meant for
+            return None
+        if grade != old.grade or self._has_arrived(old) is False:  # Moodle has never had this grade
+            return None
+        if old.has_rival:  # Moodle may have the other grade, which only this one can correct
+            return None
+        if cell.is_reopened:
+            return Held.REOPENED
+        return Held.NEWER_WORK if work == old.work else None  # new work may earn the same grade
+
+
+def record_file(store: Store, content: bytes) -> None:
+    """Records that `content` was written for an upload, so that a later command does not take it for an export."""
+    store.set_fact(_FILES, " ".join(sorted({*store.fact(_FILES).split(), hashlib.sha256(content).hexdigest()})))
+
+
+def is_written_file(store: Store, content: bytes) -> bool:
+    return hashlib.sha256(content).hexdigest() in store.fact(_FILES).split()
+
+
+def _was_uploaded(rows: list[tuple[Written, Cell]]) -> bool | None:
+    """Returns whether the file with these rows was uploaded, or None if the evidence is missing or contradictory."""
+    changed = [(old, cell) for old, cell in rows if not old.is_untouched(cell)]
+    ours = {cell.number for old, cell in changed if cell.shows(old.grade)}
+    # A number that also appears where we did not write it may be a default grade for the whole class.
+    has_proof = bool(ours - {cell.number for old, cell in changed if not cell.shows(old.grade)})
+    has_untouched_row = len(changed) < len(rows)
+    return None if has_proof == has_untouched_row else has_proof
 
 
 def _rounded_like(grade: Decimal, number: Decimal) -> Decimal:

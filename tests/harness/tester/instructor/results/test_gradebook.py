@@ -229,7 +229,7 @@ def test_the_members_of_a_gradescope_team_are_found_by_their_ids(tmp_path):
         )
     book = "name,email,2A\nBo Li,other@x.edu,\nBo Li,BO@x.edu,\nAnn Married,ann@x.edu,\nCid,c@x.edu,"
     points, found = filled(tmp_path, book, {"Bo Li": "submission_1", "Ann Ames": "submission_1", "Cid": "submission_2"})
-    assert points == {"BO@x.edu": "20", "ann@x.edu": "27", "c@x.edu": "30"}
+    assert points == {"other@x.edu": "", "BO@x.edu": "20", "ann@x.edu": "27", "c@x.edu": "30"}
     assert ["Cid (c@x.edu) is matched by name alone" in note for note in found.notes] == [True]
 
 

@@ -129,26 +129,53 @@ class CheckedTerm:
         people = [it for it in people if it.number not in ungraded]  # Moodle shows their work, so they get no 0
         self._compare_tables()
         titles = {row: title for title, row in self._titles.items()}
-        written = {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column]}
-        for each in people:
+        written = {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column] and it[-1]}
+        if not has_reports:
+            self._compare_own_list(of, book, filled, points, zero=zero, is_saved=is_uploaded)
+        for each in people if has_reports else ():
             cell, grade = self.cells[each.number, of.part], points.get(each.number, Decimal(0) if zero else None)
             if grade is None or (each.number not in points and cell.grade):  # 0 goes only into an empty cell
                 continue
             real, attempt = written.pop(system.id_of(each), None), self.kind == "Moodle" and of.work_of(each)
             grade = min(grade, FULL) if self.kind == "Moodle" else grade
-            check_row(filled, titles[each.number], real, grade, cell.must_write(grade, attempt and attempt.at))
+            must_write = cell.must_write(grade, attempt and attempt.at)
+            if self.kind == "Canvas":  # a repeated grade does no harm there
+                must_write = not cell.is_by_hand or cell.grade == grade
+            check_row(filled, titles[each.number], real, grade, must_write)
             if real is not None:
                 cell.write(real, attempt and attempt.at, is_uploaded=is_uploaded)
-        compare("upload for others", written, {})
         compare(
             "missing", [*map(self._titles.get, filled.missing)], [it.number for it in people if it.number not in points]
         )
         if has_reports:
+            compare("upload for others", written, {})
             self._compare_reports(of, filled, points, withheld)
         if after_grading:
             self._shown = self.model.points()
         else:
             self._compare_changes(filled.notes, "")
+
+    def _compare_own_list(
+        self,
+        of: Assignment,
+        book: str,
+        filled: Filled,
+        points: dict[int, Decimal | None],
+        *,
+        zero: bool,
+        is_saved: bool,
+    ) -> None:
+        """Only the grades change. One that was entered by hand stays, if the list has any that the tester wrote."""
+        before = [tuple(line) for line in csv.reader(book.splitlines())]
+        compare("upload: the other cells", [it[:-1] for it in filled.lines], [it[:-1] for it in before])
+        cells = {number: self.cells[number, of.part] for number in of.people}
+        was_filled = any(cell.grade and not cell.is_by_hand for cell in cells.values())
+        for (number, cell), line in zip(cells.items(), filled.lines[1:], strict=True):
+            grade = points.get(number, Decimal(0) if zero and not cell.grade else None)
+            is_kept = grade is None or (cell.is_by_hand and was_filled)
+            compare(f"upload of {line[0]}", Decimal(line[-1]) if line[-1] else None, cell.grade if is_kept else grade)
+            if not is_kept:
+                cell.write(grade, None, is_uploaded=is_saved)
 
     def _export(self, of: Assignment) -> str:
         """Returns the system's gradebook, whose last column has the grades that are in the system now."""

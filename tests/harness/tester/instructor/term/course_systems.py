@@ -177,7 +177,7 @@ class Canvas(Folders):
 
     def gradebook(self, of: Assignment) -> str:
         lines = [("    Points Possible", "", "", "", 100), *((*self._who(it), "") for it in of.people.values())]
-        return table(f"Student,ID,SIS Login ID,Section,Lab {of.part} (71)", lines)
+        return table(f"Student,ID,SIS Login ID,Section,Lab {of.part} ({int(of.part, 16)})", lines)
 
     def _who(self, person: Person) -> tuple[object, ...]:
         return f"{person.last}, {person.first}", person.number, person.address, "CS 1"

@@ -54,7 +54,7 @@ def test_a_namesake_in_a_list_puts_a_row_in_doubt(course: QuickCourse, first: st
     with pytest.raises(UsageError, match="two students are called Wei Li"):
         course.upload("2B", worksheet)
     filled = course.upload("2B", worksheet, names=f"name,student\nWei Li_501,{first}\nWei Li_602,Wei Li 2")
-    assert filled.lines[1:] == (("Participant 602", "Wei Li", "100"),)
+    assert filled.lines[1:] == (("Participant 601", "Wei Li", ""), ("Participant 602", "Wei Li", "100"))
     assert course.totals() == totals
 
 

@@ -68,5 +68,5 @@ def test_a_team_that_is_named_after_a_tutor_is_graded(course):
 def test_the_staff_in_a_gradebook_get_no_zero(course):
     course.grade("2A", [File("Ann")])
     filled = course.upload("2A", "name,role,2A\nAnn,Student,\nTom,TA,\nBo,auditor,", missing_as_zero=True)
-    assert [line[0] for line in filled.lines[1:]] == ["Ann", "Bo"]
+    assert [line[-1] for line in filled.lines[1:]] == ["100", "", "0"]
     assert any("Tom (TA)" in note for note in filled.notes)

@@ -1,4 +1,4 @@
-"""A second upload has only the grades that must change, and names everybody whom it leaves out."""
+"""A second upload withholds only the grades that would do harm, and names their students."""
 
 from __future__ import annotations
 
@@ -46,17 +46,19 @@ def graded(course: QuickCourse) -> None:
 
 ALL = dict.fromkeys(PEOPLE, "33.35")
 EMPTY = "", "", ""
-systems = pytest.mark.parametrize("book", [moodle, canvas, own_list])
+systems = pytest.mark.parametrize("book", [moodle, canvas])
 
 
-@systems
-def test_an_appeal_changes_one_grade_and_keeps_one_that_was_raised_by_hand(course, book):
+@pytest.mark.parametrize(
+    ("book", "others"), [(moodle, {}), (canvas, {"Ann": "33.35"}), (own_list, {"Ann": "33.35", "Cid": "95"})]
+)
+def test_an_appeal_changes_one_grade_and_keeps_one_that_was_raised_by_hand(course, book, others):
     assert upload(course, book(*EMPTY)) == (ALL, "")
     appeal(course, "Bo")
     for _ in range(2):
         grades, said = upload(course, book("33.35", "33.35", "95"))
-        assert grades == {"Bo": "43.35"}
-        assert ("Ann" in said, "Cid (95 instead of 33.35)" in said) == (True, True)
+        assert grades == {"Bo": "43.35", **others}
+        assert ("Ann" in said, "Cid (95 instead of 33.35)" in said) == ("Ann" not in others, True)
     assert course.upload("2A", book("33.35", "43.35", "95")).left_out == ()
 
 
@@ -68,19 +70,82 @@ def test_a_file_that_was_never_uploaded_is_written_again(course, book):
     assert "Ann; Bo; Cid" in said
 
 
-@systems
-def test_all_rows_writes_everybody_only_once(course, book):
+@pytest.mark.parametrize(("book", "repeated"), [(moodle, []), (canvas, ["Ann", "Bo"])])
+def test_all_rows_writes_everybody_only_once(course, book, repeated):
     upload(course, book(*EMPTY))
     assert upload(course, book("33.35", "33.35", "95"), all_rows=True)[0] == ALL
-    assert upload(course, book("33.35", "33.35", "95"))[0] == {}
+    assert [*upload(course, book("33.35", "33.35", "95"))[0]] == repeated
 
 
 def test_new_points_do_not_overwrite_a_grade_by_hand_until_the_two_agree(course):
     upload(course, canvas(*EMPTY))
     appeal(course, "Cid")
     filled = course.upload("2A", canvas("33.35", "33.35", "95"))
-    assert (filled.count, [text[:4] for text in filled.left_out]) == (0, ["Cid:"])
-    assert upload(course, canvas("33.35", "33.35", ""))[0] == {"Cid": "43.35"}
+    assert (filled.count, [text[:4] for text in filled.left_out]) == (2, ["Cid:"])
+    assert upload(course, canvas("33.35", "33.35", ""))[0] == {**ALL, "Cid": "43.35"}
+
+
+def test_the_points_that_a_conflict_suggests_give_the_scaled_grade(course):
+    course.upload("2A", canvas(*EMPTY), most=20)
+    appeal(course, "Cid")
+    [conflict] = course.upload("2A", canvas("6.67", "6.67", "17"), most=20).left_out
+    assert "85 points" in conflict
+    course.write("exceptions.csv", "name,part,points,reason\nCid,2A,85,appeal")
+    assert course.upload("2A", canvas("6.67", "6.67", "17"), most=20).left_out == ()
+
+
+@systems
+@pytest.mark.parametrize("default", ["0.00", "50", "33.35"])
+def test_a_default_grade_is_not_taken_for_an_upload(course, book, default):
+    appeal(course, "Bo")
+    upload(course, book(*EMPTY))
+    for _ in range(2):
+        [doubt] = course.upload("2A", book(*[default] * 3)).left_out
+        assert "Bo" in doubt
+    filled = course.upload("2A", book(*[default] * 3), all_rows=True)
+    assert (filled.count, filled.left_out) == (3, ())
+
+
+@pytest.mark.parametrize(("first", "doubts"), [(f"{REOPENED},", 1), (f"{SUBMITTED},33.35", 0)])
+def test_reopened_attempts_alone_do_not_prove_an_upload(course, first, doubts):
+    upload(course, moodle(*EMPTY))
+    filled = course.upload("2A", worksheet(first, f"{REOPENED},", f"{REOPENED},"))
+    assert (filled.count, len(filled.left_out)) == (0, doubts)
+
+
+@systems
+def test_our_own_file_is_not_taken_for_an_export(course, book):
+    course.upload("2A", book(*EMPTY)).write(file := course.folder / "upload.csv")
+    assert upload(course, file.read_text())[0] == ALL
+    assert len(course.upload("2A", book("0", "0", "0")).left_out) == 1
+    assert upload(course, book(*EMPTY))[0] == ALL
+
+
+@pytest.mark.parametrize(("title", "is_same"), [("Elections, 2A (7)", True), ("Lab 2A (8)", False)])
+def test_an_assignment_in_canvas_is_known_by_its_id(course, title, is_same):
+    upload(course, canvas(*EMPTY))
+    grades, _ = upload(course, canvas("33.35", "33.35", "95").replace("Lab 2A (7)", f'"{title}"'))
+    assert ("Cid" not in grades) == is_same
+
+
+@systems
+@pytest.mark.parametrize(("cells", "doubts"), [(("33.35", "", "95"), 1), (("33.35", "", "0"), 0), (("", "", "95"), 0)])
+def test_an_upload_from_another_results_folder_is_a_doubt_if_a_grade_differs(course, book, cells, doubts):
+    assert ["Cid" in text for text in course.upload("2A", book(*cells)).left_out] == [True] * doubts
+
+
+def test_another_own_list_gets_all_grades(course):
+    for cells in (EMPTY, ALL.values(), ("0", "0", "12")):
+        assert upload(course, own_list(*cells)) == (ALL, "")
+
+
+def test_an_own_list_keeps_every_row_and_column(course):
+    text = "Autumn term\nname,ID,Section,role,2A,exam (50)\nAnn,1,A,,{0},41\nBo,2,A,,EX,\nCid,3,B,,{0},7\n"
+    text += "Dee,4,B,,,33\nTom,5,B,ta,,\n,,mean,,,27\n"
+    file = course.write("list.csv", text.format(""))
+    for _ in range(2):
+        course.upload("2A", file.read_text()).write(file)
+        assert file.read_text() == text.format("33.35")
 
 
 def test_a_grade_that_the_system_shows_rounded_has_arrived_but_its_correction_has_not(course):
@@ -92,8 +157,8 @@ def test_a_grade_that_the_system_shows_rounded_has_arrived_but_its_correction_ha
 
 
 def test_a_correction_that_is_taken_back_is_written_although_an_old_export_shows_it(course):
-    upload(course, canvas(*EMPTY))
-    old = canvas(*ALL.values())
+    upload(course, moodle(*EMPTY))
+    old = moodle(*ALL.values())
     for points, grade in ((10, "43.35"), (0, "33.35"), (0, "33.35")):
         appeal(course, "Bo", points)
         assert upload(course, old)[0] == {"Bo": grade}
@@ -111,7 +176,8 @@ def test_an_appeal_that_was_written_into_the_old_worksheet_is_not_lost(course):
     upload(course, moodle(*EMPTY))
     appeal(course, "Bo")
     assert upload(course, moodle(*EMPTY))[0] == {**ALL, "Bo": "43.35"}
-    assert upload(course, worksheet(*[f"{REOPENED},"] * 3))[0] == {"Bo": "43.35"}
+    grades, said = upload(course, worksheet(*[f"{REOPENED},"] * 3))
+    assert (grades, "written again: Bo;" in said) == ({"Bo": "43.35"}, True)
 
 
 def test_one_reopening_by_the_teacher_is_not_taken_for_an_upload(course):
