@@ -15,8 +15,8 @@ from labrpc.errors import UsageError
 from raftlab.labs import is_lab
 
 __all__ = [
-    "HARNESS_ROOT", "IS_SIMULATOR", "LABS", "MATERIAL", "SIMULATOR_ONLY", "SKELETON", "is_packed", "material_root",
-    "place_of", "reference_root",
+    "HARNESS_ROOT", "IS_SIMULATOR", "LABS", "MATERIAL", "SIMULATOR_ONLY", "SKELETON", "is_packed", "is_test_data",
+    "material_root", "place_of", "reference_root",
 ]  # fmt: skip
 
 LABS = "tests/labs"
@@ -71,6 +71,12 @@ def material_root() -> Path:
 def is_packed(path: Path) -> bool:
     """Whether `path` lies in the material of an installed package, where nothing may be written."""
     return f"/{MATERIAL}/" in f"{path.resolve().as_posix()}/"
+
+
+def is_test_data(path: str) -> bool:
+    """Whether this path in a lab lies below tests/, but is not a file that pytest loads."""
+    file = Path(path)
+    return path.startswith("tests/") and not (file.match("test_*.py") or file.name in ("conftest.py", "__init__.py"))
 
 
 def place_of(root: Path, path: str) -> Path:

@@ -41,8 +41,8 @@ def with_tests(*entries: str, with_data: bool = True) -> str:
 
 
 def file_of_tests(file: Path) -> str:
-    """Returns the hash of one file of graded tests. Such files do not import each other."""
-    return _digest([(file.name, file)])
+    """Returns the hash of one file of graded tests, as 0.6.0 stored it. Such files do not import each other."""
+    return _digest([(file.name, file)], with_line_ends=True)
 
 
 def without_tests(*entries: str) -> str:
@@ -101,11 +101,12 @@ def _imported_by_test(code: bytes) -> Iterable[str]:
         return ()
 
 
-def _digest(files: Iterable[tuple[str, Path]], text: str = "") -> str:
+def _digest(files: Iterable[tuple[str, Path]], text: str = "", *, with_line_ends: bool = False) -> str:
     digest = hashlib.sha256(text.encode())
     for name, path in files:
         digest.update(f"\0{name}\0".encode())
-        digest.update(_no_docstrings(path.read_bytes()))
+        source = path.read_bytes()
+        digest.update(_no_docstrings(source if with_line_ends else source.replace(b"\r\n", b"\n")))
     return digest.hexdigest()[:32]
 
 

@@ -24,10 +24,10 @@ from tester.base.shell_words import relative
 from tester.base.text import some
 from tester.engine.deciding_code import parse, source_files
 
-__all__ = ["InputWatch", "code_of_tests", "data_of_tests", "hashes_of_data"]
+__all__ = ["MAY_READ_FILES", "InputWatch", "code_of_tests", "data_of_tests", "hashes_of_data"]
 
 _LEFT_BY_TOOLS = re.compile(r"\..*|#.*#|.*~|__pycache__|Thumbs\.db|[Dd]esktop\.ini")
-_MAY_READ_FILES = re.compile(rb"__file__|\b(?:open|Path)\(")
+MAY_READ_FILES = re.compile(rb"__file__|\b(?:open|Path)\(")
 _TAKES_PATHS = ("Path", "join", "joinpath", "listdir", "with_name")
 
 
@@ -129,7 +129,7 @@ def _named_by(test: Path, root: Path) -> set[Path]:
     """
     source = test.read_bytes()
     try:
-        nodes = [*ast.walk(parse(source))] if _MAY_READ_FILES.search(source) else []
+        nodes = [*ast.walk(parse(source))] if MAY_READ_FILES.search(source) else []
     except (SyntaxError, ValueError):  # importing the file reports it
         return set()
     in_paths = {part for node in nodes for part in _parts_of_path(node)}

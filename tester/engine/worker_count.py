@@ -12,24 +12,26 @@ from pathlib import Path
 
 __all__ = ["RUN_BYTES", "cpu_count", "worker_count"]
 
-RUN_BYTES = 384 << 20
-"""The memory that one worker needs, including its child processes and a safety margin."""
+RUN_BYTES = 512 << 20
+"""The memory that one worker needs, with its child processes. In part 4A, a Raft that polls takes about 440 MB."""
 
 _GROUPS = Path("/sys/fs/cgroup")
 _OWN = Path("/proc/self/cgroup")
 
 
-def worker_count(groups: Path = _GROUPS, own: Path = _OWN) -> int:
+def worker_count(groups: Path = _GROUPS, own: Path = _OWN, *, assumed_bytes: float = math.inf) -> int:
     """Returns the number of runs to execute in parallel, at least 1.
 
     Args:
         groups: the mount point of the cgroup file system, version 1 or 2.
         own: the file that lists the cgroups of this process.
+        assumed_bytes: the limit on memory to assume if no cgroup shows one.
     """
-    limits = [_memory_of_the_machine()]
+    machine, limits = _memory_of_the_machine(), []
     for group in _groups_above("memory", groups, own):
         limits += _numbers(group / "memory.max") + _numbers(group / "memory.limit_in_bytes")
-    return int(max(1, min(cpu_count(groups, own), min(limits) // RUN_BYTES)))
+    memory = min((limit for limit in limits if limit < machine), default=min(machine, assumed_bytes))
+    return int(max(1, min(cpu_count(groups, own), memory // RUN_BYTES)))
 
 
 def cpu_count(groups: Path = _GROUPS, own: Path = _OWN) -> int:

@@ -11,7 +11,7 @@ from tester.course.rules.course_rules import Course
 from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
 from tester.parts import TABLE
 
-__all__ = ["choices_table", "cpu_seconds"]
+__all__ = ["choices_table", "cpu_seconds", "with_runs"]
 
 _TUNED = "tuned-1"
 """The name of the run table that supplies the measurements: each test's CPU time, and the mutants that were caught."""
@@ -49,7 +49,7 @@ def choices_table(course: Course, submissions: int) -> Table:
         "Most students' Rafts poll, with a loop that sleeps for 10 ms or less. A mutant is caught "
         f"if a run fails. A rare failure occurs in {100 * _RARE:.0f} % of one test's runs."
     )
-    for name, rules in {"this grading": course, **{str(row): _with_runs(course, row) for row in _CHOICES}}.items():
+    for name, rules in {"this grading": course, **{str(row): with_runs(course, row) for row in _CHOICES}}.items():
         runs = [rule.runs for rule in rules.tests]
         times = (_duration(submissions * cpu_seconds(rules, polls=polls)) for polls in (False, True))
         seen = [round(100 * (1 - (1 - _RARE) ** count)) for count in runs]
@@ -61,7 +61,7 @@ def _duration(seconds: float) -> str:
     return f"{seconds / 60:.1f} min" if seconds < 90 * 60 else f"{seconds / 3600:.1f} h"
 
 
-def _with_runs(course: Course, setting: int | str) -> Course:
+def with_runs(course: Course, setting: int | str) -> Course:
     rules = (replace(rule, runs=run_count(setting, rule.part, rule.test, rule.policy)) for rule in course.tests)
     return replace(course, tests=tuple(rules))
 

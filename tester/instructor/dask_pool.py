@@ -4,7 +4,8 @@
 
 Submissions never run in Dask's own processes. If a Dask worker dies, Dask gives its jobs to another worker. If a job's
 workers keep dying, the job is reported as `Lost`, and the grading later repeats it with no other job running. If the
-scheduler is lost, the grading stops, and the unfinished jobs have no results.
+scheduler is lost, the grading stops, and the unfinished jobs have no results. It also stops if a worker's copy of the
+tests' data differed before a job, and that job's result is discarded.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from typing import Any, NamedTuple
 from labrpc.errors import UsageError
 from tester.base.course_parts import VARIABLE, use_inherited_course
 from tester.base.material import LABS
+from tester.base.text import some
 from tester.course.rules import grading_options
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.worker_pool import Limits, Lost, Task, Worker
@@ -51,13 +53,14 @@ class _Answer(NamedTuple):
     """The result of a job, and the data that the tests had on the Dask worker's `machine`.
 
     Attributes:
-        data: the `hashes_of_data` before the job.
+        before, after: the `hashes_of_data` before and after the job.
         changed: the data files that changed during the job.
     """
 
     result: Result | Lost
     machine: str
-    data: list[tuple[str, str]]
+    before: list[tuple[str, str]]
+    after: list[tuple[str, str]]
     changed: set[str]
 
 
@@ -87,7 +90,12 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
         _thread_local.made_for = limits, suite
     result = worker.do(task)
     _thread_local.inputs.check()
-    return _Answer(result, platform.node(), _thread_local.data, _thread_local.inputs.changed_data)
+    before, changed = _thread_local.data, _thread_local.inputs.changed_data
+    return _Answer(result, platform.node(), before, hashes_of_data() if changed else before, changed)
+
+
+def _differing(one: Iterable[tuple[str, str]], other: Iterable[tuple[str, str]]) -> set[str]:
+    return {name for name, _ in {*one} ^ {*other}}
 
 
 def _check_suite(suite: str) -> None:
@@ -123,11 +131,12 @@ class DaskPool:
     """A pool that runs jobs on a Dask cluster. `address` is the address of the cluster's scheduler.
 
     Args:
-        inputs: as for `LocalPool`. It is also told of each data file that differs or changes on a worker's machine.
+        inputs: as for `LocalPool`. It is also told of each data file that changes on a worker's machine.
 
     Raises:
         UsageError: `distributed` is not installed, there is no scheduler at `address`, or the scheduler has no workers.
-            `size` and `run` also raise this error if the scheduler exits or stops answering.
+            `size` and `run` also raise this error if the scheduler exits or stops answering, and `run` raises it if
+            a worker has other tests or other data.
     """
 
     def __init__(
@@ -148,6 +157,8 @@ class DaskPool:
         )
         self._inputs = inputs or InputWatch()
         self._suite, self._data = grading_options.suite_digest(with_data=False), hashes_of_data()
+        self._written: set[str] = set()
+        """The data files that changed during a job. A test may write them, so they may differ between machines."""
         self._allow_unsandboxed = allow_unsandboxed
         self._limits = limits or Limits()
         self._numbers = itertools.count()
@@ -179,11 +190,18 @@ class DaskPool:
         """Runs `tasks` on the cluster, and yields each job with its result as soon as it ends; see `Pool.run`."""
         todo = iter(tasks)
         under_way: dict[Future[Any], Job] = {}
+        held: list[tuple[Job, _Answer]] = []
         try:
             while True:
-                while len(under_way) < _JOBS_PER_THREAD * self.size and (task := next(todo, None)) is not None:
+                while (
+                    not held
+                    and len(under_way) < _JOBS_PER_THREAD * self.size
+                    and (task := next(todo, None)) is not None
+                ):
                     under_way[self._start(self._do(task))] = task.job
                 if not under_way:
+                    if held:
+                        raise self._other_data(held[0][1])
                     return
                 done = self._wait_for_first(*under_way)
                 error = "cancelled" if done.cancelled() else done.exception()
@@ -191,18 +209,35 @@ class DaskPool:
                     raise error
                 if error:
                     self._threads()  # raises if the scheduler is the cause
-                result = Lost(f"Dask gave up the job: {error}") if error else self._result_of(done.result())
-                yield under_way.pop(done), result
+                    yield under_way.pop(done), Lost(f"Dask gave up the job: {error}")
+                    continue
+                # A job that is still running may turn out to have written the file in which an answer differs.
+                self._note_changes(done.result())
+                answers, held = [*held, (under_way.pop(done), done.result())], []
+                for job, answer in answers:
+                    if self._stale_files(answer):
+                        held.append((job, answer))
+                    else:
+                        yield job, answer.result
         finally:
             for future in under_way:
                 with contextlib.suppress(RuntimeError):  # the pool is closed already
                     future.cancel()
 
-    def _result_of(self, answer: _Answer) -> Result | Lost:
+    def _note_changes(self, answer: _Answer) -> None:
         self._inputs.check()
-        differing = {name for name, _ in set(answer.data) ^ set(self._data)}
-        self._inputs.add_changed_data(f"{name} on {answer.machine}" for name in differing | answer.changed)
-        return answer.result
+        self._inputs.add_changed_data(f"{name} on {answer.machine}" for name in answer.changed)
+        self._written |= _differing(answer.before, answer.after)
+
+    def _stale_files(self, answer: _Answer) -> list[str]:
+        return sorted(_differing(answer.before, self._data) - self._written)
+
+    def _other_data(self, answer: _Answer) -> UsageError:
+        return UsageError(
+            f"stopped, because the tests' data on {answer.machine} is not the same as here "
+            f"({some(self._stale_files(answer))}), so that worker's results do not count; make these files the same "
+            "on all machines, and run the same command again"
+        )
 
     async def _do(self, task: Task) -> Any:
         key = f"raftlab-{os.getpid()}-{next(self._numbers)}-{task.job.test}"

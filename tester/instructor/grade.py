@@ -524,6 +524,7 @@ def _show(out: Console, err: Console, store: Store, course: Course, request: Gra
         out.print(json.dumps(content), soft_wrap=True, markup=False, emoji=False)
     else:
         out.print(points_table(course, list(points.scores.values())))
+    say(err, f"class page: {request.out / 'index.html'}")
     for file, copy in kept.items():
         warn(err, f"{file} was changed by hand, and is written anew without these changes; your version is {copy}")
     warn(err, *filter(None, [similar_line(store, commands.names(request.parts))]))

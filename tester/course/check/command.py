@@ -21,7 +21,7 @@ from tester.base.material import material_root
 from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course import commands
-from tester.course.check.edited_files import edited_files
+from tester.course.check.edited_files import edited_files, edits_warning
 from tester.course.check.github_report import GitHubReport
 from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
@@ -196,18 +196,22 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         pool = LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit), inputs=inputs)
         pool.listen_for_busy_threads(BusyNotes(functools.partial(warn, err)))
         with pool, contextlib.closing(passed), watching_data(err, inputs, store, passed):
-            for part in course.parts:
+            # A workflow has a time limit, so there the first part must not use up the time of the others.
+            for parts in [course.parts] if request.github else [(part,) for part in course.parts]:
                 try:
-                    jobs = [job for job in missing if job.part == part]
+                    jobs = [job for job in missing if job.part in parts]
                     progress.do(store, jobs, pool, course, passed, is_own_code=is_own_code)
-                    _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
-                    _show_secret(out, course, part)
                 except KeyboardInterrupt:
-                    _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
-                    err.print("stopped")
                     is_stopped = True
+                found = score(submission, store.outcomes(submission.digest), course)
+                if request.github and is_stopped:
+                    found = found.settled()
+                for part in parts:
+                    _show_part(out, found, part, folder)
+                    _show_secret(out, course, part)
+                if is_stopped:
+                    say(err, found.shortfall or "stopped")
                     break
-        found = score(submission, store.outcomes(submission.digest), course)
     for sentence, command in found.warnings(_solution(folder)):
         say(out, sentence, "yellow")
         if command:
@@ -226,7 +230,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     elif paths := uncommitted(request.folder, submission, course.parts):
         warn(err, f"not committed: {some(paths)}; a course that collects repositories grades only what you push")
     if report is not None:
-        report.write(found)
+        report.write(found, course.secret_points(course.parts))
     if is_stopped:
         return STOPPED
     return 0 if all(test.points == test.of for test in found.tests) else 1
@@ -238,11 +242,11 @@ def _load(err: Console, file: Path | None, parts: list[str], runs: int | None) -
         warn(err, *check_course_tests(file))
         course = load_course(file, parts=parts, runs=runs)
     except UsageError:  # an edit may be the cause
-        warn(err, *edited_files(material_root(), parts or TITLES, file).values())
+        warn(err, *edits_warning(material_root(), edited_files(material_root(), parts, file)))
         raise
     edited = edited_files(material_root(), course.parts, file)
-    warn(err, *edited.values())
-    return course, [*edited]
+    warn(err, *edits_warning(material_root(), edited))
+    return course, edited
 
 
 def _hand_in_advice(*, is_complete: bool, is_edited: bool) -> str:
@@ -275,7 +279,7 @@ def _show_secret(out: Console, course: Course, part: str) -> None:
     secret = [rule for rule in course.withheld if rule.part == part]
     if secret:
         tests = "1 secret test counts" if len(secret) == 1 else f"{len(secret)} secret tests count"
-        points = shown(sum((rule.worth for rule in secret), Decimal(0)))
+        points = shown(course.secret_points([part]))
         say(out, f"  {tests} too, for {points} more points; only your instructor can run secret tests", "yellow")
 
 

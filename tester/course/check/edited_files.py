@@ -1,78 +1,81 @@
-"""Finds the tests and rules in a student's lab that differ from the release, and says how to restore them.
+"""Finds the tests and rules in a student's lab that differ from the release, and the released versions of them.
 
 `tester check` uses the lab's copies of these files, but the instructor's autograder never does.
 """
 
 from __future__ import annotations
 
-import hashlib
 import subprocess
-from collections.abc import Collection
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
-from raftlab.labs import HARNESS, is_small_lab
-from tester.base.course_parts import FILE, released_files
-from tester.base.material import LABS
+from raftlab.labs import is_lab
+from tester.base.course_parts import FILE
+from tester.base.material import HARNESS_ROOT, place_of
 from tester.base.shell_words import command_line, relative
+from tester.base.text import some
+from tester.course.update.content_hash import decides_points
+from tester.course.update.marker import Marker, marker_in
 from tester.parts import part_of
 
-__all__ = ["edited_files"]
+__all__ = ["edited_files", "edits_warning", "from_a_fresh_copy", "released_version"]
 
 _MOST_COMMITS = 50
 _MOST_SEARCHES = 10
-"""The history of git is searched for at most this many files, because each search starts several processes."""
+"""For a warning, the history of git is searched for at most this many files, because each search starts processes."""
 
 
-def edited_files(lab: Path, parts: Collection[str], course: Path | None) -> dict[str, str]:
-    """Finds the released files that decide the points of `parts`, and that were changed or deleted in `lab`.
+def edited_files(lab: Path, parts: Collection[str] = (), course: Path | None = None) -> list[str]:
+    """Returns the released files that decide points, and that were changed or deleted in `lab`, by their paths there.
 
-    Maps the path of each file to a sentence that says how to restore it. Returns {} if `lab` is not a release.
+    Formatting is not a change. Returns [] if `lab` is not a release.
 
     Args:
+        parts: the parts whose tests count. If it is empty, all tests count.
         course: the course file that is used. The lab's own course.toml counts only if it is that file.
     """
+    marker = marker_in(lab)
+    if marker is None or not is_lab(lab):
+        return []
     has_other_rules = course is not None and course.resolve() != (lab / FILE).resolve()
-    edited = [
-        (path, digest)
-        for path, digest in sorted((released_files(lab) or {}).items())
-        if digest and (_is_graded_code(path, parts) or (path == FILE and not has_other_rules))
-        if not ((lab / path).is_file() and _has_hash((lab / path).read_bytes(), digest))
+    return [
+        path
+        for path, digest in sorted(marker.files.items())
+        if digest and decides_points(path) and not (path == FILE and has_other_rules)
+        if not parts or part_of(path) in ("", *parts)
+        if not ((lab / path).is_file() and marker.matches(path, (lab / path).read_bytes()))
     ]
-    return {
-        relative(lab / path): _advice(lab, path, _commit_with(lab, path, digest) if number < _MOST_SEARCHES else "")
-        for number, (path, digest) in enumerate(edited)
-    }
 
 
-def _is_graded_code(path: str, parts: Collection[str]) -> bool:
-    is_test = path.startswith(f"{LABS}/") and part_of(path) in ("", *parts)
-    return is_test or (path.partition("/")[0] in HARNESS and path.endswith(".py"))
-
-
-def _has_hash(content: bytes, digest: str) -> bool:
-    """Whether `content` has the SHA-256 `digest`, apart from line ends that Windows has changed."""
-    return any(hashlib.sha256(form).hexdigest() == digest for form in (content, content.replace(b"\r\n", b"\n")))
-
-
-def _advice(lab: Path, path: str, commit: str) -> str:
-    is_there, place = (lab / path).exists(), relative(lab)
-    if commit:
-        elsewhere = [] if place == "." else ["-C", place]
-        remedy = f"run: {command_line(['git', *elsewhere, 'restore', '--source', commit, path])}"
-    elif is_small_lab(lab):
-        update = command_line(["tester", "update", *[place] * (place != "."), "--restore"])
-        remedy = f"{'delete the file, and then ' * is_there}run: {update}"
+def edits_warning(lab: Path, edited: Sequence[str]) -> list[str]:
+    """Returns one warning that names the `edited` files and the command that restores them, or [] without any."""
+    if not edited or (marker := marker_in(lab)) is None:
+        return []
+    if all(released_version(lab, marker, path) is not None for path in edited[:_MOST_SEARCHES]):
+        remedy = f"run: {command_line(['tester', 'restore', *{relative(lab)} - {'.'}])}"
     else:
-        remedy = "copy the file from the lab that your course handed out"
-    if is_there:
-        return f"{relative(lab / path)} differs from the released file; to discard the changes, {remedy}"
-    return f"{relative(lab / path)} was released with the lab, but is missing; to restore it, {remedy}"
+        remedy = from_a_fresh_copy(lab)
+    files, verb = some([relative(lab / path) for path in edited]), "differs" if len(edited) == 1 else "differ"
+    return [f"{files} {verb} from what your course released; to restore your lab, {remedy}"]
 
 
-def _commit_with(lab: Path, path: str, digest: str) -> str:
-    """Returns a commit in which the file is as it was released, or "". The student may have committed the edit."""
-    commits = _git(lab, "log", f"-{_MOST_COMMITS}", "--format=%h", "--", path).decode(errors="replace").split()
-    return next((commit for commit in commits if _has_hash(_git(lab, "show", f"{commit}:./{path}"), digest)), "")
+def from_a_fresh_copy(lab: Path) -> str:
+    """Returns the remedy for a lab whose released files are not on this machine."""
+    command = command_line(["python", "-m", "tester", "restore", str(lab.resolve())])
+    return f"go to a fresh copy of the lab that your course handed out, and run: {command}"
+
+
+def released_version(lab: Path, marker: Marker, path: str) -> bytes | None:
+    """Returns the released content of a file, from the running harness or the history of `lab`, or else None."""
+    return next((content for content in _versions(lab, path) if marker.matches(path, content)), None)
+
+
+def _versions(lab: Path, path: str) -> Iterator[bytes]:
+    if (own := place_of(HARNESS_ROOT, path)).is_file():
+        yield own.read_bytes()
+    # The student may have committed the edit.
+    for commit in _git(lab, "log", f"-{_MOST_COMMITS}", "--format=%h", "--", path).decode(errors="replace").split():
+        yield _git(lab, "show", f"{commit}:./{path}")
 
 
 def _git(lab: Path, *arguments: str) -> bytes:

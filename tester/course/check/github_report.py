@@ -13,6 +13,7 @@ import base64
 import json
 import os
 import re
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
@@ -43,10 +44,16 @@ class GitHubReport:
             ) from None
         self._in_classroom50 = submission_in(os.environ)
 
-    def write(self, score: SubmissionScore) -> None:
+    def write(self, score: SubmissionScore, secret_points: Decimal = Decimal(0)) -> None:
         """Writes the summary table and the step's outputs. Pending points count as zero."""
         points = f"{shown(score.total)} of {shown(score.of)} points{'' if score.is_final else ' so far'}"
-        table = [f"## {points}", "", "| test | points | result |", "|---|--:|---|", *map(_row, score.tests)]
+        if secret_points:
+            points += f"; secret tests, which only your instructor runs, are worth {shown(secret_points)} more"
+        table = [f"## {points}", ""]
+        if score.shortfall:
+            table += [score.shortfall, ""]
+            points += "; time ran out"
+        table += ["| test | points | result |", "|---|--:|---|", *map(_row, score.tests)]
         is_full = all(test.points == test.of for test in score.tests)
         if self._in_classroom50 is None:
             tests = [_result(test) for test in score.tests]

@@ -65,7 +65,8 @@ def _check_files(folder: Path) -> Iterator[str]:
     for file in _left_out(folder):
         path = file.relative_to(folder).as_posix()
         if released is not None:
-            if hashlib.sha256(_read(file)).hexdigest() != released.get(path):
+            forms = _read(file), _read(file).replace(b"\r\n", b"\n")
+            if all(hashlib.sha256(form).hexdigest() != released.get(path) for form in forms):
                 yield (
                     f"{relative(file)} was added or edited after the release, so it is not used; keep {FILE} and your "
                     f"own {LABS} in a folder outside the students' tree"

@@ -39,7 +39,12 @@ def why_not_sandboxed() -> str:
 def sandbox() -> str:
     """Describes this machine's sandbox: with namespaces, or without them and why. See docs/sandbox.md."""
     reason = shared_fork_server(sandboxed=True).no_namespaces
-    return f"without namespaces ({reason})" if reason else "with namespaces"
+    if not reason:
+        return "with namespaces"
+    return (
+        f"without namespaces ({reason}); this is enough for grading, because submissions still cannot read your files "
+        "or use the network (see docs/sandbox.md)"
+    )
 
 
 def options(solution: Path) -> Options:

@@ -31,9 +31,10 @@ def jobs_of(
     seeds: Seeds,
     seeds_before: Callable[[Submission, str], Mapping[tuple[str, int], int]] = lambda submission, part: {},
 ) -> Iterator[Job]:
-    """Yields all jobs, ordered by submission, then by part, then by run.
+    """Yields all jobs, ordered by submission, then by run, then by part.
 
-    Identical submissions are run once. A part is skipped if the submission has no files for it.
+    So if a time limit stops the grading, no test has had a second run before every test has had its first. Identical
+    submissions are run once. A part is skipped if the submission has no files for it.
 
     Args:
         seeds_before: returns the seeds of earlier gradings; see `Store.seeds_before`. A run keeps its earlier seed,
@@ -46,12 +47,10 @@ def jobs_of(
         seen.add(submission.digest)
         name = safe_name(submission.original or submission.name)
         there = {path.partition("/")[0] for path in submission.files}
-        for part in course.parts:
-            if not there.issuperset(packages_of(part)):
-                continue
-            rules, before = course.of_part(part), seeds_before(submission, part)
-            for run in range(max(rule.runs for rule in rules)):
-                for rule in rules:
-                    if run < rule.runs:
-                        seed = before.get((rule.test, run), seeds.seed(name, rule.test, run))
-                        yield Job(submission.digest, part, rule.test, run, seed)
+        before = {part: seeds_before(submission, part) for part in course.parts if there.issuperset(packages_of(part))}
+        rules = [rule for rule in course.tests if rule.part in before]
+        for run in range(max((rule.runs for rule in rules), default=0)):
+            for rule in rules:
+                if run < rule.runs:
+                    seed = before[rule.part].get((rule.test, run), seeds.seed(name, rule.test, run))
+                    yield Job(submission.digest, rule.part, rule.test, run, seed)

@@ -14,10 +14,10 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.update.changes import BESIDE, Release, TreeChanges
-from tester.course.update.marker import MARKER, Marker, marker_of
+from tester.course.update.marker import MARKER, Marker, marker_in, marker_of
 from tester.course.update.student_tree import StudentTree
 
-__all__ = ["KEPT", "apply", "kept_folder", "new_marker", "remove"]
+__all__ = ["KEPT", "apply", "check_links", "keep", "kept_folder", "new_marker", "remove"]
 
 KEPT = "kept-edits"
 """The folder in which an update backs up the files that the student has edited, before it replaces them."""
@@ -27,20 +27,20 @@ _STAGE = Path(".raftlab", "update")
 
 def kept_folder(release: Release) -> str:
     """Returns the folder in which an update to `release` backs up edited files. Each release has its own folder."""
-    return f"{KEPT}/{marker_of(release.student, release.files).digest[:8]}"
+    return f"{KEPT}/{marker_of(release.student, release.files, with_contents=False).digest[:8]}"
 
 
 def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
     """Applies `changes` to the tree. Raises `UsageError` if the tree cannot be written."""
     stage = tree.folder / _STAGE
     written = changes.written | {f"{file}{BESIDE}": content for file, content in changes.beside.items()}
-    _check_links(tree.folder, [*written, *changes.removed])
+    check_links(tree.folder, [*written, *changes.removed])
     try:
         shutil.rmtree(stage, ignore_errors=True)  # left by an update that was killed
         for file, content in {**written, MARKER: new_marker(tree, release, changes).text()}.items():
             _write(stage / file, content)
         for file in changes.kept_aside:
-            _keep(tree.folder / kept_folder(release) / file, tree.files[file])
+            keep(tree.folder / kept_folder(release) / file, tree.files[file])
         for file in changes.removed:
             remove(tree.folder, file)
         # tester/ comes last, because a repeated update reads from it which parts the tree already had.
@@ -58,7 +58,7 @@ def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
             stage.parent.rmdir()
 
 
-def _check_links(folder: Path, files: list[str]) -> None:
+def check_links(folder: Path, files: list[str]) -> None:
     """Raises `UsageError` if a symbolic link would make the update write one of `files` outside the tree."""
     root = folder.resolve()
     for parent in sorted({(folder / file).parent for file in files}):
@@ -68,16 +68,20 @@ def _check_links(folder: Path, files: list[str]) -> None:
 
 def new_marker(tree: StudentTree, release: Release, changes: TreeChanges) -> Marker:
     """Returns the marker for the updated tree. A file's hash is that of the last version that the lab wrote."""
-    files = dict(marker_of(release.student, release.files).files)
+    new, old = marker_of(release.student, release.files), marker_in(tree.folder)
+    files, contents = dict(new.files), dict(new.contents)
     for file, digest in tree.base.items():
         is_skeleton = file.partition("/")[0] in release.student
         is_left = file in tree.files and file not in changes.written and file not in changes.removed
         if is_left and (file not in files or (is_skeleton and tree.files[file] != release.files[file])):
             files[file] = digest
-    return Marker(release.student, files)
+            if old is not None and file in old.contents:
+                contents[file] = old.contents[file]
+    return Marker(release.student, files, contents)
 
 
-def _keep(place: Path, content: bytes) -> None:
+def keep(place: Path, content: bytes) -> None:
+    """Backs up `content` at `place`, or under a longer name if another backup is there."""
     while place.exists() and place.read_bytes() != content:
         place = place.with_name(f"{place.name}~")
     _write(place, content)

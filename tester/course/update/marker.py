@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
 
 from raftlab.labs import MARKER
+from tester.course.update.content_hash import content_hash, decides_points
 
 __all__ = ["MARKER", "Marker", "digest_of", "marker_in", "marker_of", "read_marker"]
 
@@ -22,10 +23,18 @@ class Marker:
     Attributes:
         student: the folders in which students write.
         files: the SHA-256 of each file as it was released, by path.
+        contents: the `content_hash` of each file that decides points. Releases up to 0.6.0 did not record it.
     """
 
     student: tuple[str, ...]
     files: Mapping[str, str]
+    contents: Mapping[str, str] = field(default_factory=dict)
+
+    def matches(self, path: str, content: bytes) -> bool:
+        """Whether `content` is the released file at `path`, apart from changes that cannot affect the points."""
+        if self.files[path] in map(digest_of, (content, content.replace(b"\r\n", b"\n"))):
+            return True
+        return path in self.contents and content_hash(path, content) == self.contents[path]
 
     @property
     def digest(self) -> str:
@@ -35,6 +44,8 @@ class Marker:
         name, version = _FORMAT
         files = dict(sorted(self.files.items()))
         data = {"format": name, "version": version, "student": list(self.student), "files": files}
+        if self.contents:
+            data["contents"] = dict(sorted(self.contents.items()))
         return (json.dumps(data, indent=1) + "\n").encode()
 
 
@@ -42,8 +53,10 @@ def digest_of(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
 
-def marker_of(student: Iterable[str], files: Mapping[str, bytes]) -> Marker:
-    return Marker(tuple(student), {file: digest_of(content) for file, content in files.items()})
+def marker_of(student: Iterable[str], files: Mapping[str, bytes], *, with_contents: bool = True) -> Marker:
+    """Returns the marker of a tree. A marker that no lab is compared with saves seconds by omitting `contents`."""
+    contents = {file: content_hash(file, files[file]) for file in files if with_contents and decides_points(file)}
+    return Marker(tuple(student), {file: digest_of(content) for file, content in files.items()}, contents)
 
 
 def marker_in(folder: Path) -> Marker | None:
@@ -64,7 +77,8 @@ def read_marker(text: str | bytes) -> Marker | None:
     student, files = data.get("student", []), data.get("files")
     if not isinstance(student, list) or not isinstance(files, dict) or not all(map(_is_inside, [*student, *files])):
         return None
-    return Marker(tuple(student), files)
+    contents = data.get("contents")
+    return Marker(tuple(student), files, contents if isinstance(contents, dict) else {})
 
 
 def _is_inside(path: object) -> bool:

@@ -9,12 +9,13 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from raftlab.install import SET_UP
 from raftlab.labs import HARNESS
-from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import project_in
+from tester.base.shell_words import command_line, relative
 from tester.base.text import some
 from tester.course.update.apply import kept_folder, new_marker
 from tester.course.update.changed_tests import changed_tests
 from tester.course.update.changes import BESIDE, Release, TreeChanges
+from tester.course.update.content_hash import decides_points
 from tester.course.update.marker import MARKER
 from tester.course.update.student_tree import StudentTree
 from tester.parts import part_of
@@ -33,10 +34,12 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     yield from _kept(tree, release, changes)
     settings = [f"{file}, to compare with {file}{BESIDE}" for file in changes.beside]
     yield from _paragraph("your edited settings are kept, but the release has changed them too:", settings)
-    yield from _paragraph("still as you edited them, as the release does not change them:", changes.still_edited)
-    if graded := [file for file in (*changes.still_edited, *changes.beside) if _decides_points(file)]:
+    yield from _paragraph(
+        "still as you edited them, as the release does not change them:", _first(changes.still_edited)
+    )
+    if graded := [file for file in (*changes.still_edited, *changes.beside) if decides_points(file)]:
         yield f"a grading does not use the edits in {some(graded)}, so its points may differ from those in this lab"
-        yield "  to undo an edit, delete the file, and update with --restore"
+        yield f"  to undo the edits, run: {command_line(['tester', 'restore', relative(tree.folder)])}"
         yield "  instructors: to grade with an edit, make it in your course's folder or in a clone of raftlab"
     parts = {part_of(file) for file in changes.left_out if file.startswith("tests/")}
     lacking = dict.fromkeys(f"part {part_of(file)}" if part_of(file) in parts else file for file in changes.left_out)
@@ -52,10 +55,6 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
         yield f"the lab is installed in another way now: {SET_UP}"
 
 
-def _decides_points(file: str) -> bool:
-    return file == COURSE or (file.partition("/")[0] in ("tests", *HARNESS) and file.endswith(".py"))
-
-
 def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:
     """Yields the lines about edited files that are backed up, including those from an interrupted update."""
     place = kept_folder(release)
@@ -65,7 +64,11 @@ def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator
     elif tree.base != new_marker(tree, release, changes).files:  # else this update was finished before
         before = (path for path in (tree.folder / place).rglob("*") if path.is_file())
         kept = {*changes.kept_aside, *(path.relative_to(tree.folder / place).as_posix() for path in before)}
-        yield from _paragraph(f"edited by you and replaced; your versions are kept in {place}/:", sorted(kept))
+        yield from _paragraph(f"edited by you and replaced; your versions are kept in {place}/:", _first(sorted(kept)))
+
+
+def _first(files: list[str], most: int = 10) -> list[str]:
+    return files if len(files) <= most else [*files[:most], f"and {len(files) - most} more"]
 
 
 def _paragraph(title: str, lines: Collection[str]) -> Iterator[str]:

@@ -80,7 +80,7 @@ def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
     """
     try:
         project = tomllib.loads(tree["pyproject.toml"].decode())["project"]
-        version = f"{project['version']}+students.r{marker_of((), tree).digest[:8]}"
+        version = f"{project['version']}+students.r{marker_of((), tree, with_contents=False).digest[:8]}"
         metadata = [
             "Metadata-Version: 2.1",
             f"Name: {project['name']}",

@@ -14,7 +14,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import version_in
-from tester.base.material import LABS, SKELETON
+from tester.base.material import LABS, SKELETON, is_test_data
 from tester.course.commands import say, warn
 from tester.course.rules.course_rules import load_course
 from tester.course.update.apply import apply
@@ -27,8 +27,8 @@ from tester.parts import part_of
 
 __all__ = ["register", "update_tree"]
 
-_DRIFT = "tester.instructor.release.drift"
-"""The module that compares a lab with its course. Students do not have it."""
+_DRIFT, _DATA = "tester.instructor.release.drift", "tester.instructor.release.students_data"
+"""The modules that compare a lab with its course, and that choose the tests' data. Students do not have them."""
 
 
 def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
@@ -64,6 +64,8 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     is_new = changes.written or changes.removed or changes.beside
     behind = [] if course else _behind_course(folder)
     warn(console, *behind)
+    if course:
+        warn(console, *importlib.import_module(_DATA).students_data().warnings())
     if not is_new and not behind:
         say(console, f"{folder} has everything of the lab in {LAB}")
     elif is_new and dry_run:
@@ -76,7 +78,7 @@ def _behind_course(folder: Path) -> list[str]:
 
 
 def _with_own_parts(release: Release, tree: StudentTree) -> Release:
-    """Adjusts `release` so that an update keeps the parts and tests that the student's course has added to the lab.
+    """Adjusts `release` so that an update keeps the parts, tests and data that the student's course has added.
 
     This matters if the tree has a course.toml and `release` has none.
     """
@@ -88,7 +90,7 @@ def _with_own_parts(release: Release, tree: StudentTree) -> Release:
     listing = {"Makefile", "README.md", SKELETON} if own else set()  # they list the parts and packages
     files = {file: content for file, content in release.files.items() if file not in listing}
     tests = [file for file in tree.base if file.startswith(f"{LABS}/") and part_of(file) and file not in files]
-    absent = {*release.absent, *own, *tests, *listing}
+    absent = {*release.absent, *own, *tests, *listing, *filter(is_test_data, tree.base.keys() - files)}
     return replace(release, student=(*release.student, *packages), files=files, absent=absent)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from pathlib import Path
 from typing import Annotated
 
@@ -10,14 +11,19 @@ from rich.console import Console
 
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_no_terminal, name_of, output_path, write_output
 from labrpc.errors import UsageError
+from tester.base.material import LABS
+from tester.base.text import some
 from tester.course.commands import WORKERS, on_os_error, say, warn
 from tester.course.commands import names as split
-from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_rules import Course, load_course
 from tester.course.rules.course_tests import check_course_tests
-from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
-from tester.instructor.cost_of_runs import cpu_seconds
+from tester.engine.run_inputs import data_of_tests
+from tester.engine.worker_count import RUN_BYTES
+from tester.instructor.autograders.gradescope_run import RESERVE_S
+from tester.instructor.autograders.gradescope_zip import LEAST_MINUTES, AutograderSettings, autograder_zip, is_packed
+from tester.instructor.cost_of_runs import cpu_seconds, with_runs
 from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.platforms.gradescope import DEFAULT_CPUS
+from tester.instructor.platforms.gradescope import DEFAULT_BYTES, DEFAULT_CPUS, MOST_MINUTES
 
 __all__ = ["register"]
 
@@ -78,10 +84,10 @@ def gradescope_command(
     Upload the zip file on Gradescope's page "Configure Autograder".
     docs/course-systems.md describes the other settings on Gradescope.
 
-    The zip file contains raftlab, the graded tests and the course's rules, but no
-    solution. Do not share the zip file, because it contains the secret string
-    from --hidden-seed-file. Anyone who knows this string can calculate the random
-    seeds with which the submissions are graded.
+    The zip file contains raftlab, the graded tests with their data files, and the
+    course's rules, but no solution. Do not share the zip file, because it
+    contains the secret string from --hidden-seed-file. Anyone who knows this
+    string can calculate the random seeds with which the submissions are graded.
 
     For example:
 
@@ -104,13 +110,42 @@ def gradescope_command(
         write_output(out, content, must_be_whole=True)
         if out != STDOUT:
             out.chmod(0o600)
-    needed = cpu_seconds(rules, polls=True) / 60
-    if needed / DEFAULT_CPUS > minutes - 1:
-        text = f"a correct submission may need {needed:.0f} minutes with a whole CPU and {needed / DEFAULT_CPUS:.0f} "
-        text += f"with half a CPU, Gradescope's default, but the limit is {minutes}: missing runs are unresolved; use "
-        text += "fewer --runs or --parts, or more --minutes"
-        warn(console, text)
+    _say_time_needed(console, rules, minutes)
+    if workers and workers * RUN_BYTES > DEFAULT_BYTES:
+        warn(
+            console,
+            f"{workers} workers need about {workers * RUN_BYTES >> 20} MB, but Gradescope's default is "
+            f"{DEFAULT_BYTES >> 20} MB; choose a larger container there, or leave out --workers",
+        )
+    if left_out := sorted(name for name, _ in data_of_tests() if not is_packed(name)):
+        warn(console, f"a test may read {some(left_out)}, which cannot be packed; copy what it needs into {LABS}/")
     if allow_unsandboxed:
         text = "without a sandbox, a submission can read the secret and write its own result"
         warn(console, text)
     say(console, f"{name_of(out)}: {len(content) / 1e6:.1f} MB; it contains your secret, so show it to nobody")
+
+
+def _say_time_needed(console: Console, course: Course, minutes: int) -> None:
+    needed, for_one_run = _minutes_for(course, DEFAULT_CPUS), _minutes_for(with_runs(course, 1), DEFAULT_CPUS)
+    say(
+        console,
+        f"for a typical correct submission, these settings need a limit of about {needed} minutes with Gradescope's "
+        f"default of half a CPU, or {_minutes_for(course, 1)} with a whole CPU",
+    )
+    if for_one_run > minutes:
+        warn(
+            console,
+            f"correct work may lose points, because one run of each test needs {for_one_run} minutes, but the limit "
+            f"is {minutes}; use fewer --parts, or more --minutes (at most {MOST_MINUTES})",
+        )
+    elif needed > minutes:
+        remedy = f"--minutes {needed}" if needed <= MOST_MINUTES else "fewer --runs or --parts"
+        warn(
+            console,
+            f"with the limit of {minutes} minutes, only the runs that finish will count, so rare failures may be "
+            f"missed; to finish all runs, use {remedy}",
+        )
+
+
+def _minutes_for(course: Course, cpus: float) -> int:
+    return max(LEAST_MINUTES, math.ceil((cpu_seconds(course, polls=True) / cpus + RESERVE_S) / 60))

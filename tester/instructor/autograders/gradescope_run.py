@@ -2,8 +2,9 @@
 
     submission/, submission_metadata.json --> tester grade, in a process with a time limit --> results/results.json
 
-If the autograder itself fails, results.json reports that failure. Gradescope shows this program's printed output only
-to the instructor.
+Nobody can continue this grading, so no points stay pending: each test is scored by the runs that finished. If the
+autograder itself fails, results.json reports that failure. Gradescope shows this program's printed output only to the
+instructor.
 """
 
 from __future__ import annotations
@@ -26,16 +27,17 @@ from labrpc.storage.files import replacing
 from tester.course.rules.course_rules import load_course
 from tester.course.runs.grades_database import Store
 from tester.engine.interrupts import STOPPED
-from tester.instructor.platforms.gradescope import days_late, users_in
+from tester.engine.worker_count import worker_count
+from tester.instructor.platforms.gradescope import DEFAULT_BYTES, days_late, users_in
 from tester.instructor.results.results_json import as_bytes, fault_json
 from tester.instructor.results.write_results import write
 
-__all__ = ["main", "run"]
+__all__ = ["RESERVE_S", "main", "run"]
 
 NAME = "submission"
 """The name under which every submission is graded. Gradescope itself keeps track of who handed it in."""
 
-_RESERVE_S = 60.0
+RESERVE_S = 60.0
 """The part of Gradescope's time limit that is kept free for starting, stopping and writing the results."""
 _STOPPING_S = 30.0
 _GRADED = (0, 1)
@@ -44,7 +46,7 @@ _NOT_COPIED = {".git"}
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Grades the submission below the given folder, and writes results.json. Returns 1 if the autograder failed."""
-    root = Path((sys.argv[1:] if arguments is None else arguments)[0])
+    root = Path((sys.argv[1:] if arguments is None else arguments)[0]).absolute()
     try:
         results = run(root)
     except BaseException as error:
@@ -71,17 +73,18 @@ def run(root: Path) -> dict[str, Any]:
         _copy(root / "submission", work / "submissions" / NAME)
         (work / "submitted.csv").write_text(f"name,days_late\n{NAME},{late:.6f}\n", encoding="utf-8")
         secret = _secret_of_students(source / "secret", root / "submission_metadata.json", work)
+        workers = worker_count(assumed_bytes=DEFAULT_BYTES)  # a later --workers in the options overrides it
         command = [
             sys.executable, *settings["grade"], str(work / "submissions"),
-            "--course", str(source / "course.toml"), "--hidden-seed-file", str(secret),
+            "--course", str(source / "course.toml"), "--hidden-seed-file", str(secret), "--workers", str(workers),
             "--submitted", str(work / "submitted.csv"), "--out", str(work / "out"), *settings["options"],
         ]  # fmt: skip
-        code = _run_with_timeout(command, settings["minutes"] * 60 - _RESERVE_S)
+        code = _run_with_timeout(command, settings["minutes"] * 60 - RESERVE_S, source)
         print(f"tester grade: exit code {code}")
-        if code == STOPPED:
-            _write_partial_results(work / "out", source / "course.toml", settings)
-        elif code not in _GRADED:
+        if code not in (*_GRADED, STOPPED):
             raise HarnessError(f"tester grade ended with exit code {code}")
+        if code != 0:
+            _score_finished_runs(work / "out", source / "course.toml", settings)
         results: dict[str, Any] = json.loads((work / "out" / "submissions" / NAME / "results.json").read_bytes())
         return results
 
@@ -100,16 +103,16 @@ def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
     return work / "secret"
 
 
-def _run_with_timeout(command: Sequence[str], limit_s: float) -> int:
-    """Runs `command` and returns its exit code, or `STOPPED` if the time limit cut it short.
+def _run_with_timeout(command: Sequence[str], limit_s: float, folder: Path) -> int:
+    """Runs `command` in `folder` and returns its exit code, or `STOPPED` if the time limit cut it short.
 
     After `limit_s` seconds the process gets SIGTERM, and then SIGKILL if it does not end.
     """
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as process:
+    with subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, start_new_session=True) as process:
         try:
             return process.wait(limit_s)
         except subprocess.TimeoutExpired:
-            print(f"stopped after {limit_s:.0f} s; the missing runs are unresolved", flush=True)
+            print(f"stopped after {limit_s:.0f} s", flush=True)
             process.send_signal(signal.SIGTERM)
         try:
             code = process.wait(_STOPPING_S)
@@ -120,11 +123,14 @@ def _run_with_timeout(command: Sequence[str], limit_s: float) -> int:
         return code if code in _GRADED else STOPPED
 
 
-def _write_partial_results(out: Path, course: Path, settings: dict[str, Any]) -> None:
+def _score_finished_runs(out: Path, course: Path, settings: dict[str, Any]) -> None:
     with Store(out) as store:
         if not store.submissions() and not store.refusals():
             raise HarnessError("the time limit was reached before anything was graded")
-        write(store, load_course(course, parts=settings["parts"], runs=settings["runs"]), out)
+        points = write(store, load_course(course, parts=settings["parts"], runs=settings["runs"]), out, settle=True)
+    for score in points.scores.values():
+        if score.shortfall:
+            print(score.shortfall)
 
 
 def _copy(folder: Path, to: Path) -> None:

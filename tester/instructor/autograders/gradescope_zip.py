@@ -6,7 +6,7 @@
     fault.json          the result to show if the autograder is killed
     course.toml         the course's rules
     secret              the secret from which hidden seeds are made
-    tests/labs/         the tests that the course has added, if any
+    tests/labs/         the tests that the course has added, if any; their data files keep their paths too
     raftlab/            this program, with the graded tests and the skeleton
     requirements.txt    the dependencies of this program
 
@@ -27,17 +27,19 @@ from packaging.utils import canonicalize_name
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import course_files
-from tester.base.material import LABS, SKELETON, place_of
+from tester.base.material import LABS, SKELETON, material_root, place_of
 from tester.clusters.run import reference_root
 from tester.course.rules.course_rules import load_course
 from tester.course.rules.seeds import read_secret
 from tester.course.submission.skeleton import skeleton
+from tester.engine.run_inputs import data_of_tests
 from tester.instructor.instructor_table import without_table
 from tester.instructor.platforms.gradescope import MOST_MINUTES
 from tester.instructor.release.skeleton_files import skeleton_json
 from tester.instructor.results.results_json import as_bytes, fault_json
+from tester.parts import PACKAGES
 
-__all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip"]
+__all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip", "is_packed"]
 
 LEAST_MINUTES = 3
 """The lowest time limit that is accepted. With less time, hardly anything would be graded."""
@@ -46,6 +48,11 @@ _FIXED_TIME = (1980, 1, 1, 0, 0, 0)
 _CODE = (("labrpc", "*"), ("raftlab", "*.py"), ("tester", "*"), ("tests/labs", "*.py"))
 _FILES = ("LICENSE", "constraints.txt", "pyproject.toml")
 _NOT_CODE = {"__pycache__", ".raftlab", "material"}
+_TAKEN = {
+    "fault.json", "labrpc", "python", "raftlab", "requirements.txt", "run_autograder", "settings.json", "setup.sh",
+    "tester", "venv",
+}  # fmt: skip
+"""The files and folders of the autograder, which a test's data must neither replace nor shadow."""
 _PLACEHOLDER = b'"""Marks the folder of this program; the graded code is in the submission."""\n'
 _INCOMPLETE = "this command needs the project itself, as a checkout or a package"
 _KILLED = "the autograder was killed before it had a result; it may have run out of memory or time"
@@ -58,7 +65,7 @@ class AutograderSettings:
     Attributes:
         parts: the parts to grade. If empty, course.toml decides; by default all parts are graded.
         runs: how often each test is run. If None, course.toml decides.
-        minutes: Gradescope's time limit for a submission. Runs that do not fit in that time are reported as unresolved.
+        minutes: Gradescope's time limit for a submission. Only the runs that finish in that time count.
         workers: the number of parallel runs. If None, the container's CPUs and memory decide.
     """
 
@@ -122,12 +129,23 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
         "requirements.txt": (_requirements(root), 0o644),
     }
     files |= {path: (file.read_bytes(), 0o644) for path, file in course_files(LABS).items()}
+    for name, file in data_of_tests():
+        if is_packed(name):
+            data = file.read_bytes(), 0o644
+            files.setdefault(name, data)  # the grading starts in this folder, as it does in the course's
+            if file == material_root() / name:
+                files[f"raftlab/{name}"] = data
     for path, content in _program_files(root):
         files[f"raftlab/{path}"] = (content, 0o644)
     for package in ("raft", "kvraft"):
         files[f"raftlab/{package}/__init__.py"] = (_PLACEHOLDER, 0o644)
     files[f"raftlab/{SKELETON}"] = (skeleton_json(skeleton()), 0o644)
     return _zipped(files)
+
+
+def is_packed(data_file: str) -> bool:
+    """Whether the zip can have this file of `data_of_tests`. It never has a file of a solution's package."""
+    return data_file.partition("/")[0] not in (*_TAKEN, *PACKAGES)
 
 
 def _program_files(root: Path) -> Sequence[tuple[str, bytes]]:

@@ -25,6 +25,7 @@ from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.platforms.owner import Owner
 
 __all__ = [
+    "DEFAULT_BYTES",
     "DEFAULT_CPUS",
     "LATENESS",
     "METADATA",
@@ -50,6 +51,8 @@ LATENESS = "lateness h m s"
 """The exported column that says how late a submission is. Gradescope has already subtracted any extension."""
 MOST_MINUTES, DEFAULT_CPUS = 40, 0.5
 """The longest time limit that Gradescope allows an autograder, and the number of CPUs that it gives one by default."""
+DEFAULT_BYTES = 768 << 20
+"""The memory that Gradescope gives an autograder by default."""
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:

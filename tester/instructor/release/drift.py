@@ -14,17 +14,20 @@ from typing import Any
 from labrpc.errors import UsageError
 from raftlab.labs import HARNESS, INSTALLED
 from tester.base.course_parts import FILE, course_files, read_course
-from tester.base.material import LABS, material_root
+from tester.base.material import LABS, is_test_data, material_root
 from tester.base.shell_words import quoted
 from tester.base.text import some
+from tester.course.check.edited_files import edited_files
 from tester.course.rules.course_table import INSTRUCTOR
 from tester.course.update.changed_tests import changed_tests
+from tester.course.update.content_hash import same_content
 from tester.course.update.marker import digest_of, marker_in
 from tester.course.update.same_code import same_code
 from tester.course.update.small_lab import whole_tree
 from tester.course.update.student_tree import read_tree
 from tester.instructor.instructor_table import InstructorTable, has_table
 from tester.instructor.release.secret_tests import without_secret_tests
+from tester.instructor.release.students_data import students_data
 from tester.parts import part_of
 
 __all__ = ["drift", "drift_from_course"]
@@ -62,7 +65,13 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
         f"undo it: delete the file, and run tester update {quoted(lab)} --restore"
         for path in edited
     ]
-    return warnings + _outdated(lab, course, [path + what for path, what in differing.items()])
+    warnings += _outdated(lab, course, [path + what for path, what in differing.items()])
+    if not warnings and (unrecorded := edited_files(lab, parts)):  # the same edit was made in both places
+        warnings.append(
+            f"{some(unrecorded)} in {lab} changed after the release, so `tester check` will tell students to undo "
+            f"that; {_update(lab, course)}"
+        )
+    return warnings
 
 
 def drift_from_course(lab: Path) -> list[str]:
@@ -86,8 +95,16 @@ def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:
     except UsageError as error:
         keys = [str(error)]
     what = [f"{FILE} ({some(keys)})"] * bool(keys) + files
-    remedy = f"run tester update {quoted(lab)} --course {quoted(course)}, and hand out the result"
-    return [f"{lab} differs from what is graded: {some(what)}; {remedy}"] if what else []
+    what += [
+        path
+        for path, content in students_data().given.items()
+        if not ((lab / path).is_file() and same_content(path, content, (lab / path).read_bytes()))
+    ]
+    return [f"{lab} differs from what is graded: {some(what)}; {_update(lab, course)}"] if what else []
+
+
+def _update(lab: Path, course: Path) -> str:
+    return f"run tester update {quoted(lab)} --course {quoted(course)}, and hand out the result"
 
 
 def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> dict[str, str]:
@@ -96,7 +113,7 @@ def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> 
     Maps the path of each to a remark, such as " (changed test_idle)" or " (missing)".
     """
     found = {}
-    for path in sorted({*graded, *(name for name in given if name.startswith(f"{LABS}/"))}):
+    for path in sorted({*graded, *(name for name in given if name.startswith(f"{LABS}/") and not is_test_data(name))}):
         ours = without_secret_tests(graded[path]) if path in graded and graded[path].is_file() else b""
         theirs = given.get(path, b"")
         if ours != theirs and not same_code(ours, theirs):

@@ -24,7 +24,7 @@ from labrpc.errors import UsageError
 from tester.engine.canonical_code import is_docstring
 from tester.engine.graded import WITHHELD, graded_tests, secret_tests_in
 
-__all__ = ["secret_tests_left", "without_secret_tests"]
+__all__ = ["secret_code", "secret_tests_left", "without_secret_tests"]
 
 
 def without_secret_tests(file: Path) -> bytes:
@@ -50,6 +50,14 @@ def without_secret_tests(file: Path) -> bytes:
             "test_NAME at the top level of the file"
         )
     return content
+
+
+def secret_code(file: Path) -> list[ast.stmt]:
+    """Returns the secret tests in a file with all statements that they use, even those that public tests use too."""
+    content = file.read_bytes()
+    secret = secret_tests_in(file) if b"secret" in content else {}
+    pieces = _pieces(ast.parse(content).body) if secret else []
+    return [piece.statement for piece in _needed_by((piece for piece in pieces if piece.defines & {*secret}), pieces)]
 
 
 def secret_tests_left(files: Mapping[str, bytes], names: Collection[str]) -> list[str]:

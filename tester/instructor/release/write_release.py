@@ -15,6 +15,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
 from tester.base.course_parts import added_tests, files_of_tests, use_course
+from tester.base.material import is_test_data
 from tester.base.shell_words import quoted
 from tester.base.text import some
 from tester.clusters.run import reference_root
@@ -27,9 +28,11 @@ from tester.course.update.students_wheel import Wheel, wheel_of
 from tester.course.update.write_tree import write_tree
 from tester.engine.graded import secret_tests_in
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.pytest_marks import name_of
 from tester.instructor.release.release_rules import load_manifest
+from tester.instructor.release.students_data import students_data
 from tester.instructor.release.students_tree import Tree, make_tree
 from tester.instructor.release.tree_checks import check_tree, leaks, secret_lines, stop_if_wrong
 from tester.instructor.release.wheel_checks import check_wheel
@@ -74,7 +77,7 @@ def write_release(
     if git and shutil.which("git") is None:
         raise UsageError("--git needs git, which is not installed")
     tree = checked_tree(root, course)
-    warn(console, *check_course_tests(course))
+    warn(console, *check_course_tests(course), *students_data().warnings())
     packed = None if wheel is None else _checked_wheel(root, tree)
     write_tree(tree, out, earlier)
     commit = _commit(out, {*earlier, *tree}) if git else ""
@@ -92,7 +95,7 @@ def tree_for(folder: Path) -> Tree:
     """
     root = reference_root().resolve()
     check_place(root, folder)
-    return make_tree(load_manifest(root))
+    return make_tree(load_manifest(root), with_contents=False)
 
 
 def _released_files(out: Path) -> Tree:
@@ -128,9 +131,11 @@ def checked_tree(root: Path, course: Path | None = None) -> Tree:
     manifest = load_manifest(root)
     check_course_tests(course)
     tree = make_tree(manifest, course)
-    check_tree(manifest, {file: content for file, content in tree.items() if not _is_courses_own(file)})
-    if added := {file: tree[file] for file in added_tests()}:
-        stop_if_wrong(leaks(secret_lines(manifest), added), "nothing was released; reword these lines of your tests")
+    data = students_data().given
+    check_tree(manifest, {file: tree[file] for file in tree if not _is_courses_own(file) and file not in data})
+    if added := {file: tree[file] for file in added_tests()} | data:
+        wrong = [*leaks(secret_lines(manifest), added), *leaks(own_secret_lines(), data)]
+        stop_if_wrong(wrong, "nothing was released; reword these lines of your tests")
     return tree
 
 
@@ -219,11 +224,11 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
         )
     if own := ", ".join(filter(_is_courses_own, tree)):
         say(console, f"and of your course, without the lines marked as solution: {own}")
+    if data := [*filter(is_test_data, tree)]:
+        say(console, f"and the data files of your public tests: {some(data, 20)}")
     if commit:
         say(console, commit)
-    say(console, "next:")
-    say(console, f"  cd {out} && make setup   as a student would")
-    say(console, "  make help                  lists the parts; each fails, and says what to write first")
+    say(console, f"give students the folder {out}; to try it as a student would, run `make setup` in a copy of it")
 
 
 def register(app: typer.Typer) -> None:
@@ -283,7 +288,8 @@ def release_command(
     With --course, students get your grading rules in the file course.toml. When
     they run tester check, it applies these rules. If you have added parts of your
     own in course.toml, students get those parts. They also get your tests from
-    the folder tests/labs beside course.toml (see docs/extending.md).
+    the folder tests/labs beside course.toml, with the data files that only public
+    tests read (see docs/extending.md).
 
     A test that is marked @pytest.mark.secret is graded but not released, so
     students learn only its name, its part and its points. A wrong mark, such as

@@ -1,4 +1,4 @@
-"""Writes the page for the class: scores, the hardest tests, common verdicts, problems, and a line for each student."""
+"""Writes the page for the class: each student's points, then problems, the hardest tests and common verdicts."""
 
 from __future__ import annotations
 
@@ -51,6 +51,7 @@ def class_page(
     """
     scores = [score for score in everybody if not score.is_trial]
     sections = [
+        ("Submissions", "submissions", _students(everybody, refusals)),
         ("Never ran", "unrun", _unrun(everybody)),
         ("Scores", "scores", _distribution([score for score in scores if not score.refused])),
         ("Parts", "parts", _parts(scores)),
@@ -62,7 +63,6 @@ def class_page(
         ("Drafts", "drafts", _drafts(everybody)),
         ("Similar code", "similar", _similar(similar)),
         ("Flaky", "flaky", _flaky(scores)),
-        ("Submissions", "submissions", _students(everybody, refusals)),
         ("All tests", "tests", _tests(scores)),
     ]
     there = [(title, name, pieces) for title, name, pieces in sections if pieces]
@@ -169,7 +169,7 @@ def _hardest(scores: Sequence[SubmissionScore]) -> list[Markup]:
         found = kinds(failure for test in same for failure in test.failed)
         rows.append([name, *_rate(same), found[0].verdict if found else ""])
     columns = [Column("test"), Column("runs that pass"), Column("", "number"), Column("commonest verdict", "words")]
-    caption = "The tests of which the fewest runs pass, without submissions of which none does."
+    caption = "The tests with the lowest pass rates. Submissions that fail every run are not counted."
     return _table(caption, columns, rows)
 
 
@@ -313,7 +313,7 @@ def _total(score: SubmissionScore) -> Markup:
     if score.refused:
         return badge("refused", "bad")
     if not score.unresolved:
-        return Markup(shown(score.total))
+        return badge(f"{shown(score.total)}, partial", "doubt") if score.is_partial else Markup(shown(score.total))
     low, high = score.bounds
     return join([badge(f"{shown(low)}–{shown(high)}", "doubt")])
 

@@ -129,7 +129,7 @@ def _without_dates(workbook: bytes) -> bytes:
 
 def _points(score: SubmissionScore) -> list[str]:
     low, high = score.bounds
-    status = _REFUSED if score.refused else _PENDING if score.unresolved else "final"
+    status = _REFUSED if score.refused else _PENDING if score.unresolved else "partial" if score.is_partial else "final"
     total = ["", shown(score.of), "", ""] if score.refused else [
         shown(score.total), shown(score.of), shown(low), shown(high),
     ]  # fmt: skip

@@ -56,6 +56,8 @@ _NOT_YET_SEEN = frozenset(VISIBILITIES) - {"visible"}
 Students always see the top-level `output`, so that text must not reveal these tests.
 """
 
+_HIDDEN_SHORTFALL = "some runs of tests that are not shown did not finish in time; only the finished runs count"
+
 _FAULT = (
     "The autograder itself failed, so this 0 is not your score, and says nothing about your submission. "
     "Please tell your instructor, who can run the autograder again. The error was"
@@ -70,7 +72,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     """
     seen = score.without(_NOT_YET_SEEN)
     lines = [points_sentence(seen, score)]
-    lines += filter(None, [why_no_points(seen)])
+    lines += filter(None, [seen.shortfall or (score.shortfall and _HIDDEN_SHORTFALL), why_no_points(seen)])
     lines += exception_sentences(seen)
     lines += grade_sentences(seen)
     if seen.unresolved:
@@ -98,7 +100,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
                 "late": {"days": score.days_late, "deduction": float(score.deduction)},
                 **({"by_hand": float(score.by_hand)} if score.by_hand else {}),
                 **({} if score.slip_days_left is None else {"slip_days_left": score.slip_days_left}),
-                "final": score.is_final,
+                "final": score.is_final and not score.is_partial,
                 "total_between": [float(bound) for bound in score.bounds],
                 "unresolved": [test.rule.test for test in score.unresolved],
             }

@@ -16,7 +16,7 @@ from labrpc.hosts.code.allowed_modules import OVERLAYS, REFUSED
 from labrpc.hosts.code.outline import outline_of
 from tester.course.runs.scores import PartScore, SubmissionScore
 from tester.course.submission.folders_and_archives import Refused
-from tester.course.submission.given_files import as_run
+from tester.course.submission.given_files import GIVEN, as_run, given_paths
 from tester.course.submission.imported_modules import module_of
 from tester.course.submission.limited_process import apart
 from tester.instructor.lists.safe_text import plain
@@ -79,12 +79,17 @@ def _cause(part: PartScore) -> str:
     verdicts = [run.verdict for test in part.tests for run in test.failed if run.verdict]
     if any(test.passed for test in part.tests):
         return ""
-    at_start = (verdict.text for verdict in verdicts if _did_not_start(verdict))
+    at_start = (verdict.text for verdict in verdicts if _did_not_start(verdict, part))
     return _absent(part) or next(at_start, "").partition("\n")[0]
 
 
-def _did_not_start(verdict: Verdict) -> bool:
-    return verdict.breaks(STARTS, IS_IMPLEMENTED) or verdict.facts.get("type") in _IMPORT_ERRORS
+def _did_not_start(verdict: Verdict, part: PartScore) -> bool:
+    if verdict.breaks(IS_IMPLEMENTED):
+        # Starter code that the student submitted is an ordinary 0. If we had to add it, a file may be missing.
+        files = part.submission.files
+        added = (path for path in given_paths(files) if path.partition("/")[0] in packages_of(part.part))
+        return any(b"raise NotImplementedError" in files[GIVEN + path] for path in added)
+    return verdict.breaks(STARTS) or verdict.facts.get("type") in _IMPORT_ERRORS
 
 
 # ------------------------------------------------------------------ without running it

@@ -57,18 +57,26 @@ def check_place(out: Path) -> None:
 
 
 def write(
-    store: Store, course: Course, out: Path, on_kept: Callable[[Path, Path], object] = lambda file, copy: None
+    store: Store,
+    course: Course,
+    out: Path,
+    on_kept: Callable[[Path, Path], object] = lambda file, copy: None,
+    *,
+    settle: bool = False,
 ) -> Points:
     """Writes all results below `out`, and removes outdated ones; returns the points.
 
     Args:
         on_kept: is called as `on_kept(file, backup)` for each file that somebody has edited, before it is overwritten.
+        settle: whether nobody will make the missing runs, so that each test is scored by its finished runs.
 
     Raises:
         UsageError: `out` cannot be written.
     """
     facts = Facts.load(store)
     points = derive(facts, course, store.outcomes)
+    if settle:
+        points.scores = {key: score.settled() for key, score in points.scores.items()}
     scores, refusals = list(points.scores.values()), points.refusals
     of = sum(map(course.points_of, course.parts), Decimal(0))
     refused_parts = {work.name: tuple(own) for own in points.refused.values() for work in own.values()}

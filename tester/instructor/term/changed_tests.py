@@ -5,10 +5,12 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Collection, Iterable, Sequence
+from pathlib import Path
 
 from tester.base.text import some
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import SubmissionScore
+from tester.course.update.content_hash import content_hash
 from tester.engine.code_fingerprint import file_of_tests
 from tester.engine.graded import all_tests
 from tester.engine.run_inputs import data_of_tests
@@ -36,9 +38,10 @@ def outdated_results(store: Store, parts: Iterable[str], scores: Collection[Subm
     """
     versions, warnings = json.loads(store.fact(_FACT, "{}")), []
     for part in (part for part in parts if part in versions):
-        now = _version(part)
+        now = [_version(part), _version_of_0_6(part)]
         works = ((score, scored.submission) for score in scores for scored in score.parts if scored.part == part)
-        if names := [plain(score.original) for score, work in works if versions[part].get(work.digest, now) != now]:
+        outdated = (score for score, work in works if versions[part].get(work.digest, now[0]) not in now)
+        if names := [plain(score.original) for score in outdated]:
             warnings.append(
                 f"the tests of {part}, or their data, have changed since the work of {some(names)} was graded, so "
                 f"these points come from the old tests; to use the new tests, grade {part} again before you upload"
@@ -48,5 +51,15 @@ def outdated_results(store: Store, parts: Iterable[str], scores: Collection[Subm
 
 def _version(part: str) -> Sequence[str]:
     """Returns the hash of each file that has tests of `part`, and of each data file, which any part's test may read."""
+    files = [*sorted(_test_files(part), key=lambda file: file.name), *(file for _, file in data_of_tests())]
+    return [content_hash(file.name, file.read_bytes()) for file in files]
+
+
+def _version_of_0_6(part: str) -> Sequence[str]:
+    """Returns the version as 0.6.0 stored it, which depends on the layout and the line ends of the tests."""
     data = [hashlib.sha256(file.read_bytes()).hexdigest()[:32] for _, file in data_of_tests()]
-    return sorted(map(file_of_tests, {test.path for test in all_tests() if test.part == part})) + data
+    return sorted(map(file_of_tests, _test_files(part))) + data
+
+
+def _test_files(part: str) -> set[Path]:
+    return {test.path for test in all_tests() if test.part == part}

@@ -71,7 +71,7 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
                 plain(
                     f"{student}, {name}: now {shown(new.points) if new else 'no'} points instead of "
                     f"{shown(old.points) if old else 'none'} ({_why(old, new) if new else gone}); "
-                    f"{'upload that part again' if new else 'correct what you have uploaded'}"
+                    "if you have already uploaded this student's grade, correct it"
                 )
             )
     return messages

@@ -75,6 +75,7 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
                 refused=reasons_for(refused),
                 scales=tuple(scale for scale in facts.scales if refused.keys().isdisjoint(scale.parts)),
                 is_trial=key in titles and facts.roster.students[key].is_trial,
+                is_partial=any(allowed.get(part, Allowance()).points is None for part in found.elsewhere.get(key, ())),
             )
     return found
 

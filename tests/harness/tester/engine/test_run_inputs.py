@@ -86,6 +86,13 @@ def test_data_counts_by_its_name_but_not_by_the_place_of_the_course(tmp_path_fac
     assert digest() == before
 
 
+@pytest.mark.slow
+def test_the_line_ends_of_a_test_do_not_count():
+    before = digest()
+    OURS.write_text(READS, newline="\r\n")
+    assert digest() == before
+
+
 def test_an_edit_that_was_undone_is_noticed():
     os.utime(OURS, (0, 0))
     watch = InputWatch()
@@ -198,7 +205,7 @@ def test_a_command_finishes_after_a_change_of_data_and_its_results_are_not_reuse
 
 
 @pytest.mark.exhaustive
-def test_data_that_changes_or_differs_only_on_a_dask_worker_is_not_reused(tmp_path_factory, monkeypatch):
+def test_other_data_on_a_dask_worker_stops_the_grading_but_a_log_only_prevents_reuse(tmp_path_factory, monkeypatch):
     pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
     prepare("log.txt")
     Path("elsewhere/loop").unlink()
@@ -208,9 +215,15 @@ def test_data_that_changes_or_differs_only_on_a_dask_worker_is_not_reused(tmp_pa
         with monkeypatch.context() as patch:
             patch.setenv(VARIABLE, str(copy / "course.toml"))
             cluster.start_worker()
+        stopped = run(f"{GRADE} --scheduler {cluster.address}")
+        assert (stopped.returncode, "cases.json" in stopped.stderr) == (2, True), stopped.stderr
+        with Store(Path("results/2a")) as store:
+            assert len(store.missing()) == 3
+        (copy / "tests/labs/cases.json").write_text("")
+        (copy / "tests/labs/log.txt").unlink(missing_ok=True)
         done = run(f"{GRADE} --scheduler {cluster.address}")
 
     assert done.returncode == 0, done.stderr
-    assert all(f"tests/labs/{name} on {platform.node()}" in done.stderr for name in ("cases.json", "log.txt"))
+    assert f"tests/labs/log.txt on {platform.node()}" in done.stderr
     with contextlib.closing(sqlite3.connect(Path("results/2a", PASSED_RUNS))) as passes:
         assert passes.execute("SELECT * FROM passed").fetchall() == []

@@ -56,7 +56,7 @@ def test_a_container_may_have_fewer_cpus_than_its_machine(
         ("0::/\n", {"memory.max": "max\n"}, 64),
         ("0::/\n", {"memory.max": f"{8 * RUN_BYTES + 1}\n"}, 8),
         ("0::/\n", {"memory.max": f"{RUN_BYTES // 2}\n"}, 1),
-        (OLDER, {"memory/memory.limit_in_bytes": f"{768 << 20}\n"}, 2),
+        (OLDER, {"memory/memory.limit_in_bytes": f"{768 << 20}\n"}, 1),
         (OLDER, {"memory/memory.limit_in_bytes": "9223372036854771712\n"}, 64),
     ],
     ids=["no limit", "eight runs", "half a run", "older", "older without a limit"],
@@ -69,3 +69,8 @@ def test_there_are_no_more_runs_at_once_than_fit_into_memory(
 
 def test_without_control_groups_the_machine_counts(tmp_path: Path) -> None:
     assert worker_count(tmp_path, tmp_path / "none") == 64
+
+
+@pytest.mark.parametrize(("limit", "workers"), [("max", 1), (768 << 20, 1), (3 << 30, 6)])
+def test_the_assumed_memory_counts_only_without_a_visible_limit(tmp_path, limit, workers):
+    assert worker_count(*groups(tmp_path, "0::/\n", {"memory.max": f"{limit}\n"}), assumed_bytes=768 << 20) == workers

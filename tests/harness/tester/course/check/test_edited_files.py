@@ -3,19 +3,27 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from tester.course.check.edited_files import edited_files
+from tester.course.check.edited_files import edited_files, edits_warning
 from tester.course.update.marker import MARKER, marker_of
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.tester.instructor.release.a_tree import students_tree
 
 TEST, RULES = "tests/labs/test_2a_election.py", Path("course.toml")
-GRADED = (TEST, "tests/labs/test_2a_ours.py", "tester/run.py", "labrpc/__init__.py", "course.toml")
+GRADED = (
+    TEST,
+    "tests/labs/test_2a_ours.py",
+    "tests/labs/cases.txt",
+    "tester/run.py",
+    "labrpc/__init__.py",
+    "course.toml",
+)
 OTHERS = ("tests/labs/test_2b_log.py", "raft/raft.py", "README.md")
 
 
@@ -44,17 +52,39 @@ def test_a_deleted_test_is_named(lab):
 def test_line_ends_and_unused_rules_do_not_count(lab):
     Path(TEST).write_bytes(b"released = 1\r\n")
     RULES.write_text("runs = 1")
-    assert edited_files(lab, ["2A"], Path("other.toml")) == {}
+    assert edited_files(lab, ["2A"], Path("other.toml")) == []
 
 
+def test_formatting_and_a_moved_deadline_do_not_count(lab):
+    for name in (TEST, "tester/run.py"):
+        Path(name).write_text("released = (  # once\n    1\n)")
+    RULES.write_text("released=1\n[part.2A]\ndue = 2030-10-01T23:59:00")
+    assert edited_files(lab) == []
+
+
+def follow_the_advice(lab: Path) -> tuple[int, str]:
+    [advice] = edits_warning(lab, edited_files(lab))
+    return run_tester(*advice.rpartition("tester ")[2].split())
+
+
+def test_a_lab_without_a_history_is_restored_from_a_fresh_copy(lab, monkeypatch, tmp_path_factory):
+    fresh = shutil.copytree(lab, tmp_path_factory.mktemp("fresh") / "lab")
+    Path(TEST).write_text("edited = 1")
+    assert (follow_the_advice(lab)[0], edited_files(lab)) == (2, [TEST])
+    monkeypatch.setattr("tester.course.check.edited_files.HARNESS_ROOT", fresh)
+    assert (follow_the_advice(lab)[0], edited_files(lab)) == (0, [])
+
+
+@pytest.mark.smoke("tester restore")
 @pytest.mark.parametrize("here", [".", "raft"])
-def test_the_advice_undoes_an_edit_that_was_committed(lab, monkeypatch, here):
+def test_one_command_undoes_all_edits_and_keeps_them_aside(lab, monkeypatch, here):
     commit = "git add . && git -c user.name=ann -c user.email=ann@localhost commit -qm work"
-    subprocess.run(f"git init -q && {commit} && echo >> {TEST} && {commit}", shell=True, check=True)
+    edit = f"echo edited | tee raft/raft.py {' '.join(GRADED)}"
+    subprocess.run(f"git init -q && {commit} && {edit} && {commit}", shell=True, check=True)
+    RULES.unlink()
     monkeypatch.chdir(here)
-    [advice] = edited_files(lab, ["2A"], None).values()
-    subprocess.run(advice.partition("run: ")[2], shell=True, check=True)
-    assert edited_files(lab, ["2A"], None) == {}
+    assert (follow_the_advice(lab)[0], edited_files(lab)) == (0, [])
+    assert (lab / "raft/raft.py").read_text() == (lab / "kept-edits/restored" / TEST).read_text() == "edited\n"
 
 
 @pytest.mark.exhaustive
@@ -62,9 +92,7 @@ def test_the_advice_for_a_small_lab_restores_its_test(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert run_tester("new", "lab")[0] == 0
     Path("lab", TEST).unlink()
-    [advice] = edited_files(tmp_path / "lab", ["2A"], None).values()
-    assert run_tester(*advice.partition("run: tester ")[2].split())[0] == 0
-    assert edited_files(tmp_path / "lab", ["2A"], None) == {}
+    assert (follow_the_advice(tmp_path / "lab")[0], edited_files(tmp_path / "lab")) == (0, [])
 
 
 @pytest.mark.slow

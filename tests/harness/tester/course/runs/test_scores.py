@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import LateRule
+from tester.course.rules.course_rules import LateRule, TestRule
 from tester.course.runs.jobs_and_outcomes import Status
 from tester.course.runs.scores import percent, score_submission, score_test, shown, wilson
 from tests.harness.tester.course.made_up import COURSE, FAILED, HARNESS, PASSED, a_rule, outcomes, submission
@@ -205,3 +205,21 @@ def test_a_part_that_is_not_submitted_gets_no_points_and_is_not_pending() -> Non
 )
 def test_percents_keep_0_and_100_for_the_ends(share: float, text: str) -> None:
     assert percent(share) == text
+
+
+@pytest.mark.parametrize(
+    ("policy", "statuses", "points"),
+    [
+        ("all", [PASSED], 12),
+        ("all", [PASSED, HARNESS], 12),
+        ("all", [PASSED, FAILED], 0),
+        ("all", [], 0),
+        ("fraction", [PASSED, PASSED, FAILED], 8),
+        ("fraction", [HARNESS], 0),
+        ("threshold", [PASSED, FAILED], 12),
+        ("threshold", [PASSED, FAILED, FAILED], 0),
+    ],
+)
+def test_a_settled_test_is_scored_by_its_finished_runs(policy, statuses, points):
+    rule = TestRule("2A", "test_x", points=12, runs=20, policy=policy, threshold=0.5)
+    assert score_test(rule, outcomes("d", rule, statuses)).settled().points == points

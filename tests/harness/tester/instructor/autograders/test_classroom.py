@@ -8,7 +8,9 @@ import runpy
 import shutil
 import subprocess
 import sys
+from decimal import Decimal
 from pathlib import Path
+from unittest import mock
 
 import pytest
 import yaml
@@ -17,10 +19,12 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.check.github_report import GitHubReport
+from tester.course.runs.progress import GradingProgress
 from tester.course.runs.scores import score_submission
 from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
+from tests.harness.tester.instructor.echo_course import echo_course
 from tests.harness.tester.instructor.release.a_tree import students_tree
 
 
@@ -161,3 +165,21 @@ def test_other_places_are_refused(tmp_path, monkeypatch):
         command("classroom", tmp_path)
     with pytest.raises(UsageError, match="--github is for a step of GitHub Actions"):
         command("check", tmp_path, "--github")
+
+
+def test_the_status_mentions_secret_tests(step):
+    rule = a_rule("2A", "test_x", points=60, runs=1)
+    GitHubReport().write(score_submission(submission("ann"), [rule], outcomes("d", rule, [PASSED])), Decimal(40))
+    assert all("40 more" in text for text in (outputs(step)["summary"], (step / "summary").read_text()))
+
+
+@pytest.mark.slow
+def test_a_push_that_runs_out_of_time_is_scored_by_one_run_of_each_test_of_each_part(step, monkeypatch):
+    monkeypatch.setattr(pytest.mark, "_config", None)  # this pytest does not know the course's parts
+    monkeypatch.chdir(echo_course(step))
+    monkeypatch.setattr(GradingProgress, "outcome", mock.Mock(side_effect=[None, None, None, KeyboardInterrupt]))
+
+    assert command("check", "class/ann", "--course", "course.toml", "--github", "--runs", 5, "--workers", 1).exit_code
+
+    assert outputs(step)["summary"] == "200 of 200 points; time ran out"
+    assert "after 4 of 20 runs" in (step / "summary").read_text()

@@ -250,17 +250,17 @@ def test_a_submission_is_graded_and_has_results(autograder: Callable[..., Path])
 
 
 @pytest.mark.exhaustive
-def test_when_the_time_is_over_what_was_not_run_is_unresolved(autograder: Callable[..., Path]) -> None:
+def test_when_the_time_is_over_the_finished_runs_are_scored(autograder: Callable[..., Path]) -> None:
     root = autograder(STOPS, minutes=1.25)
 
     results, stdout = _run(root)
 
     assert_is_gradescope(results)
-    assert results["score"] == 10.0
-    assert "score" not in results["tests"][1]
+    first, second, *others = graded_here("2A")
+    assert [test["score"] for test in results["tests"]] == [first.points, second.points, *[0] * len(others)]
+    assert results["score"] == first.points + second.points
     assert "2 of 3 runs were not made" in results["tests"][1]["output"]
-    unresolved = len(graded_here("2A")) - 1
-    assert f"{unresolved} tests are unresolved, since some runs are missing" in results["output"]
+    assert all(f"time ran out after 4 of {3 * len(others) + 6} runs" in text for text in (results["output"], stdout))
     assert "stopped after 15 s" in stdout
 
 
@@ -343,11 +343,15 @@ def test_without_metadata_a_submission_is_in_time(tmp_path: Path, capsys: pytest
 @pytest.mark.slow
 def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     fixed = ["gradescope", "--course", inputs[0], "--hidden-seed-file", inputs[1], "--out", tmp_path / "a.zip"]
-    all_parts = CliRunner().invoke(app, [str(each) for each in fixed])
-    needs = "a correct submission may need 88 minutes with a whole CPU and 175 with half a CPU, Gradescope's default"
-    assert f"{needs}, but the limit is 10: missing runs are unresolved" in all_parts.stderr
-    one_part = CliRunner().invoke(app, [str(each) for each in [*fixed, "--parts", "2A", "--runs", "5"]])
-    assert "minutes" not in one_part.stderr
+
+    def said(options: str) -> str:
+        return " ".join(CliRunner().invoke(app, [*map(str, fixed), *options.split()]).stderr.split())
+
+    assert "may lose points" in said("--minutes 3")
+    [enough] = re.findall(r"use --minutes (\d+)", said("--parts 2A"))
+    fits = said(f"--parts 2A --minutes {enough}")
+    assert (f"about {enough} minutes" in fits, "--minutes" in fits, "--workers" in fits) == (True, False, False)
+    assert "--workers" in said("--workers 2")
 
 
 @pytest.mark.smoke("tester gradescope")

@@ -229,7 +229,7 @@ def test_the_command_has_the_students_commands_only(lab, helps):
     listed = re.findall(r"^│ ([a-z][\w-]+) ", text, re.MULTILINE)
     assert set(listed) == {
         "check", "check-history", "hunt", "shrink", "replay", "play", "failures", "timeline", "export", "logs",
-        "update", "dialogues",
+        "update", "restore", "dialogues",
     }  # fmt: skip
     assert set(helps) == set(listed)
 

@@ -23,6 +23,7 @@ WORK = {
     "short": {"raft/raft.py": b"from log import Log\nLog()\n", "raft/log.py": b"class Log: ..."},
     "misspelt": {"raft/raft.py": b"Raft = Rfat\n"},
     "unwritten": {"raft/messages.py": skeleton()["raft/messages.py"]},
+    "untouched": {path: text for path, text in skeleton().items() if path.startswith("raft/")},
     "elsewhere": {"kvraft/server.py": b""},
 }
 FORESEEN = {

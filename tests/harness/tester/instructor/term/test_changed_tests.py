@@ -18,6 +18,7 @@ def test_a_changed_test_is_named_for_its_part_until_everybody_is_graded_again(co
         patch.setattr(changed_tests, "all_tests", lambda: tests)
         course.grade("2A", [ann, bo])
         course.grade("2B", [ann, bo])
+        course.write("test_2A.py", "assert (\r\n    1\r\n)")
         course.write("test_2B.py", "assert 2")
         assert (outdated("2A"), outdated("2B")) == ([], ["Ann", "Bo"])
         course.grade("2B", [ann])

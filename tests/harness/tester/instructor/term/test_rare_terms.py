@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+from pathlib import Path
 
 import pytest
 
@@ -85,3 +87,23 @@ def test_a_groups_slip_days_count_only_for_members_who_get_its_result(course: Qu
     head, *lines = course.upload("2B", sheet).lines
 
     assert [line[head.index("Grade")] for line in lines] == grades
+
+
+def test_the_list_of_late_students_may_come_from_a_pipe(course):
+    reader, writer = os.pipe()
+    with open(reader, "rb"):
+        with open(writer, "w") as pipe:
+            pipe.write("name,days_late\nAnn,2\n")
+        course.grade("2A", [File("Ann")], submitted=Path(f"/dev/fd/{reader}"))
+    assert course.totals() == {"Ann": 80}
+
+
+def test_a_total_without_the_work_of_the_students_team_is_not_final(course):
+    course.grade("2A", [File("Ann"), File("Cid")])
+    course.grade("2B", [File("red"), File("Cid")])
+    course.upload("2B", "name,2B\nAnn,\nCid,", teams="name,team\nAnn,red")
+    assert {row["student"]: row["status"] for row in course.rows()} == {
+        "Ann": "partial",
+        "Cid": "final",
+        "red": "partial",
+    }
