@@ -50,12 +50,12 @@ def course(tmp_path, monkeypatch):
 
 
 def add_tests(public: str, secret: str) -> None:
-    text = TESTS.format(public=public, secret=secret)
+    text = TESTS
     if "SHARED" not in public + secret:
         text = text.replace('HERE / "a.txt"', "0")
     if "load" not in public + secret:
         text = text.replace('"cases"', "name").replace(".json", "")
-    Path("tests/labs/test_7a_data.py").write_text(text)
+    Path("tests/labs/test_7a_data.py").write_text(text.format(public=public, secret=secret))
     use_course(RULES)
 
 
