@@ -93,10 +93,13 @@ class Disturbance:
                 "steps": threads stall anywhere.
                 "calls": threads stall anywhere, but only the threads that run the test's calls to the server.
                 "never": no thread stalls, saves take no time, and the network has the default profile.
+                "scripted": like "never", but `Coordinator.disturb` can stall threads, as in a storm.
 
         Raises:
             UsageError: `where` is none of these.
         """
+        if where == "scripted":
+            self.is_stormy, where = True, "never"
         if where not in ("locks", "steps", "calls", "never"):
             raise UsageError(f"stalls {where!r} is not one of 'locks', 'steps', 'calls' and 'never'")
         if where in ("calls", "never"):

@@ -14,15 +14,18 @@ from typing import Any
 
 from labrpc.base.host_names import host_title
 from labrpc.errors import UsageError
+from labrpc.simulation.held_messages import Flight
 from labrpc.virtual.clock import VirtualClock
-from labrpc.virtual.in_flight import Flight, InFlight
+from labrpc.virtual.in_flight import InFlight
 from labrpc.wire.journal import Sent
 from tester.base.text import listed
+from tester.clusters.chosen_leader import SLOWDOWN, fire_timers, is_of_a_rival, set_slow
 from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Cluster
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import RSMCluster, WithClerks
-from tester.judge.trace.raft_exchanges import APPEND, METHODS, VOTE
+from tester.judge.trace.payload_decoding import message_body
+from tester.judge.trace.raft_exchanges import APPEND, VOTE
 
 __all__ = ["STEPS", "TICK_NS", "Story", "kind_of"]
 
@@ -42,7 +45,7 @@ TICK_NS = 100_000
 A step that gives a server work to do takes one tick.
 """
 
-_MOST_TIMERS = 400
+_LEASE_STEP_S, _MOST_LEASE_STEPS = 0.01, 100
 _MOST_CLERKS = 8
 
 
@@ -99,7 +102,7 @@ class Story:
         self._take_over(upsets_timers=True)
         self.has_slow_timers = on
         for name in self.cluster.names:
-            self.cluster.network.set_clock(name, drift=-0.9 if on else 0)
+            set_slow(self.cluster, name, on)
 
     def fire_timer(self, server: Host, *, within: float = 0.01) -> None:
         """Fires the server's timers one after another, by moving its clock forward, until the server sends a request.
@@ -111,10 +114,12 @@ class Story:
         self._take_over(upsets_timers=True)
         sent, end = self._requests.setdefault(name, []), self._clock.now + round(within * 1e9)
         before = len(sent)
-        for _ in range(_MOST_TIMERS):
-            if len(sent) > before or self._clock.now >= end or not self._coordinator.skip_to_timer(name):
-                break
-            self._run_until(min(self._clock.now + TICK_NS // 5, end))
+        fire_timers(
+            self.cluster,
+            name,
+            lambda: len(sent) > before or self._clock.now >= end,
+            lambda ns: self._run_until(min(self._clock.now + ns, end)),
+        )
         self._run_until(-(-self._clock.now // TICK_NS) * TICK_NS)
 
     def elect(self, server: Host, *, within: float = 10.0) -> None:
@@ -126,6 +131,7 @@ class Story:
             return None
         end, fire_at = self._clock.now + round(within * 1e9), 0
         sent = self._requests[name] = []
+        asked: dict[int, Flight] = {}
         while not (VOTE in sent and APPEND in sent[sent.index(VOTE) :]):
             if self._clock.now >= end:
                 return self._leave_out(f"{host_title(name)} was not elected within {within:g} s")
@@ -134,10 +140,43 @@ class Story:
                 fire_at = self._clock.now + 8 * self.cluster.network.latency_ns + 50 * TICK_NS
                 continue
             for flight in self.in_flight.all():
-                if flight.rpc.method in METHODS and flight.rpc.source.name != name:
+                if is_of_a_rival(flight, name):
                     self.in_flight.drop(flight)
+                elif flight.rpc.method == VOTE and not flight.is_reply:
+                    asked[flight.message] = flight
+            for reply in self.in_flight.all():
+                if reply.is_reply and reply.rpc.message in asked:
+                    self._outlast_a_lease(asked.pop(reply.rpc.message), reply)
             self._run_until(min(self._clock.now + 10 * TICK_NS, end))
         return None
+
+    def _outlast_a_lease(self, request: Flight, reply: Flight) -> None:
+        """Repeats a vote request while the voter ignores it, and moves the voter's clock forward each time.
+
+        A server that has just heard from a leader may ignore candidates (§6). If the candidate started more elections
+        instead, the terms would differ from those in the story's captions.
+        """
+        ignored, voter = list[Flight](), request.rpc.target
+        while len(ignored) < _MOST_LEASE_STEPS and reply in self.in_flight.all() and self._is_ignored(request, reply):
+            self.in_flight.hold(reply)
+            ignored.append(reply)
+            self._coordinator.disturb(voter, "hurry", _LEASE_STEP_S * (SLOWDOWN if self.has_slow_timers else 1))
+            self.in_flight.deliver(self.in_flight.double(request))
+            self._run_until(self._clock.now + TICK_NS)
+            reply = [flight for flight in self.in_flight.all() if flight.rpc is request.rpc][-1]
+        for flight in dict.fromkeys([reply, *ignored]) if ignored else ():  # the candidate gets only the first
+            self.in_flight.deliver(flight)
+
+    def _is_ignored(self, request: Flight, reply: Flight) -> bool:
+        asked, answer = (getattr(message_body(flight.payload), "fields", {}) for flight in (request, reply))
+        term, told = asked.get("term"), answer.get("term")
+        if asked.get("pre_vote") or answer.get("vote_granted") or type(term) is not int or type(told) is not int:
+            return False
+        voter = request.rpc.target
+        if told >= term or self._coordinator.is_paused(voter):
+            return False
+        state = self.cluster.server(voter).ask("get_state")  # some replies do not carry the voter's term
+        return state is not None and state[0] < term
 
     # -------------------------------------------------------------- work
 
@@ -246,7 +285,7 @@ class Story:
             raise UsageError("a clerk's request is never doubled: the lab's stores would do it twice")
         self._with_flight(self.in_flight.double, kind, source, to, nth)
 
-    def _with_flight(self, act: Callable[[Flight], None], kind: str, source: Host, to: Host, nth: int) -> None:
+    def _with_flight(self, act: Callable[[Flight], object], kind: str, source: Host, to: Host, nth: int) -> None:
         ends = str(source), str(to)
         alike = [flight for flight in self.in_flight.all() if flight.ends == ends and kind_of(flight) == kind]
         if not 0 <= nth < len(alike):

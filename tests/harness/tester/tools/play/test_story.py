@@ -143,19 +143,13 @@ def test_after_an_edit_the_same_steps_are_taken_on_the_new_code(play, tmp_path):
 
 FIGURE_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"]
 RAFTS = [each.name for each in load_all(ROOT) if "2D" in each.parts]
-HIGHER_TERMS = pytest.mark.xfail(
-    reason="`elect` makes a candidate stand again while voters ignore it (§6), so terms exceed those of the figures",
-    raises=AssertionError,
-    strict=True,
-)
-MARKS = {"lease": [HIGHER_TERMS]}
 WARNED = "async-that-blocks", "waits-for-the-heartbeat"
 """Designs that show what is only a warning."""
 
 
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["reference"])
-@pytest.mark.parametrize("design", [pytest.param(name, marks=MARKS.get(name, [])) for name in RAFTS])
+@pytest.mark.parametrize("design", RAFTS)
 def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, monkeypatch, design):
     """Recording the code takes most of the time. The two long scenes are recorded and drawn only on the reference."""
     session = play(plant(next(each for each in load_all(ROOT) if each.name == design), tmp_path / design))
