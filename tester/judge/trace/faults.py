@@ -159,6 +159,23 @@ FAULTS = (
         has_hosts=True,
         shown="one message from {link} will arrive again after {rest}",
     ),
+    Fault("turn", "the test blocks {detail}", off="", band="blocking", shown="the test blocks {detail}"),
+    Fault("early timer", "the test fires the timer of {0}", has_hosts=True, shown="the test fires the timer of {0}"),
+    Fault(
+        "released message",
+        "the test delivers an old {rest} from {link}",
+        has_hosts=True,
+        shown="the test delivers an old {rest} from {link}",
+    ),
+    Fault(
+        "hold",
+        "the test holds a thread of {0} just before it takes a lock",
+        has_hosts=True,
+        ended_by=("end of hold",),
+        band="thread held",
+        end="thread released",
+        shown="the test holds a thread of {0} just before it takes a lock",
+    ),
     Fault("power loss", "{0} loses power, and {rest}", has_hosts=True, shown="{0} loses power, and {rest}"),
     Fault(
         "slow disk",

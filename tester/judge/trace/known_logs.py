@@ -61,6 +61,8 @@ class Leadership:
         self._sent: list[Record] = []
         """The leader's entries from index `_sent_from` on, as it last sent them."""
         self._sent_from = 0
+        self.delivered: dict[str, int] = {}
+        """server -> the highest index in a request that has arrived there, even if the server refused it."""
         self.received: dict[str, int] = {}
         """server -> the highest index that it may have accepted from this leader.
 
@@ -325,7 +327,9 @@ class KnownLogs:
             if append.entries:
                 self.terms[append.term].reaches(message.target, append.last)
             return
-        follower = self._followers[message.target]
+        follower, delivered = self._followers[message.target], self.terms[append.term].delivered
+        if append.last > delivered.get(message.target, 0):
+            delivered[message.target] = append.last
         self.unanswered[message.number] = append
         if follower.answered_term > append.term:
             self.outdated.add(message.number)
@@ -339,7 +343,7 @@ class KnownLogs:
         self.outdated.discard(append.message.number)
         if append.accepted and append.reply_term == append.term:
             self.terms[append.term].reaches(server, append.last)
-            extras = append.extra_values()
+            extras = append.reservations
             self._extend_whole_log(server, append, append.previous if extras else append.last)
             if not extras and (append.is_snapshot or self.is_shown_by(append)):
                 follower.acknowledged = max(follower.acknowledged, (append.term, append.last))

@@ -81,6 +81,8 @@ class Append(Exchange):
 
     is_snapshot = False
     accepted = False
+    reservations: Sequence[Any] = ()
+    """The values in a successful reply that may limit what it acknowledges; see `AddedFields`."""
     size = -1
     """The size of its snapshot in bytes, or -1 if it has no snapshot."""
 
@@ -122,18 +124,10 @@ class Append(Exchange):
         """The range of its entries as text, such as "index 5 to 7"."""
         return f"index {self.first}" if self.first == self.last else f"index {self.first} to {self.last}"
 
-    def extra_values(self) -> list[Any]:
-        """Returns the informative values in the fields that the student has added to the reply.
-
-        0, -1 and empty values are left out, because they are placeholders in fields meant for refusals. A value that
-        only repeats the index `last` is left out too.
-        """
-        fields = self.reply.body.fields if self.reply is not None else {}
-        return [
-            value
-            for name, value in fields.items()
-            if value and name not in ("term", "success") and not (type(value) is int and value in (-1, self.last))
-        ]
+    def added_fields(self) -> list[tuple[str, Any]]:
+        """Returns the name and the value of each field that the student has added to the reply."""
+        fields = getattr(self.reply.body, "fields", {}) if self.reply is not None else {}
+        return [field for field in fields.items() if field[0] not in ("term", "success")]
 
     def _read_reply(self, fields: dict[str, Any]) -> None:
         self.accepted = fields.get("success", self.reply_term == self.term) is True

@@ -100,6 +100,16 @@ def test_an_entry_of_an_older_term_is_committed_once_every_server_has_it(terms, 
     assert wire.broken == broken
 
 
+@pytest.mark.parametrize(("terms", "broken"), [((1,), []), ((), [ON_A_MAJORITY])], ids=["the entry", "a heartbeat"])
+def test_a_follower_that_refuses_may_have_kept_only_what_has_reached_it(terms, broken):
+    wire = ListingWire(Commitment, servers=3)
+    wire.holders = {0, 1}
+    wire.entries(0, 2, 1, (0, 0), 1)
+    wire.refuse(wire.entries(0, 1, 1, (0, 0), *terms), 1, 1)
+    wire.apply(0, 1)
+    assert wire.broken == broken
+
+
 @pytest.mark.parametrize(("waiver", "broken"), [("", [ON_A_MAJORITY]), ("costs points from part 2C on", [])])
 def test_disks_do_not_refute_a_commit_before_entries_must_be_saved(waiver, broken):
     wire = ListingWire(Commitment, servers=3)
