@@ -3,6 +3,8 @@
 Many leaders send only at their heartbeats, so a delay reorders their messages only if it outlasts a heartbeat interval.
 Each delay here is therefore a multiple of the interval that the solution itself uses. No time limit runs while a
 message is still being held back, because a leader may wait for that message before it sends the next one.
+
+The two scenarios are for courses' own tests. The graded tests use `tester.clusters.situations` instead.
 """
 
 from __future__ import annotations

@@ -12,6 +12,7 @@ from labrpc.base.verdict import Rule
 from labrpc.errors import UsageError
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
+from tester.clusters.situations.situation import Situation
 from tester.clusters.storm.small_scenario import SMALL
 from tester.judge.scope import Scope
 
@@ -53,25 +54,27 @@ class Subject:
         self.bring_about(cluster)
 
 
-def about(*topics: Rule | Subject) -> pytest.MarkDecorator:
+def about(*topics: Rule | Subject | Situation) -> pytest.MarkDecorator:
     """Marks a test with its topics: the rules that can fail the test, and the subjects that must occur in it.
 
+    Each scripted situation among the topics is played after the test, on a cluster of its own.
     The mark also works as `pytestmark`, for a whole file.
 
     Raises:
-        UsageError: a topic is neither a rule nor a subject.
+        UsageError: a topic is not a rule, a subject or a situation.
     """
     for topic in topics:
-        if not isinstance(topic, Rule | Subject):
+        if not isinstance(topic, Rule | Subject | Situation):
             raise UsageError(f"about takes Rule and Subject objects, not {topic!r}; import one, such as TIMER_RESET")
     return pytest.mark.about(*topics)
 
 
 class Topics(NamedTuple):
-    """The rules and subjects that the marks of one test declare."""
+    """The rules, subjects and situations that the marks of one test declare."""
 
     scope: Scope = Scope()
     subjects: tuple[Subject, ...] = ()
+    situations: tuple[Situation, ...] = ()
 
     @classmethod
     def of(cls, part: str, marks: Iterable[pytest.Mark]) -> Topics:
@@ -81,11 +84,16 @@ class Topics(NamedTuple):
         """
         topics = [topic for mark in reversed(list(marks)) if mark.name == "about" for topic in mark.args]
         rules = frozenset(topic for topic in topics if isinstance(topic, Rule))
-        return cls(Scope(part, rules), tuple(topic for topic in topics if isinstance(topic, Subject)))
+        subjects = tuple(topic for topic in topics if isinstance(topic, Subject))
+        return cls(Scope(part, rules), subjects, tuple(topic for topic in topics if isinstance(topic, Situation)))
 
     def demand_subjects(self, run: Run) -> None:
-        """Calls `Subject.demand` for each subject. Call it after the test has returned."""
-        for subject in () if run.plan.overrides.get(SMALL) else self.subjects:  # a hunt's small scenario stays small
+        """Calls `Subject.demand` for each subject, and plays the situations. Call it after the test has returned."""
+        if run.plan.overrides.get(SMALL):  # a hunt's small scenario stays small
+            return
+        for subject in self.subjects:
             if not run.clusters or not isinstance(cluster := run.clusters[-1], Cluster):
                 raise UsageError("the test is about a subject, but has built no cluster; remove its mark `about`")
             subject.demand(cluster)
+        for situation in self.situations:
+            situation.play(run)

@@ -1,0 +1,73 @@
+"""Situations about what a leader counts when it commits an entry (Fig. 2: Leaders; Fig. 8)."""
+
+from __future__ import annotations
+
+from tester.clusters.situations.situation import situation
+from tester.clusters.situations.stage import HOLD, Stage, first, replies
+from tester.judge.trace.raft_exchanges import APPEND
+
+__all__ = ["earlier_leadership", "figure_8", "late_replies", "minority"]
+
+
+@situation("replicates an entry of an older term, which another leader then replaces", servers=5)
+def figure_8(stage: Stage) -> None:
+    """Checks that the entry is not committed by three or four copies, even once the leader has a newer entry."""
+    stage.lead(0, range(5))
+    stage.send(range(5), rounds=1)
+    stage.keep_alone(1)
+    stage.elect(4, range(5))
+    stage.keep_alone(1)
+    stage.elect(0, [1, 2, 3])
+    stage.send([1, 2], rounds=4)
+    stage.send([1, 2, 3], rounds=4)
+    stage.keep_alone(1)
+    stage.send([1])
+    stage.linger()
+    stage.elect(4, [2, 3])
+    stage.agree([2, 3])
+
+
+@situation("delivers replies after the leader's log has grown")
+def late_replies(stage: Stage) -> None:
+    """Checks that a reply acknowledges only what its request carried, and that sending acknowledges nothing."""
+    stage.lead(0, [1, 2])
+    for rounds in (1, 3):  # a call with a short timeout survives only the first; the second repeats entries
+        stage.keep_alone(1)
+        stage.send([1, 2], replies(HOLD, APPEND), rounds=rounds)
+        stage.keep_alone(3)
+        stage.release(0)
+        stage.linger()
+
+
+@situation("lets one follower of four accept an entry again and again, while another refuses it", servers=5)
+def minority(stage: Stage) -> None:
+    """Checks that a new leader counts nobody at first, then each follower once, and never a refusal."""
+    stage.lead(0, [1, 2])
+    stage.keep_alone(3)
+    stage.elect(1, [2, 3])
+    stage.keep_alone(1)
+    stage.send([2], rounds=3)
+    stage.send([3, 4], first(1), rounds=1)
+    stage.send([2])
+    stage.linger()
+
+
+@situation("elects a leader again after its acknowledged entries were replaced", servers=5)
+def earlier_leadership(stage: Stage) -> None:
+    """Checks that neither the `match_index` nor a late reply from the leader's earlier term counts."""
+    stage.lead(0, range(5))
+    stage.send(range(5), rounds=1)
+    stage.keep_alone(3)
+    stage.send([1], rounds=1)
+    stage.keep_alone(1)
+    stage.send([1], replies(HOLD, APPEND), rounds=1)
+    stage.elect(4, [2, 3])
+    stage.agree([0, 2, 3])
+    stage.elect(0, [2, 3, 4])
+    stage.keep_alone(2)
+    stage.send([2])
+    stage.keep_alone(1)
+    stage.send([2], rounds=1)
+    stage.release(0)
+    stage.send([2])
+    stage.linger()

@@ -1,0 +1,128 @@
+"""Situations about followers' logs and the election restriction (Fig. 2: AppendEntries, RequestVote; Fig. 7)."""
+
+from __future__ import annotations
+
+from tester.clusters.situations.situation import situation
+from tester.clusters.situations.stage import COPY, DROP, HOLD, Stage, first, replies, requests
+from tester.judge.trace.raft_exchanges import APPEND, VOTE
+
+__all__ = [
+    "figure_7",
+    "old_requests",
+    "outdated_candidates",
+    "replaced_entries",
+    "replaced_leader",
+    "vote_after_a_refusal",
+]
+
+
+@situation("repeats old requests to a follower, and then asks for its vote")
+def old_requests(stage: Stage) -> None:
+    """Checks that only a conflict truncates a log, and that no entry is appended twice (receiver 3 and 4)."""
+    stage.elect(0, [1, 2])
+    stage.send([1, 2], requests(COPY, APPEND), rounds=1)
+    stage.commit([1, 2], 2, requests(COPY, APPEND))
+    stage.send([1, 2], requests(COPY, APPEND), rounds=1)
+    stage.keep_alone(1)
+    stage.send([1], replies(DROP, APPEND), rounds=1)
+    stage.commit([1])  # the follower already has the first entry of this request
+    stage.turn(0, [])
+    stage.repeat(0, [1])
+    stage.send([1], rounds=1)  # a refusal gives the clearest verdict, but this request may also repair the log
+    stage.turn(2, [1])
+    stage.release(0, [1])
+    stage.may_restart(1)
+    stage.challenge(2, [1])
+    stage.elect(1, [2])
+    stage.agree([2])
+
+
+@situation("lets a replaced leader reach the others")
+def replaced_leader(stage: Stage) -> None:
+    """Checks that entries of an old term are refused (receiver 1), and that the refusal deposes their leader."""
+    stage.lead(0, [1, 2])
+    stage.send([1, 2], rounds=1)
+    stage.keep_alone(1)
+    stage.turn(0, [1, 2], requests(HOLD, APPEND))
+    stage.await_held()
+    stage.elect(1, [2])
+    stage.may_restart(2)
+    stage.turn(1, [])  # server 2 has only voted in the new term
+    stage.repeat(0, [2])
+    stage.linger()
+    stage.commit([2])
+    stage.turn(1, [])
+    stage.release(0)
+    stage.challenge(0, [2])
+    stage.elect(1, [0, 2])
+    stage.agree([0, 2])
+
+
+@situation("lets servers with outdated logs ask for votes")
+def outdated_candidates(stage: Stage) -> None:
+    """Checks that a shorter log of the same term loses, and so does a longer log of an older term (§5.4.1)."""
+    stage.lead(0, [1, 2])
+    stage.send([1, 2], rounds=1)
+    stage.commit([1])
+    stage.keep_alone(3)
+    stage.may_restart(1)
+    stage.challenge(2, [1])
+    stage.elect(1, [2])
+    stage.challenge(2, [1])  # server 1 still does not know that its last entry is committed
+    stage.lead(1, [2])
+    stage.turn(0, [])
+    stage.may_restart(1, 2)
+    stage.challenge(0, [1, 2])
+
+
+@situation("lets a server refuse one candidate and vote for another in the same term", servers=5)
+def vote_after_a_refusal(stage: Stage) -> None:
+    """Checks that a vote is kept, and the logs are compared, even if the request does not bring a new term."""
+    stage.elect(0, range(5))
+    stage.agree([1, 2, 3])
+    stage.campaign(4, [3], requests(COPY, VOTE), replies(DROP, VOTE))
+    stage.release(4)
+    stage.campaign(1, range(4), requests(HOLD, VOTE))
+    stage.elect(2, [0, 3])
+    stage.may_restart(3)
+    stage.release(1)
+
+
+@situation("replaces a follower's entries with as many others")
+def replaced_entries(stage: Stage) -> None:
+    """Checks that the entries are compared, replaced and saved although the log's length stays (receiver 3)."""
+    stage.lead(0, [1, 2])
+    stage.send([1, 2], rounds=1)
+    stage.keep_alone(1)
+    stage.elect(1, [2])
+    stage.keep_alone(1)
+    stage.send([0])
+    stage.turn(0, [])
+    stage.may_restart(0)
+    stage.elect(0, [2])
+    stage.agree([1, 2])
+
+
+@situation("gives a new leader followers with missing, extra and conflicting entries", servers=5)
+def figure_7(stage: Stage) -> None:
+    """Checks the term of the previous entry, the removal of a longer tail, and the bound on the commit index.
+
+    servers 0 and 1    1 1 1 1 1 1
+    servers 2 to 4     1 2 2
+    """
+    stage.lead(0, range(5))
+    stage.send(range(5), rounds=1)
+    stage.keep_alone(5)
+    stage.send([1])
+    stage.elect(2, [3, 4])
+    stage.send([0, 1], replies(HOLD, APPEND), rounds=1)  # this heartbeat fits, but says nothing about the tails
+    stage.keep_alone(1)
+    stage.release(2)
+    stage.agree([3, 4])
+    stage.send([1], first(1), rounds=1)
+    stage.elect(3, [2, 4])
+    stage.send([0], first(1), rounds=1)  # this heartbeat does not fit, and its commit index covers the conflict
+    stage.linger()
+    stage.agree(range(5))
+    stage.elect(0, [1, 4])
+    stage.agree([1, 4])

@@ -1,0 +1,169 @@
+"""The usual designs reach every scripted situation, and each situation exposes the omission that it is about."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+
+import pytest
+
+from labrpc.base.verdict import Verdict
+from tester.clusters.run import Options, Run
+from tester.clusters.situations import commits, logs, races, snapshots, votes
+from tester.clusters.situations.situation import situation
+from tester.instructor.correct_designs import load_all
+from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.judge.following import KEEPS_ACKNOWLEDGED
+from tester.judge.scope import Scope
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import NOT_OF_THE_LAB, plant
+
+pytestmark = pytest.mark.slow
+
+SITUATIONS = {name: getattr(file, name) for file in (votes, logs, commits, snapshots, races) for name in file.__all__}
+RAFTS = {design.name: design for design in load_all(ROOT) if "2D" in design.parts}
+USUAL = "reference", "go-shaped", "a-thread-a-call", "poll-and-broadcast", "only-at-heartbeats", "plain-repair", "actor"
+
+
+def play(script, seed=1, part="2D", **options):
+    """Returns the step that was not reached, the warnings, and the journal's hash."""
+    with contextlib.closing(Run(seed, Options(**options))) as run:
+        run.scope = Scope(part)
+        return script.play(run), list(run.warnings), run.journal_hash
+
+
+def go_shaped(folder, *edits):
+    changes = [Replacement("raft/raft.py", *edit) for edit in edits]
+    return ChangedSolution("changed", ROOT, "go-shaped", changes).write(folder, without=NOT_OF_THE_LAB)
+
+
+def test_every_situation_belongs_to_a_graded_test():
+    marks = "".join(line for file in ROOT.glob("tests/labs/*.py") for line in re.findall("@about.*", file.read_text()))
+    assert set(SITUATIONS) <= set(re.findall(r"\.(\w+)", marks))
+
+
+@pytest.mark.exhaustive(but=["reference", "go-shaped"])
+@pytest.mark.parametrize("design", RAFTS)
+def test_no_correct_design_fails_and_the_usual_ones_reach_everything(tmp_path, design):
+    solution = plant(RAFTS[design], tmp_path)
+    scripts = [each for script in SITUATIONS.values() for each in (script, script.with_restarts())]
+    results = {script.action: play(script, solution=solution)[:2] for script in scripts}
+    remarks = {action: result for action, result in results.items() if any(result)}
+    assert design not in USUAL or remarks == {}
+
+
+FOLLOWS = "self.state = FOLLOWER\n            self.postpone_election()\n            prev,"
+UP_TO_DATE = "(args.last_log_term, args.last_log_index) < (self.log[-1].term, self.last())"
+MATCHES = "max(self.match_index[peer], prev + len(entries))"
+CONFLICTS = "[entry.term for entry in mine] != [entry.term for entry in entries]"
+OLD_APPEND = "args.term < self.current_term:\n                return AppendEntriesReply"
+OLD_SNAPSHOT = OLD_APPEND.replace("AppendEntries", "InstallSnapshot")
+STILL_LEADS = " or self.current_term != args.term:\n                return\n            if not reply.success"
+STILL_STANDS = "self.state != CANDIDATE or self.current_term != args.term"
+BEFORE_SENDING = "if self.current_term != term:\n                return\n            prev ="
+KEEPS_THE_REST = "index < self.last() and self.term_of(index) == args.last_included_term"
+
+OMISSIONS = {
+    "a heartbeat clears the vote": (votes.rival_candidates, FOLLOWS, f"self.voted_for = NOBODY; {FOLLOWS}"),
+    "no vote for itself": (votes.rival_candidates, "self.voted_for = self.me", "self.voted_for = NOBODY"),
+    "a vote of an old term counts": (votes.old_votes, STILL_STANDS, "self.state != CANDIDATE"),
+    "the tally is not reset": (votes.old_votes, "    self.tally = 1\n", "    self.tally = self.tally or 1\n"),
+    "an old request gets a vote": (votes.old_terms, "args.term < self.current_term or ", ""),
+    "every request truncates": (logs.old_requests, CONFLICTS, "entries or prev < self.last()"),
+    "entries truncate": (logs.old_requests, CONFLICTS, "entries"),
+    "an old leader is obeyed": (logs.replaced_leader, OLD_APPEND, f"False and {OLD_APPEND}"),
+    "only lengths are compared": (logs.outdated_candidates, UP_TO_DATE, "args.last_log_index < self.last()"),
+    "only terms are compared": (logs.outdated_candidates, UP_TO_DATE, "args.last_log_term < self.log[-1].term"),
+    "the vote is not saved": (
+        logs.vote_after_a_refusal.with_restarts(),
+        "args.candidate_id\n            self.persist()",
+        "args.candidate_id",
+    ),
+    "entries are not compared": (logs.replaced_entries, CONFLICTS, "len(mine) < len(entries)"),
+    "the previous term is not checked": (logs.figure_7, "self.term_of(prev) != args.prev_log_term", "False"),
+    "the tail stays": (
+        logs.figure_7,
+        "self.log = self.log[:place] + entries",
+        "self.log[place : place + len(entries)] = entries",
+    ),
+    "an older term is committed": (commits.figure_8, " and self.term_of(n) == self.current_term", ""),
+    "the last entry's term is checked": (commits.figure_8, "self.term_of(n) ==", "self.log[-1].term =="),
+    "a reply acknowledges the whole log": (commits.late_replies, MATCHES, "self.last()"),
+    "replies are added up": (commits.late_replies, MATCHES, "self.match_index[peer] + len(entries)"),
+    "half is a majority": (commits.minority, "copies > len", "copies >= len"),
+    "a refusal counts": (commits.minority, "if not reply.success:", "if False:"),
+    "an old reply counts": (commits.earlier_leadership, STILL_LEADS, STILL_LEADS[STILL_LEADS.index(":") :]),
+    "a snapshot drops the log": (snapshots.snapshot_of_a_prefix, KEEPS_THE_REST, "False"),
+    "a snapshot keeps a conflict": (snapshots.conflicting_snapshot, KEEPS_THE_REST, "True"),
+    "an old snapshot is installed": (snapshots.old_snapshot, "index <= self.commit_index", "False"),
+    "compacted entries return": (snapshots.entries_across_a_snapshot, "entries[self.snap_index - prev :]", "entries"),
+    "an empty log loses every comparison": (snapshots.empty_logs, UP_TO_DATE, f"self.log[1:] and {UP_TO_DATE}"),
+    "a conflict at the snapshot is accepted": (
+        snapshots.conflict_after_a_snapshot,
+        "return AppendEntriesReply(self.current_term, False, first)",
+        "if first > self.snap_index + 1: return AppendEntriesReply(self.current_term, False, first)",
+    ),
+    "a snapshot acknowledges the log": (
+        snapshots.late_snapshot_reply,
+        "max(self.match_index[peer], args.last_included_index)",
+        "self.last()",
+    ),
+    "a win is not checked again": (
+        races.delayed_candidate,
+        "                    self.state = LEADER\n",
+        "                    self.mu.release(); self.mu.acquire(); self.state = LEADER\n",
+    ),
+    "a held vote counts": (races.repeated_candidate, STILL_STANDS, "self.state != CANDIDATE"),
+    "a deposed sender goes on": (races.delayed_leader, BEFORE_SENDING, "term = self.current_term; prev ="),
+    "a follower appends after a vote": (
+        races.delayed_follower,
+        "place = prev + 1",
+        "self.mu.release(); self.mu.acquire(); place = prev + 1",
+    ),
+}
+
+
+@pytest.mark.parametrize("omission", OMISSIONS)
+def test_an_omitted_condition_fails_with_every_seed(tmp_path, omission):
+    script, *edit = OMISSIONS[omission]
+    solution = go_shaped(tmp_path, edit)
+    for seed in (1, 2, 3):
+        with pytest.raises(AssertionError) as caught:
+            play(script, seed, solution=solution)
+        assert not re.search("NameError|SyntaxError|AttributeError|TypeError", str(caught.value))
+
+
+@pytest.mark.parametrize(
+    ("script", "edit"),
+    [
+        (
+            votes.rival_candidates,
+            (FOLLOWS, f"if self.state == CANDIDATE: self.step_down(args.term)\n            {FOLLOWS}"),
+        ),
+        (snapshots.snapshot_of_an_old_term, (OLD_SNAPSHOT, f"False and {OLD_SNAPSHOT}")),
+    ],
+    ids=["a loser clears its vote", "a snapshot of an old term is installed"],
+)
+def test_a_harmless_departure_gets_a_warning(tmp_path, script, edit):
+    missed, warnings, _ = play(script, solution=go_shaped(tmp_path, edit))
+    assert warnings
+    assert not missed
+
+
+@pytest.mark.parametrize("hint", ["1", "self.last() + 1", "self.current_term", "True", "'ok'"])
+def test_an_added_field_does_not_hide_a_lost_entry(tmp_path, hint):
+    reply = "AppendEntriesReply(self.current_term, True"
+    solution = go_shaped(tmp_path, (CONFLICTS, "entries or prev < self.last()"), (reply, f"{reply}, {hint}"))
+    with pytest.raises(AssertionError) as caught:
+        play(logs.old_requests, part="2B", solution=solution)
+    assert Verdict.of(caught.value).breaks(KEEPS_ACKNOWLEDGED)
+
+
+def test_a_step_that_is_not_reached_costs_nothing():
+    script = situation("elects a server without voters")(lambda stage: stage.elect(0, []))
+    assert play(script)[:2] == ("server 0 is elected", [])
+
+
+@pytest.mark.parametrize("name", ["old_snapshot", "delayed_leader"])
+def test_processes_give_the_same_run_as_threads(name):
+    assert play(SITUATIONS[name], servers="processes") == play(SITUATIONS[name])
