@@ -6,6 +6,7 @@ import importlib
 from pathlib import Path
 
 from labrpc.base.verdict import Rule
+from tester.engine.graded import all_tests
 
 PAGE = Path(__file__).with_name("rules.md")
 
@@ -85,6 +86,16 @@ subject does not occur after these steps. In a test's source code, the `@about` 
 the advice rules that the test enforces.
 """
 
+_RISKS = """## Risks
+
+Most safety rules observe *harm*, such as two servers that apply different commands. The rules in this table observe
+only a *risk*. For example, an unsaved vote does harm only if the server crashes and then votes again. A risk fails the
+test, but [costs fewer points](grading.md#points) if the run passes when it is repeated without these rules. A
+repetition that exceeds the time limit counts as harm. Runs with `--clock real` or `--shrink` are not repeated.
+
+| rule | tests in which it costs all the points |
+|---|---|"""
+
 _EVIDENCE = """## What the safety rules rest on
 
 This section is for readers who doubt a verdict and want to know what evidence it is based on. The *judge*, the
@@ -117,7 +128,11 @@ def page() -> str:
                     listed.append(rule)
                     lines.append(f"| `{rule.name}` | {rule.claim} | {rule.kind} | {rule.part} | {rule.source} |")
         lines.append("")
-    lines.append(_EVIDENCE)
+    lines.append(_RISKS)
+    for rule in (rule for rule in listed if rule.shows == "risk"):
+        tests = (f"`{test.name}`" for test in all_tests() if rule in test.topics.scope.about)
+        lines.append(f"| `{rule.name}` | {', '.join(tests)} |")
+    lines += ["", _EVIDENCE]
     lines += [f"| `{rule.name}` | {rule.observes} | {rule.infers} |" for rule in listed if rule.kind == "safety"]
     return "\n".join(lines) + "\n"
 

@@ -40,7 +40,7 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
         events: the journal numbers (from 1) of the events that show the failure. See `blamed_event`.
         place: the file:line of the code that failed. It is given if the rule alone does not locate the mistake.
         facts: further details by name. The rule's declaration lists them. Any verdict may have `event`, and the `key`
-            of a store that it is about.
+            of a store that it is about. `tester.engine.risks` adds `risk` and `harm`.
     """
 
     rule: str
@@ -108,6 +108,8 @@ class Rule:
         kind: "safety" if something must never happen, "progress" if something must happen in time, or "advice" if a
             solution may break the rule and still give right results.
         part: the first part in which breaking it costs points, or "" for all parts. See `tester.judge.scope`.
+        shows: "harm" if a violation is itself a wrong result. "risk" if a run can break this safety rule and still give
+            right results, as with an unsaved vote that no crash loses. See `tester.engine.risks`.
         is_local: whether a correct server keeps the rule no matter what other servers send. If so, a report shows only
             the code of the server at fault.
         spares_clerks: whether correct servers and controllers keep the rule no matter what clerks send. If so, a report
@@ -122,6 +124,7 @@ class Rule:
     _: KW_ONLY
     kind: RuleKind = "safety"
     part: str = ""
+    shows: Literal["harm", "risk"] = "harm"
     is_local: bool = False
     spares_clerks: bool = False
     observes: str = ""
@@ -130,6 +133,8 @@ class Rule:
     def __post_init__(self) -> None:
         if self.kind not in get_args(RuleKind):
             raise ValueError(f"rule {self.name} has the kind {self.kind!r}; choose one of {get_args(RuleKind)}")
+        if self.shows != "harm" and (self.shows, self.kind) != ("risk", "safety"):
+            raise ValueError(f"rule {self.name} shows {self.shows!r}; write 'harm', or 'risk' for a safety rule")
         if RULES.setdefault(self.name, self) != self:
             raise ValueError(f"there is already another rule {self.name}; choose another name")
 

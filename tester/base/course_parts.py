@@ -26,8 +26,9 @@ from tester.base.stored_files import decoded, parse_toml
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
 
 __all__ = [
-    "FILE", "KEYS", "VARIABLE", "added_tests", "check_imports", "course_files", "course_races", "files_of_tests",
-    "read_course", "released_files", "use_course", "use_inherited_course", "use_nearest_course",
+    "FILE", "KEYS", "RISK_COST", "VARIABLE", "active_course", "added_tests", "check_imports", "course_files",
+    "course_races", "course_risk_cost", "files_of_tests", "read_course", "released_files", "use_course",
+    "use_inherited_course", "use_nearest_course",
 ]  # fmt: skip
 
 FILE = "course.toml"
@@ -39,7 +40,10 @@ KEYS = ("title", "packages")
 VARIABLE = "RAFTLAB_COURSE"
 """The environment variable that passes the path of course.toml to grading workers."""
 
-_races = "off"
+RISK_COST = 0.2
+"""The default share of its points that a run loses if it has only risked harm."""
+
+_active: dict[str, Any] = {}
 _added: dict[str, Path] = {}
 
 _PACKAGE = re.compile(r"[a-z][a-z0-9_]*")
@@ -63,12 +67,14 @@ def use_course(path: Path | None) -> dict[str, Any]:
         if path is not None and isinstance(table, dict) and table.keys() & KEYS
     ]
     set_course_parts(own)
-    global _races, _added
+    global _active, _added
     _added = {} if path is None else _added_in(path.parent.resolve())
     if data.get("races", "off") not in ("off", "fail"):
         raise UsageError(f'{path}: races is {data["races"]!r}; write "fail" if data races cost points, or else "off"')
-    _races = data.get("races", "off")
-    if path is not None and (own or _added or _races != "off"):
+    if type(cost := data.get("risk_cost", RISK_COST)) not in (int, float) or not 0 <= cost <= 1:
+        raise UsageError(f"{path}: risk_cost is {cost!r}; write a share from 0 to 1, such as 0.2 for a fifth")
+    _active = data
+    if path is not None and (own or _added or course_races() != "off"):
         os.environ[VARIABLE] = str(path.absolute())
     else:
         os.environ.pop(VARIABLE, None)
@@ -77,7 +83,16 @@ def use_course(path: Path | None) -> dict[str, Any]:
 
 def course_races() -> str:
     """Returns the active course's value for `Options.races`: "off" or "fail"."""
-    return _races
+    return str(_active.get("races", "off"))
+
+
+def course_risk_cost() -> float:
+    return float(_active.get("risk_cost", RISK_COST))
+
+
+def active_course() -> dict[str, Any]:
+    """Returns the parsed TOML of the active course, which is empty if there is none."""
+    return _active
 
 
 def use_inherited_course() -> None:

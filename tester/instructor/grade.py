@@ -357,7 +357,7 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
     """Shows what would be graded. Nothing is run, and no result in --out changes."""
     check_place(request.out)
     with TemporaryDirectory() as empty, Store(request.out if (request.out / GRADES).exists() else Path(empty)) as store:
-        course = course.as_begun(json.loads(store.fact("course", "{}")))
+        course = _as_begun(err, course, json.loads(store.fact("course", "{}")))
         facts, _, whole, download = _read(err, store, request, course)
         points = derive(facts, whole, store.outcomes)
     out.print(submissions_table(course, facts, points, download))
@@ -438,12 +438,19 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     Returns the reduced course. `earlier` is the course as the last grading stored it.
 
     A newer release of the lab may add tests. Leaving them out keeps the part's total as it was announced, and grades
-    all students by the same tests.
+    all students by the same tests. For the same reason, the cost of a risk stays as it was.
     """
     added = course.added_since(earlier)
     if added:
         text = f"these tests were added after this grading began, so they are left out: {', '.join(added)}; "
         warn(err, f"{text}to include them, use another --out")
+    if course.keeps_full_cost(earlier):
+        warn(
+            err,
+            "an earlier release began this grading, so a run that only risks harm still costs all its points, although "
+            "students' updated labs deduct only a fifth; to choose for everybody, write risk_cost = 1 or "
+            f"risk_cost = 0.2 in {FILE}",
+        )
     return course.as_begun(earlier)
 
 

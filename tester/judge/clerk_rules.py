@@ -74,6 +74,7 @@ CERTAIN_VERSION = Rule(
     "handout 3A",
     kind="safety",
     part="3A",
+    shows="risk",
     observes="A `put` call that returns `VERSION` although one of its attempts was not answered.",
     infers="That the unanswered attempt may have taken effect. The judge skips this check if the request has an "
     "extra field by which a server could recognise a repeated request. It also skips the check if replies "

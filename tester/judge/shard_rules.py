@@ -53,6 +53,7 @@ ONE_OWNER = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    shows="risk",
     observes="The requests that the controllers send.",
     infers=_CAN_TAKE_EFFECT,
 )
@@ -63,6 +64,7 @@ INSTALLS_WHAT_FROZE = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    shows="risk",
     observes="An `install` request, and the replies to `freeze` requests.",
     infers=_CAN_TAKE_EFFECT,
 )
@@ -72,6 +74,7 @@ DELETE_AFTER_INSTALL = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    shows="risk",
     observes="A `delete` request, and the replies to `install` requests.",
     infers=_CAN_TAKE_EFFECT,
 )
@@ -106,6 +109,7 @@ FROZEN_REFUSES = Rule(
     "handout 5A",
     kind="safety",
     part="5A",
+    shows="risk",
     observes="A group's reply to a `freeze` request, followed by a new `get` or `put` request for the frozen shard. "
     "The group answers the new request with `OK` or `NO_KEY`.",
     infers="That the shard is still frozen, because no later `install` request was sent to the group.",

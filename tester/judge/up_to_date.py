@@ -17,6 +17,7 @@ UP_TO_DATE = Rule(
     "§5.4.1",
     kind="safety",
     part="2B",
+    shows="risk",
     is_local=True,
     observes="A granted vote.",
     infers="What the voter's log contains, based on the entries that the voter has sent or acknowledged since it "

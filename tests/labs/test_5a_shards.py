@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from labrpc import SHARDS, Configuration
 from tester.clusters.examining import latest_answer, latest_crash, latest_request, latest_result, latest_snapshot
 from tester.clusters.kv_traffic import put_alone
@@ -12,8 +14,18 @@ from tester.clusters.storm.shard_storm import shard_storm
 from tester.clusters.subjects import SHARD_DELETED, SHARD_MOVED, about
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.graded_rules import MOVE_ANSWERS, SHARD_WAITS
-from tester.judge.shard_rules import FROZEN_SAYS_SO, OLD_IS_REFUSED, ONLY_OLD_IS_OLD
+from tester.judge.shard_rules import (
+    DELETE_AFTER_INSTALL,
+    FROZEN_REFUSES,
+    FROZEN_SAYS_SO,
+    INSTALLS_WHAT_FROZE,
+    OLD_IS_REFUSED,
+    ONE_OWNER,
+    ONLY_OLD_IS_OLD,
+)
 from tester.parts import part
+
+pytestmark = pytest.mark.partial_credit
 
 MAX_RAFT_STATE = 1000
 MOST_GROWTH = 1.25
@@ -147,7 +159,7 @@ def test_joins_and_leaves(shard_cluster):
 
 
 @part("5A", points=3)
-@about(SHARD_MOVED, SHARD_DELETED)
+@about(ONE_OWNER, INSTALLS_WHAT_FROZE, DELETE_AFTER_INSTALL, SHARD_MOVED, SHARD_DELETED)
 def test_joins_and_leaves_unreliable(shard_cluster):
     """The same, with losses."""
     joins_and_leaves(shard_cluster(groups=3, reliable=False))
@@ -361,7 +373,7 @@ def test_waiting_clerk_is_patient(shard_cluster):
 
 
 @part("5A", points=4)
-@about(ONLY_OLD_IS_OLD, OLD_IS_REFUSED, FROZEN_SAYS_SO)
+@about(FROZEN_REFUSES, ONLY_OLD_IS_OLD, OLD_IS_REFUSED, FROZEN_SAYS_SO)
 def test_requests_come_again(shard_cluster):
     """The test itself moves shards away and back, and repeats its requests: at once, after a restart, and too late."""
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tester.clusters.long_fault import long_fault
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
@@ -9,7 +11,7 @@ from tester.clusters.subjects import RECOVERY, REPEATED_MOVE, SHARD_DELETED, SHA
 from tester.judge.shard_rules import NO_STRAY_REQUEST, ONLY_OLD_IS_OLD
 from tester.parts import part
 
-pytestmark = about(SHARD_MOVED)
+pytestmark = [about(SHARD_MOVED), pytest.mark.partial_credit]
 
 MOVING = (7, 11)
 MOST_STEPS = 60

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tester.clusters.examining import latest_result
 from tester.clusters.long_fault import long_fault
 from tester.clusters.shard_cluster import described
@@ -11,7 +13,7 @@ from tester.clusters.subjects import RECOVERY, SHARD_MOVED, about
 from tester.judge.shard_rules import OLD_IS_REFUSED
 from tester.parts import part
 
-pytestmark = about(SHARD_MOVED)
+pytestmark = [about(SHARD_MOVED), pytest.mark.partial_credit]
 
 SHARD, OTHER = 7, 11
 MOST_STEPS = 60

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import itertools
 
+import pytest
+
 from tester.clusters.commit_cuts import Cut
 from tester.clusters.examining import latest_fault, latest_result
 from tester.clusters.long_fault import FOR_LONG_WAITS, long_fault
@@ -14,6 +16,8 @@ from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.judge.graded_rules import COMMITS_IN_TIME
 from tester.judge.linearizability import JUSTIFIED_CONFLICT
 from tester.parts import part
+
+pytestmark = pytest.mark.partial_credit
 
 SHARDS = (0, 7, 11)
 """Those of the accounts. Group 2 has the last two."""

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import itertools
 
+import pytest
+
 from tester.clusters.commit_cuts import Cut
 from tester.clusters.long_fault import FOR_LONG_WAITS, long_fault
 from tester.clusters.storm.txn_storm import txn_storm
 from tester.clusters.subjects import ABANDONED_COMMIT, GET_IN_A_COMMIT, INTERRUPTED_COMMIT, SHARD_MOVED, about
 from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.parts import part
+
+pytestmark = pytest.mark.partial_credit
 
 SHARDS = (0, 7, 11)
 """Those of the accounts. At first group 2 has the last two."""

@@ -50,6 +50,8 @@ def minority(stage: Stage) -> None:
     stage.send([3, 4], first(1), rounds=1)
     stage.send([2])
     stage.linger()
+    stage.elect(0, [3, 4])
+    stage.agree([3, 4])
 
 
 @situation("elects a leader again after its acknowledged entries were replaced", servers=5)

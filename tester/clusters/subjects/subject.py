@@ -57,6 +57,7 @@ class Subject:
 def about(*topics: Rule | Subject | Situation) -> pytest.MarkDecorator:
     """Marks a test with its topics: the rules that can fail the test, and the subjects that must occur in it.
 
+    A rule that shows only a risk costs all points of a test that is about it.
     Each scripted situation among the topics is played after the test, on a cluster of its own.
     The mark also works as `pytestmark`, for a whole file.
 
@@ -82,10 +83,12 @@ class Topics(NamedTuple):
 
         In the result, the file's subjects come first, because they are the most basic.
         """
-        topics = [topic for mark in reversed(list(marks)) if mark.name == "about" for topic in mark.args]
+        marks = list(marks)
+        topics = [topic for mark in reversed(marks) if mark.name == "about" for topic in mark.args]
         rules = frozenset(topic for topic in topics if isinstance(topic, Rule))
         subjects = tuple(topic for topic in topics if isinstance(topic, Subject))
-        return cls(Scope(part, rules), subjects, tuple(topic for topic in topics if isinstance(topic, Situation)))
+        scope = Scope(part, rules, gives_partial_credit=any(mark.name == "partial_credit" for mark in marks))
+        return cls(scope, subjects, tuple(topic for topic in topics if isinstance(topic, Situation)))
 
     def demand_subjects(self, run: Run) -> None:
         """Calls `Subject.demand` for each subject, and plays the situations. Call it after the test has returned."""

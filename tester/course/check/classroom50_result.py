@@ -47,7 +47,7 @@ def result_of(score: SubmissionScore, submission: Mapping[str, str]) -> dict[str
     tests = [
         {
             "test-name": f"{test.rule.part} {test.rule.test}",
-            "passed": test.points == test.of,
+            "passed": test.is_success,
             **_whole(test.points or Decimal(0), test.of),
         }
         for test in score.tests

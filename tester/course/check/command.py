@@ -32,6 +32,7 @@ from tester.course.runs.changed_data import watching_data
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
 from tester.course.runs.jobs_and_outcomes import Outcome
+from tester.course.runs.lost_points import loss_lines
 from tester.course.runs.passed_runs import PassedRuns, file_for
 from tester.course.runs.progress import GradingProgress, say_reused
 from tester.course.runs.scores import SubmissionScore, TestScore, score, shown
@@ -212,6 +213,8 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
                 if is_stopped:
                     say(err, found.shortfall or "stopped")
                     break
+    for line in loss_lines(found.tests):
+        say(out, line)
     for sentence, command in found.warnings(_solution(folder)):
         say(out, sentence, "yellow")
         if command:
@@ -233,7 +236,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         report.write(found, course.secret_points(course.parts))
     if is_stopped:
         return STOPPED
-    return 0 if all(test.points == test.of for test in found.tests) else 1
+    return 0 if all(test.is_success for test in found.tests) else 1
 
 
 def _load(err: Console, file: Path | None, parts: list[str], runs: int | None) -> tuple[Course, list[str]]:
@@ -268,7 +271,7 @@ def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) ->
         return
     firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
     verdicts = {str(first.verdict) for first in firsts if first is not None}
-    if len(part.tests) > 1 and None not in firsts and len(verdicts) == 1:  # for instance, the part is not written yet
+    if len(part.tests) > 1 and None not in firsts and len(verdicts) == 1 and not part.points:  # it may be unwritten
         say(out, f"  every test fails in the same way: {verdicts.pop()}", "red")
         return
     for test in part.tests:
@@ -314,5 +317,7 @@ def _show(out: Console, test: TestScore, folder: Path) -> None:
     first = _first(test)
     if first is not None:
         say(out, f"      {first.verdict}")
+        if cost := test.cost_of(first):
+            say(out, f"      {cost}")
         command = first.job.replay_command(_solution(folder))
         say(out, f"      {command}", "bold")

@@ -20,6 +20,7 @@ from typing import Any
 from labrpc.errors import UsageError
 from labrpc.virtual.untrusted_child import harmless
 from tester.course.check.classroom50_result import result_of, submission_in
+from tester.course.runs.lost_points import loss_lines
 from tester.course.runs.scores import SubmissionScore, TestScore, shown
 
 __all__ = ["GitHubReport"]
@@ -53,8 +54,10 @@ class GitHubReport:
         if score.shortfall:
             table += [score.shortfall, ""]
             points += "; time ran out"
+        if lines := loss_lines(score.tests):
+            table += [*(f"- {_escaped(harmless(line, len(line)))}" for line in lines), ""]
         table += ["| test | points | result |", "|---|--:|---|", *map(_row, score.tests)]
-        is_full = all(test.points == test.of for test in score.tests)
+        is_full = all(test.is_success for test in score.tests)
         if self._in_classroom50 is None:
             tests = [_result(test) for test in score.tests]
             result = {
@@ -81,7 +84,7 @@ def _write(path: Path, mode: str, *lines: str) -> None:
 def _result(test: TestScore) -> dict[str, Any]:
     return {
         "name": f"{test.rule.part} {test.rule.test}",
-        "status": "error" if test.points is None else "pass" if test.points == test.of else "fail",
+        "status": "error" if test.points is None else "pass" if test.is_success else "fail",
         "score": float(test.points or 0),
         "message": _message(test),
         "line_no": 0,
@@ -92,13 +95,20 @@ def _message(test: TestScore) -> str:
     if not test.failed:
         return test.sentence
     first = test.failed[0]
-    text = str(first.verdict)
-    verdict = harmless(text, len(text)).encode()
-    cut = verdict[:_MOST_VERDICT].decode("utf-8", "ignore") + ("…" if len(verdict) > _MOST_VERDICT else "")
-    return f"{cut}; {first.job.replay_command()}"
+    cost = _cut(test.cost_of(first), _MOST_VERDICT // 3)
+    verdict = _cut(str(first.verdict), _MOST_VERDICT - len(cost.encode()))
+    return "; ".join(filter(None, (verdict, cost, first.job.replay_command())))
+
+
+def _cut(text: str, most_bytes: int) -> str:
+    encoded = harmless(text, len(text)).encode()
+    return encoded[:most_bytes].decode("utf-8", "ignore") + ("…" if len(encoded) > most_bytes else "")
 
 
 def _row(test: TestScore) -> str:
     points = "pending" if test.points is None else f"{shown(test.points)} of {shown(test.of)}"
-    text = re.sub(r"[\\`*_\[\]<>|&~$@#:]", r"\\\g<0>", _message(test))
-    return f"| {test.rule.part} `{test.rule.test}` | {points} | {text} |"
+    return f"| {test.rule.part} `{test.rule.test}` | {points} | {_escaped(_message(test))} |"
+
+
+def _escaped(text: str) -> str:
+    return re.sub(r"[\\`*_\[\]<>|&~$@#:]", r"\\\g<0>", text)

@@ -8,7 +8,7 @@ A new grading keeps the earlier results: a student's result for a part stays unt
 again.
 
 Results do not depend on the order in which runs end. `outcomes` returns them in the order of the plan. Each test keeps
-artefacts for its two lowest-numbered failing runs.
+artefacts for its two lowest-numbered failing runs. Runs that have only risked harm come after all others.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from labrpc.errors import HarnessError, UsageError
 from tester.course.rules.arrival import Arrival
 from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Refusal, Submission
+from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import read_old_verdict
 
 if sys.platform != "win32":
@@ -330,26 +331,25 @@ class Store:
                 "INSERT INTO artefacts VALUES (?, ?, ?, ?, ?, ?, ?)",
                 [(*key, name, zlib.compress(data, _LEVEL)) for name, data in sorted(outcome.artefacts.items())],
             )
-            lowest = self._lowest_failed(job)
-            if len(lowest) > EXPLAINED:
-                self._db.execute(
-                    "DELETE FROM artefacts WHERE digest = ? AND suite = ? AND test = ? AND run IN (SELECT run FROM "
-                    "outcomes WHERE digest = ? AND suite = ? AND test = ? AND status = ? AND run > ?)",
-                    (*key[:3], *key[:3], Status.FAILED.value, lowest[EXPLAINED - 1]),
+            if outcome.status is Status.FAILED:
+                runs = [run for _, run in self._failed(job)]
+                self._db.executemany(
+                    "DELETE FROM artefacts WHERE digest = ? AND suite = ? AND test = ? AND run = ?",
+                    [(*key[:3], run) for run in runs[EXPLAINED:] if run not in runs[:EXPLAINED]],
                 )
 
-    def is_explained(self, job: Job) -> bool:
-        """Whether `job` needs no artefacts even if it fails, because `EXPLAINED` earlier runs of its test failed."""
-        lowest = self._lowest_failed(job)
-        return len(lowest) >= EXPLAINED and lowest[EXPLAINED - 1] < job.run
+    def is_explained(self, job: Job, *, is_only_risk: bool = False) -> bool:
+        """Whether `job` needs no artefacts even if it fails, because `EXPLAINED` failed runs of its test come first."""
+        failed = self._failed(job)
+        return len(failed) >= EXPLAINED and failed[EXPLAINED - 1] < (is_only_risk, job.run)
 
-    def _lowest_failed(self, job: Job) -> list[int]:
-        """Returns the lowest run numbers at which the test of `job` has failed, at most `EXPLAINED` + 1 of them."""
+    def _failed(self, job: Job) -> list[tuple[bool, int]]:
+        """Returns (whether it has only risked harm, its number) for each failed run of the test of `job`, sorted."""
         rows = self._db.execute(
-            "SELECT run FROM outcomes WHERE digest = ? AND suite = ? AND test = ? AND status = ? ORDER BY run LIMIT ?",
-            (job.digest, self.suite, job.test, Status.FAILED.value, EXPLAINED + 1),
+            "SELECT details, run FROM outcomes WHERE digest = ? AND suite = ? AND test = ? AND status = ?",
+            (job.digest, self.suite, job.test, Status.FAILED.value),
         )
-        return [run for (run,) in rows]
+        return sorted((is_only_risk(_verdict("", details)), run) for details, run in rows)
 
     def outcomes(self, digest: str) -> list[Outcome]:
         """Returns the outcomes of a submission's planned jobs, in the order of the plan, without artefacts."""

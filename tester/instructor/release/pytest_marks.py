@@ -25,7 +25,7 @@ from tester.parts import PARTS
 __all__ = ["KNOWN", "course_marks", "name_of"]
 
 KNOWN = frozenset((
-    "about", "points", "secret",
+    "about", "partial_credit", "points", "secret",
     "filterwarnings", "parametrize", "skip", "skipif", "timeout", "usefixtures", "xdist_group", "xfail",
 ))  # fmt: skip
 """The marks that every lab has besides the parts' names: those of raftlab, of pytest, and of the lab's plugins."""

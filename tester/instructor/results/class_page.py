@@ -8,6 +8,7 @@ from decimal import Decimal
 from types import MappingProxyType
 
 from tester.base.pages.markup import Markup, join, tag
+from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import SubmissionScore, TestScore, percent, shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain
@@ -201,7 +202,8 @@ def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
         tests = list(dict.fromkeys(test.rule.test for _, test, _ in same))
         where = {score.name: test for score, test, _ in reversed(same)}
         linked = _some([_link(score, anchor(where[score.name])) for score in names])
-        rows.append([verdict_of(same[0][2]), str(len(names)), str(len(same)), _some([*map(code, tests)], 3), linked])
+        verdict = join([verdict_of(same[0][2]), *_credit([(test, failure) for _, test, failure in same])])
+        rows.append([verdict, str(len(names)), str(len(same)), _some([*map(code, tests)], 3), linked])
     columns = [
         Column("verdict", "words"), Column("submissions", "number"), Column("runs", "number"), Column("tests", "words"),
         Column("of", "names"),
@@ -210,6 +212,12 @@ def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     left = len(groups) - _MOST_VERDICTS
     rest = [tag("p", f"And {left} more, each in fewer submissions.", class_="soft")] if left > 0 else []
     return [*_table(caption, columns, rows), *rest]
+
+
+def _credit(failures: Sequence[tuple[TestScore, Outcome]]) -> list[Markup]:
+    """Says how many of the failed runs have earned partial credit, if any have."""
+    costs = [test.cost_of(failure) for test, failure in failures if failure.is_only_risk and test.has_partial_credit]
+    return [tag("p", f"In {len(costs)} of these runs, {costs[0]}.", class_="soft")] if costs else []
 
 
 def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:

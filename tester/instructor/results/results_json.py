@@ -16,10 +16,11 @@ from tester.course.rules.course_rules import VISIBILITIES
 from tester.course.rules.days_late import shown_days
 from tester.course.runs.artefacts import NO_REPLAY
 from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.runs.lost_points import loss_lines
 from tester.course.runs.scores import SubmissionScore, TestScore, shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain, plain_lines
-from tester.instructor.results.similar_failures import kinds
+from tester.instructor.results.similar_failures import kinds, kinds_of
 
 __all__ = [
     "MOST_KINDS",
@@ -73,6 +74,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     seen = score.without(_NOT_YET_SEEN)
     lines = [points_sentence(seen, score)]
     lines += filter(None, [seen.shortfall or (score.shortfall and _HIDDEN_SHORTFALL), why_no_points(seen)])
+    lines += map(plain, loss_lines(seen.tests) if seen.earned else ())
     lines += exception_sentences(seen)
     lines += grade_sentences(seen)
     if seen.unresolved:
@@ -251,11 +253,13 @@ def _output(test: TestScore, reports: Mapping[Job, bytes]) -> Iterator[str]:
     yield test.sentence
     if test.failed:
         yield f"it {test.rule.condition}"
-    found = kinds(test.failed)
+    found = kinds_of(test)
     for kind in found[:MOST_KINDS]:
         count = len(kind.failures)
         yield ""
         yield f"{count} {'run' if count == 1 else 'runs'}: {kind.verdict}"
+        if cost := test.cost_of(kind.failures[0]):
+            yield plain(cost)
         command = kind.failures[0].job.replay_command()
         yield NO_REPLAY if test.rule.is_secret else f"replay: {command}"
     if len(found) > MOST_KINDS:

@@ -7,10 +7,11 @@ from dataclasses import dataclass
 
 from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import TestScore
+from tester.engine.risks import risk_of
 from tester.instructor.lists.safe_text import plain
 from tester.report.failures.failure_kinds import alike
 
-__all__ = ["NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "verdict_of"]
+__all__ = ["NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "kinds_of", "verdict_of"]
 
 NO_VERDICT = "the run failed without a verdict"
 
@@ -31,6 +32,11 @@ def kinds(failures: Iterable[Outcome]) -> list[SimilarFailures]:
     return [SimilarFailures(tuple(same)) for same in alike(failures, lambda failure: failure.verdict)]
 
 
+def kinds_of(test: TestScore) -> list[SimilarFailures]:
+    """Groups a test's failures like `kinds`, but the groups that have only risked harm come last."""
+    return sorted(kinds(test.failed), key=lambda kind: kind.failures[0].is_only_risk)
+
+
 def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
     """Groups the failing tests, so that a failure which many tests share can be shown once.
 
@@ -42,7 +48,8 @@ def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
         if test.failed:
             verdict_kinds = {failure.verdict and failure.verdict.kind for failure in test.failed}
             is_always = not test.passed and len(verdict_kinds) == 1
-            found.setdefault(verdict_kinds.pop() if is_always else test.rule.test, []).append(test)
+            shared = verdict_kinds.pop(), risk_of(test.failed[0].verdict)
+            found.setdefault(shared if is_always else test.rule.test, []).append(test)
     return list(found.values())
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from tester.base.pages.markup import Markup, join, tag
 from tester.course.runs.artefacts import NO_REPLAY
 from tester.course.runs.jobs_and_outcomes import Job, Outcome
+from tester.course.runs.lost_points import losses
 from tester.course.runs.scores import PartScore, SubmissionScore, TestScore, shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain, plain_lines
@@ -19,7 +20,7 @@ from tester.instructor.results.results_json import (
     points_sentence,
     why_no_points,
 )
-from tester.instructor.results.similar_failures import SimilarFailures, failing_alike, kinds
+from tester.instructor.results.similar_failures import SimilarFailures, failing_alike, kinds_of, verdict_of
 from tester.instructor.results.svg_charts import bar
 from tester.parts import PARTS
 
@@ -62,7 +63,7 @@ def student_page(
     if score.refused:
         body += _remedy(refused_parts)
     if seen.tests:
-        body += [tag("h2", "Parts"), _parts_table(seen)]
+        body += [tag("h2", "Parts"), _parts_table(seen), *_losses(seen)]
     for part in (part for part in seen.parts if seen.tests and part.submission.digest):
         body += [tag("h2", f"{part.part}: {PARTS.get(part.part, '')}"), _tests_table(part)]
     if failing:
@@ -142,6 +143,19 @@ def _parts_table(score: SubmissionScore) -> Markup:
     return table("Points by part, before late deductions and adjustments.", columns, rows, foot, stacked=True)
 
 
+def _losses(score: SubmissionScore) -> Iterator[Markup]:
+    rows = []
+    for loss in losses(score.tests):
+        example = loss.tests[0]
+        name = tag("a", code(plain(loss.rule)), href=f"#{anchor(example)}")
+        verdict = tag("p", verdict_of(example.failed[0]), class_="soft")
+        rows.append([join([name, f" in {loss.extent}", verdict]), shown(loss.points)])
+    if rows:
+        caption = "One bug often fails many tests, so they are grouped by the rule that their reported run violates."
+        yield tag("h2", "Where points were lost")
+        yield table(caption, [Column("rule, with an example", "words"), Column("points lost", "number")], rows)
+
+
 def _share(part: PartScore) -> float:
     return float(part.points / part.of) if part.of else 0.0
 
@@ -166,9 +180,9 @@ def _tests_table(part: PartScore) -> Markup:
 def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
     yield tag("h3", f"{test.rule.part} ", code(test.rule.test), id=anchor(test))
     yield tag("p", test.sentence)
-    found = kinds(test.failed)
+    found = kinds_of(test)
     for kind in found[:MOST_KINDS]:
-        yield _kind(kind, artefacts, is_secret=test.rule.is_secret)
+        yield _kind(test, kind, artefacts)
     if len(found) > MOST_KINDS:
         rest = [failure for kind in found[MOST_KINDS:] for failure in kind.failures]
         seeds = ", ".join(str(failure.job.seed) for failure in rest[:10])
@@ -180,18 +194,19 @@ def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[s
     yield tag("h3", f"{len(tests)} tests fail in every run, all in the same way")
     names = [tag("span", f"{test.rule.part} ", code(test.rule.test), id=anchor(test)) for test in tests]
     yield tag("p", join(names, ", "))
-    yield _kind(kinds(tests[0].failed)[0], artefacts, is_secret=tests[0].rule.is_secret)
+    yield _kind(tests[0], kinds_of(tests[0])[0], artefacts)
 
 
-def _kind(kind: SimilarFailures, artefacts: Mapping[Job, Mapping[str, bytes]], *, is_secret: bool) -> Markup:
+def _kind(test: TestScore, kind: SimilarFailures, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Markup:
     count = len(kind.failures)
     kept = [failure for failure in kind.failures if artefacts.get(failure.job)]
     example = kept[0] if kept else kind.failures[0]
     command = tag("code", example.job.replay_command(), class_="command", tabindex=0)
     pieces = [
         tag("p", kind.verdict, class_="verdict"),
+        *([tag("p", plain(cost))] if (cost := test.cost_of(example)) else []),
         tag("p", "1 run" if count == 1 else f"{count} runs that fail alike", class_="soft"),
-        tag("p", NO_REPLAY, class_="soft") if is_secret else command,
+        tag("p", NO_REPLAY, class_="soft") if test.rule.is_secret else command,
     ]
     for place, failure in enumerate(kept):
         files = artefacts[failure.job]

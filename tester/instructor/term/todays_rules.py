@@ -105,6 +105,12 @@ def with_todays_rules(
     warnings += (
         f"{part} has a new policy, but fewer runs than {path} now asks for; grade it again" for part in too_few
     )
+    at_full_cost = {rule.part for rule in stored.tests} - {rule.part for rule in stored.tests if rule.risk_cost < 1}
+    warnings += (
+        f"{part} was graded when a risk cost all points; to apply risk_cost to all its results, grade it again"
+        for part in parts
+        if part in at_full_cost and any(rule.risk_cost < 1 for rule in today.of_part(part))
+    )
     late = {**whole.late_before, **dict.fromkeys(parts, today.late)}
     slip_days = whole.slip_days if today.slip_days is None and {*whole.parts} - {*governed} else today.slip_days
     zone = today.timezone or whole.timezone

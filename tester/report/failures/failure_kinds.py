@@ -21,6 +21,7 @@ from labrpc.base.verdict import ASSERTION, ERROR, Verdict
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
 from tester.clusters.run import Run
+from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import OLD
 
 __all__ = [
@@ -34,6 +35,7 @@ __all__ = [
     "of_the_code_itself",
     "reported",
     "rule_summary",
+    "rule_title",
     "summary",
     "test_of",
 ]
@@ -101,7 +103,10 @@ def test_of(report: Any) -> str:
 
 
 def reported(reports: Iterable[Any]) -> list[FailedRun]:
-    """Returns the failing runs in pytest's reports, sorted by seed. Reports without a verdict are left out."""
+    """Returns the failing runs in pytest's reports, sorted by seed. Reports without a verdict are left out.
+
+    Runs that have only risked harm come last, so that a harmful run is the one that is reported.
+    """
     runs = []
     for report in reports:
         properties = dict(getattr(report, "user_properties", ()))
@@ -109,7 +114,7 @@ def reported(reports: Iterable[Any]) -> list[FailedRun]:
             verdict = msgspec.json.decode(properties["details"], type=Verdict)
             events, replay = int(properties["events"]), properties["replay"]
             runs.append(FailedRun(test_of(report), properties["seed"], verdict, report, events, replay))
-    return sorted(runs, key=lambda run: int(run.seed))
+    return sorted(runs, key=lambda run: (is_only_risk(run.verdict), int(run.seed)))
 
 
 def group_by_kind(runs: Iterable[FailedRun]) -> dict[str, list[FailureKind]]:
@@ -160,15 +165,19 @@ def length_of(run: Run) -> int:
     return sum(len(cluster.journal) for cluster in run.clusters)
 
 
+def rule_title(verdict: Verdict) -> str:
+    """Names the verdict's rule. Plain asserts and errors have no rule of their own, and go by place."""
+    return f"{verdict.rule} at {verdict.place}" if verdict.breaks(ASSERTION, ERROR) else verdict.rule
+
+
 def group_by_rule(runs: Iterable[FailedRun]) -> dict[str, list[FailedRun]]:
-    """Groups runs by the rule that they break. Plain asserts and errors have no rule of their own, and go by place.
+    """Groups runs by their `rule_title`.
 
     The group with the most tests comes first, and in each group the shortest run. The order of `runs` does not matter.
     """
     groups: dict[str, list[FailedRun]] = {}
     for run in sorted(runs, key=lambda run: (run.events is None, run.events, _name(run), len(run.seed), run.seed)):
-        rule, place = run.verdict.kind
-        groups.setdefault(f"{rule} at {place}" if run.verdict.breaks(ASSERTION, ERROR) else rule, []).append(run)
+        groups.setdefault(rule_title(run.verdict), []).append(run)
     return dict(sorted(groups.items(), key=lambda group: -len({run.test for run in group[1]})))
 
 
