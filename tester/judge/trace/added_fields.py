@@ -23,7 +23,7 @@ class AddedFields:
         self._no_counts: set[str] = set()
         """The fields that were positive for a heartbeat, and so do not count the accepted entries."""
         self._usual: dict[str, Any] = {}
-        """The value of each flag or text in the first reply to a heartbeat that fits every log."""
+        """The value of each field in the first reply to a heartbeat that fits every log."""
 
     def reservations(self, accepted: Append) -> list[Any]:
         """Returns the values in the reply that may limit what it acknowledges."""
@@ -32,9 +32,9 @@ class AddedFields:
     def _may_limit(self, append: Append, name: str, value: Any) -> bool:
         if append.is_snapshot:  # the reply to one piece of a snapshot may count bytes
             return bool(value) and not (type(value) is int and value in (-1, append.last))
+        if not append.last and not isinstance(value, tuple | list):
+            self._usual.setdefault(name, value)
         if type(value) is not int:
-            if not append.last and not isinstance(value, tuple | list):
-                self._usual.setdefault(name, value)
             return bool(value) and value != self._usual.get(name)
         self._highest[name] = highest = max(value, self._highest.get(name, 0))
         if value <= 0:  # a placeholder
@@ -43,6 +43,8 @@ class AddedFields:
             self._no_indices.add(name)
         if not append.entries:
             self._no_counts.add(name)
+        if value > append.last + 1:  # unless it is a constant or an echo, it may name another request
+            return value != self._usual.get(name) and value not in append.message.body.fields.values()
         if value < len(append.entries) and name not in self._no_counts:
             return True
         return append.previous < value < append.last if name in self._no_indices else value < append.last

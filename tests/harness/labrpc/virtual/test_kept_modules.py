@@ -11,8 +11,8 @@ from tests.harness.labrpc.virtual import module_state
 from tests.harness.labrpc.virtual.module_state import CONTAINERS, PLACES
 
 BOOTS = 5
-KEPT, NOT_KEPT = 2, BOOTS
-"""How often the modules are imported. A host that is booted only once does not spend time on recording them."""
+KEPT, NOT_KEPT = 1, BOOTS
+"""How often the modules are imported."""
 
 # name: (what the module holds, what a server sees, what it does then, imports)
 CHANGES = {

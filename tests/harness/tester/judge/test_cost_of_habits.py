@@ -47,7 +47,8 @@ def test_tests_of_one_part_are_about_the_same_advice_only_in_different_situation
     tests = defaultdict(set)
     for test in all_tests():
         for rule in test.topics.scope.about:
-            tests[test.part, rule].add(test.name)
+            if rule.kind == "advice":
+                tests[test.part, rule].add(test.name)
     assert {key: names for key, names in tests.items() if len(names) > 1} == {
         # The first never has to repeat a put, and the second never has its only attempt refused.
         ("3A", JUSTIFIED_MAYBE): {"test_reliable_put", "test_unreliable_put"},

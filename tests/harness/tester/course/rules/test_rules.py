@@ -79,10 +79,10 @@ def test_a_part_goes_before_the_course_and_a_test_before_its_part():
         '[test.test_re_election]\npolicy = "all"\nvisibility = "hidden"\nruns = 2'
     )
     assert rule(found, "test_initial_election") == TestRule(
-        "2A", "test_initial_election", 10, 7, "threshold", 0.5, all_runs=False
+        "2A", "test_initial_election", 10, 7, "threshold", 0.5, all_runs=False, risk_cost=0.2
     )
     assert rule(found, "test_re_election") == TestRule(
-        "2A", "test_re_election", 10, 2, "all", 1.0, "hidden", all_runs=False
+        "2A", "test_re_election", 10, 2, "all", 1.0, "hidden", all_runs=False, risk_cost=0.2
     )
     assert rule(found, "test_basic_agree").policy == "fraction"
 

@@ -20,6 +20,7 @@ from typing import Any
 import pytest
 
 from labrpc.base.verdict import ASSERTION
+from tester.clusters.subjects import Topics
 from tester.course.rules import course_rules, grading_options
 from tester.course.runs import grades_database
 from tester.course.runs.grades_database import Store
@@ -132,7 +133,8 @@ class QuickCourse:
 def _tests(part: str) -> list[SimpleNamespace]:
     tests = {"easy": PARTIAL, "hard": FULL - PARTIAL}
     return [
-        SimpleNamespace(name=f"test_{part}_{it}", points=float(tests[it]), file="", is_secret=False) for it in tests
+        SimpleNamespace(name=f"test_{part}_{it}", points=float(tests[it]), file="", is_secret=False, topics=Topics())
+        for it in tests
     ]
 
 
