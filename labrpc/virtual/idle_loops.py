@@ -6,10 +6,11 @@ changes a variable, and is run in full. So is a loop whose variables are too lar
 
 from __future__ import annotations
 
-import gc
+import contextlib
 from collections import deque
-from collections.abc import Callable, Hashable
-from types import CellType, FrameType, FunctionType, SimpleNamespace
+from collections.abc import Callable, Hashable, Iterator
+from itertools import islice
+from types import FrameType, FunctionType, GetSetDescriptorType, MemberDescriptorType, SimpleNamespace
 from typing import Any
 
 from labrpc.virtual.diagnosis import server_frames
@@ -26,7 +27,7 @@ _MOST_STATES = 6
 _MOST_OBJECTS = 1000
 
 _SCALARS = frozenset({bool, int, float, complex, str, bytes, type(None)})
-_CONTAINERS = list, tuple, dict, set, frozenset, deque, CellType, SimpleNamespace
+_CONTAINERS: tuple[Any, ...] = list, tuple, dict, set, frozenset, deque
 _CLOCKS = frozenset({"time", "monotonic", "perf_counter"})
 
 
@@ -75,12 +76,28 @@ def _state(frames: list[FrameType], is_own: Callable[[str], bool]) -> tuple[Hash
             values.append(value)
         elif kind is bytearray or "__next__" in vars(kind):
             return None
-        elif id(value) not in seen and (issubclass(kind, _CONTAINERS) or _is_own_class(kind, is_own)):
+        elif id(value) not in seen and (
+            issubclass(kind, (*_CONTAINERS, SimpleNamespace)) or _is_own_class(kind, is_own)
+        ):
             seen.add(id(value))
-            parts = gc.get_referents(value)
+            parts = list(islice(_parts(value), _MOST_OBJECTS + 1))
             values.append(len(parts))
             pending += parts
     return tuple(values)
+
+
+def _parts(value: Any) -> Iterator[Any]:
+    """Yields an object's items and attributes, without calling its methods. The sandbox forbids `gc.get_referents`."""
+    for base in type(value).__mro__:
+        if base is dict:
+            yield from dict.values(value)
+        if base in _CONTAINERS:
+            yield from vars(base)["__iter__"](value)
+            continue
+        for name, member in vars(base).items():
+            if type(member) is MemberDescriptorType or (name == "__dict__" and type(member) is GetSetDescriptorType):
+                with contextlib.suppress(AttributeError):  # an empty slot
+                    yield member.__get__(value)
 
 
 def _variables(frame: FrameType) -> list[Any]:

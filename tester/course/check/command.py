@@ -213,7 +213,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
                 if is_stopped:
                     say(err, found.shortfall or "stopped")
                     break
-    for line in loss_lines(found.tests):
+    for line in loss_lines(found):
         say(out, line)
     for sentence, command in found.warnings(_solution(folder)):
         say(out, sentence, "yellow")

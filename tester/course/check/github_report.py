@@ -54,7 +54,7 @@ class GitHubReport:
         if score.shortfall:
             table += [score.shortfall, ""]
             points += "; time ran out"
-        if lines := loss_lines(score.tests):
+        if lines := loss_lines(score):
             table += [*(f"- {_escaped(harmless(line, len(line)))}" for line in lines), ""]
         table += ["| test | points | result |", "|---|--:|---|", *map(_row, score.tests)]
         is_full = all(test.is_success for test in score.tests)

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from decimal import Decimal
 
-from tester.course.runs.scores import TestScore, shown
+from tester.course.runs.scores import SubmissionScore, TestScore, shown
 from tester.judge.old_verdicts import OLD
 from tester.report.failures.failure_kinds import rule_title
 
@@ -44,10 +44,10 @@ def losses(tests: Iterable[TestScore]) -> list[Loss]:
     return sorted((Loss(rule, tuple(same)) for rule, same in by_rule.items()), key=lambda loss: -loss.points)
 
 
-def loss_lines(tests: Iterable[TestScore]) -> list[str]:
-    """Returns a sentence for each loss, or nothing if no two tests have lost points by the same rule."""
-    found = losses(tests)
-    if all(len(loss.tests) == 1 for loss in found):
+def loss_lines(score: SubmissionScore) -> list[str]:
+    """Returns a sentence for each loss. That helps only if some points were earned, and some tests share a rule."""
+    found = losses(score.tests)
+    if not score.earned or all(len(loss.tests) == 1 for loss in found):
         return []
     return [
         f"rule {loss.rule} costs {shown(loss.points)} {'point' if loss.points == 1 else 'points'} in {loss.extent}"

@@ -74,7 +74,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     seen = score.without(_NOT_YET_SEEN)
     lines = [points_sentence(seen, score)]
     lines += filter(None, [seen.shortfall or (score.shortfall and _HIDDEN_SHORTFALL), why_no_points(seen)])
-    lines += map(plain, loss_lines(seen.tests) if seen.earned else ())
+    lines += map(plain, loss_lines(seen))
     lines += exception_sentences(seen)
     lines += grade_sentences(seen)
     if seen.unresolved:

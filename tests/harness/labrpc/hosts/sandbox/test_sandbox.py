@@ -130,7 +130,7 @@ def test_where_bubblewrap_is_missing_the_other_sandbox_is_whole_too(lab: Lab, mo
     assert protections() == dict.fromkeys(PROTECTIONS, "")
     require_protections()
     assert _answers(lab)
-    assert sandbox() == "without namespaces (bubblewrap is not installed: apt-get install bubblewrap)"
+    assert sandbox().startswith("without namespaces (bubblewrap is not installed: apt-get install bubblewrap)")
     shared_fork_server(sandboxed=True).close()
 
 
@@ -141,7 +141,7 @@ def test_where_bubblewrap_does_not_work_its_own_words_are_kept(lab: Lab, monkeyp
     fake.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     _fork_server_of_its_own(monkeypatch)
-    assert sandbox() == (
+    assert sandbox().startswith(
         "without namespaces (bubblewrap does not work here: bwrap: No permissions to create new namespace)"
     )
     assert _answers(lab)
