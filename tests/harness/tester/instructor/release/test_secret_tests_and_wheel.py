@@ -14,7 +14,7 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
-from tester.course.update.marker import marker_of
+from tester.course.update.marker import MARKER, marker_of, read_marker
 from tester.course.update.small_lab import whole_tree
 from tester.course.update.students_wheel import wheel_of
 from tester.instructor.release.secret_tests import without_secret_tests
@@ -174,7 +174,9 @@ def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp
     copy_bytecode(site)
 
     do(tmp_path, "site/bin/tester new lab", lab=site)
-    assert whole_tree(files_in(lab)) == files_in(course / "lab")
+    small, whole = whole_tree(files_in(lab)), files_in(course / "lab")
+    assert read_marker(small.pop(MARKER)).files == read_marker(whole.pop(MARKER)).files
+    assert small == whole
     (lab / TESTS).unlink()
     assert TESTS in do(lab, "../site/bin/tester update", lab=site)
 
