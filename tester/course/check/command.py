@@ -317,7 +317,7 @@ def _show(out: Console, test: TestScore, folder: Path) -> None:
     first = _first(test)
     if first is not None:
         say(out, f"      {first.verdict}")
-        if cost := test.cost_of(first):
-            say(out, f"      {cost}")
         command = first.job.replay_command(_solution(folder))
         say(out, f"      {command}", "bold")
+        if cost := test.cost_of(first):
+            say(out, f"      {cost}")
