@@ -49,6 +49,8 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
             f"run: python -m tester update {LAB}"
         )
     release = current_release(course)
+    # This needs the instructor's course, which `_course_warnings` replaces with that of the tree.
+    about_data = [*importlib.import_module(_DATA).students_data().warnings()] if course else []
     if is_small(folder):
         before = read_tree(folder, released=["pyproject.toml"], student=())
         release = small_lab(release, has_setup=stays_with_setuptools(before.base, before.files))
@@ -63,9 +65,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
         say(console, line)
     is_new = changes.written or changes.removed or changes.beside
     behind = [] if course else _behind_course(folder)
-    warn(console, *behind)
-    if course:
-        warn(console, *importlib.import_module(_DATA).students_data().warnings())
+    warn(console, *behind, *about_data)
     if not is_new and not behind:
         say(console, f"{folder} has everything of the lab in {LAB}")
     elif is_new and dry_run:
