@@ -153,7 +153,8 @@ def _losses(score: SubmissionScore) -> Iterator[Markup]:
     if rows:
         caption = "One bug often fails many tests, so they are grouped by the rule that their reported run violates."
         yield tag("h2", "Where points were lost")
-        yield table(caption, [Column("rule, with an example", "words"), Column("points lost", "number")], rows)
+        columns = [Column("rule, with an example", "test"), Column("points lost", "number worth")]
+        yield table(caption, columns, rows, stacked=True)
 
 
 def _share(part: PartScore) -> float:

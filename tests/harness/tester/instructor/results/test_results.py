@@ -639,7 +639,7 @@ def test_a_student_comes_from_the_class_to_a_failure_by_keyboard(
     page = open_in_browser(tmp_path / "submissions" / "student-05" / "report.html")
     page.keyboard.press("Tab")
     page.keyboard.press("Enter")
-    assert page.evaluate("location.hash") == "#2A-test_initial_election"
+    assert page.evaluate("location.hash") == "#2A-test_re_election", "the costliest failure comes first"
     page.evaluate("document.querySelector('summary').focus()")
     page.keyboard.press("Enter")
     assert page.evaluate("document.querySelector('details').open")
