@@ -27,6 +27,8 @@ Screen = Callable[[Flight], Treatment]
 _MOMENT = 0.02
 """The time in seconds that the usual designs need to answer a request, and to act on the reply."""
 _PATIENCE = 10.0
+_MOST_OLD_REQUESTS = 100
+"""An old leader that is refused without being told the new term may retry at once, thousands of times."""
 _MOST_HELD = 6
 """The limit on held messages for each link. A leader with a short timeout would send hundreds."""
 
@@ -139,7 +141,8 @@ class Stage:
 
     def _no_new_leader(self, flight: Flight) -> Treatment:
         """Drops a winner's requests. Until its election, an old leader needs its heartbeats to learn the new term."""
-        return requests(DROP, APPEND, INSTALL)(flight) if self._has_sent(VOTE) else PASS
+        is_silenced = self._has_sent(VOTE) or self._sent.total() > _MOST_OLD_REQUESTS
+        return requests(DROP, APPEND, INSTALL)(flight) if is_silenced else PASS
 
     def _has_sent(self, method: str) -> bool:
         return any(sent == method for _, sent in self._sent)
