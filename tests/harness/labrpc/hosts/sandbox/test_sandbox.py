@@ -40,6 +40,11 @@ EPERM = 1
 EXPECTED_OTHERWISE = {"write outside": (30,), "write below labrpc": (30,), "open 100 files": (24,)}
 """Attempts that something other than the list of system calls stops, and the error of each."""
 
+IS_ENOUGH = (
+    "; this is enough for grading, because submissions still cannot read your files or use the network "
+    "(see docs/sandbox.md)"
+)
+
 
 def confined(reason: str) -> tuple[dict[str, int], dict[str, object]]:
     """The errno of each attempt, and other facts about the child. `reason` says why there is no restricted view."""
@@ -130,7 +135,7 @@ def test_where_bubblewrap_is_missing_the_other_sandbox_is_whole_too(lab: Lab, mo
     assert protections() == dict.fromkeys(PROTECTIONS, "")
     require_protections()
     assert _answers(lab)
-    assert sandbox().startswith("without namespaces (bubblewrap is not installed: apt-get install bubblewrap)")
+    assert sandbox() == f"without namespaces (bubblewrap is not installed: apt-get install bubblewrap){IS_ENOUGH}"
     shared_fork_server(sandboxed=True).close()
 
 
@@ -141,8 +146,8 @@ def test_where_bubblewrap_does_not_work_its_own_words_are_kept(lab: Lab, monkeyp
     fake.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     _fork_server_of_its_own(monkeypatch)
-    assert sandbox().startswith(
-        "without namespaces (bubblewrap does not work here: bwrap: No permissions to create new namespace)"
+    assert sandbox() == (
+        f"without namespaces (bubblewrap does not work here: bwrap: No permissions to create new namespace){IS_ENOUGH}"
     )
     assert _answers(lab)
     shared_fork_server(sandboxed=True).close()

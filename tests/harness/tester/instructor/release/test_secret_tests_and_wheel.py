@@ -7,6 +7,7 @@ import os
 import shutil
 import sys
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -175,7 +176,8 @@ def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp
 
     do(tmp_path, "site/bin/tester new lab", lab=site)
     small, whole = whole_tree(files_in(lab)), files_in(course / "lab")
-    assert read_marker(small.pop(MARKER)).files == read_marker(whole.pop(MARKER)).files
+    # The wheel's marker lacks only the hashes that tell formatting from other changes.
+    assert small.pop(MARKER) == replace(read_marker(whole.pop(MARKER)), contents={}).text()
     assert small == whole
     (lab / TESTS).unlink()
     assert TESTS in do(lab, "../site/bin/tester update", lab=site)
