@@ -25,6 +25,7 @@ from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.coroutines import call_on_thread, run_on_loop
 from labrpc.hosts.sandbox import audit_hook
 from labrpc.hosts.server_api import Handler, handlers_of, service_name, undecorated
+from labrpc.hosts.thread_makers import makers_of
 from labrpc.hosts.thread_states import ThreadState, described
 from labrpc.storage.file_system.folder import Folder
 from labrpc.wire import frames
@@ -34,6 +35,7 @@ __all__ = ["HostBase", "HostEnd"]
 
 _LIBRARY_FRAMES = 3
 _LONGEST_ERROR = 160
+_OUTPUT_PERIOD_NS = 100_000_000
 
 
 class HostBase:
@@ -70,7 +72,9 @@ class HostBase:
         self._early_controls: list[frames.Control] = []
         self.threads_may_die = False
         """Whether an exception that ends a thread is only a warning."""
-        self._output_bytes = 0
+        self._output_bytes = self._output_period = 0
+        self.unfinished_lines: dict[int, Callable[[], None]] = {}
+        """The `flush` of each standard stream that may hold the beginning of a line."""
         self._annotation_count = 0
         self._warned: set[tuple[str, str]] = set()
 
@@ -257,6 +261,16 @@ class HostBase:
         self.emit(frames.Annotation(self.instant(), self._annotation_count, tag, text))
         return self._annotation_count
 
+    def annotate_error(self, tag: str, error: BaseException) -> int:
+        """Like `annotate`, with `error` and its line as the text."""
+        site = self._site_of(error)
+        if not site and type(error) is not TypeError:  # wrong arguments are a mistake too, but have no line
+            return 0
+        # The exception's own `__str__` is not called, because the code under test takes time.
+        words = (str(word) for word in error.args if type(word) in (str, int, float))
+        text = textwrap.shorten(f"{type(error).__name__}: {', '.join(words)}", _LONGEST_ERROR, placeholder=" …")
+        return self.annotate(tag, text.rstrip(":") + (f" at {site}" if site else ""))
+
     def end_annotation(self, number: int) -> None:
         if number:
             self.emit(frames.AnnotationEnd(self.instant(), number))
@@ -280,6 +294,8 @@ class HostBase:
         The first call that exceeds the limit emits a line saying that the output is cut.
         """
         limit = self.settings.output_limit
+        if self.settings.renews_output and (period := self.instant() // _OUTPUT_PERIOD_NS) != self._output_period:
+            self._output_bytes, self._output_period = 0, period
         if self._output_bytes > limit:
             return False
         self._output_bytes += max(size, frames.LEAST_OUTPUT)
@@ -295,7 +311,7 @@ class HostBase:
     def stop_for_debugger(self, frame: FrameType) -> bool:
         """See `CodeHost.stop_for_debugger`. Reports a misuse if there is no terminal for the debugger."""
         if not self.has_terminal:
-            self.misuse("it asks for a debugger, but has no terminal: run with --servers threads -n 0")
+            self.misuse("the debugger works only under pytest --servers threads -n 0; remove the breakpoint")
         return not self.has_terminal
 
     # -------------------------------------------------------------- reports
@@ -329,6 +345,8 @@ class HostBase:
             thread = thread or "main"
             title = thread if thread.startswith(("task ", "callback ")) else f"thread {thread}"
             text = f"{_memory_limit_prefix(error)}{title} died: {_describe(error)}"
+            if self._makers_of(error):
+                text += "; check the target and the args (one argument is written `args=(x,)`) of the thread made"
             self._report_error("error" if self.threads_may_die else "died", text, error, thread=thread)
 
     def exit(self, status: object, error: BaseException | None) -> NoReturn:
@@ -406,11 +424,20 @@ class HostBase:
         for frame, line in traceback.walk_tb(error.__traceback__):
             if self.is_server_file(frame.f_code.co_filename):
                 site = f"{self.short_path(frame.f_code.co_filename)}:{line}"
+        for maker in self._makers_of(error):
+            site = f"{self.short_path(maker.filename)}:{maker.lineno}"
         return site
+
+    def _makers_of(self, error: BaseException) -> list[traceback.FrameSummary]:
+        """Returns the lines that made a thread, if `error` has ended it before it ran any code under test."""
+        has_run = any(
+            self.is_server_file(frame.f_code.co_filename) for frame, _ in traceback.walk_tb(error.__traceback__)
+        )
+        return [] if has_run else [line for line in makers_of(error) if self.is_server_file(line.filename)]
 
     def _traceback(self, error: BaseException) -> str:
         entries = traceback.extract_tb(error.__traceback__)
-        shown = [entry for entry in entries if self.is_server_file(entry.filename)]
+        shown = [entry for entry in entries if self.is_server_file(entry.filename)] or self._makers_of(error)
         lines = traceback.format_list(shown) + traceback.format_exception_only(error)
         below = itertools.takewhile(lambda entry: not self.is_server_file(entry.filename), reversed(entries))
         if inside := [entry for entry in below if entry.filename in self.loader.library_files][:_LIBRARY_FRAMES]:

@@ -22,6 +22,7 @@ from labrpc.base.context import HostEnded
 from labrpc.base.python_internals import interrupt_condition_wait
 from labrpc.base.random_streams import Streams
 from labrpc.hosts.code.host_interface import CodeHost
+from labrpc.hosts.thread_makers import blame_makers, calling_lines
 
 __all__ = ["HostThread", "HostTimer", "Roster", "ThreadedHost", "Workers", "namespace"]
 
@@ -175,7 +176,7 @@ class HostThread(threading.Thread):
         if host.ended:
             raise HostEnded
         if self.ident is None:
-            run = self.run
+            run, self._lab_makers = self.run, calling_lines()
             self.daemon = True
             self.run = lambda: host.roster.live(lambda: self._run_and_report(host, run))  # type: ignore[method-assign]
             host.roster.add(self)
@@ -197,6 +198,7 @@ class HostThread(threading.Thread):
         except HostEnded:
             raise
         except BaseException as error:
+            blame_makers(error, self._lab_makers)
             hook = getattr(host.stdlib.get("threading"), "excepthook", _excepthook)
             hook(threading.ExceptHookArgs((type(error), error, error.__traceback__, self)))
 

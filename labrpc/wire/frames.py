@@ -88,6 +88,8 @@ class HostSettings(msgspec.Struct, array_like=True):
     stalls_at_variables: bool = False
     """Whether threads also stall at shared closure and global variables. False only in recordings that predate it."""
     stalled_line: StalledLine | None = None
+    renews_output: bool = False
+    """Whether `output_limit` applies to each tenth of a second, instead of the whole incarnation."""
 
 
 # ------------------------------------------------------------------ inbox: coordinator to host

@@ -27,6 +27,7 @@ from labrpc.errors import HarnessError
 from labrpc.wire import socket_messages
 
 __all__ = [
+    "OUTPUT",
     "UNHASHED",
     "VERSION",
     "Annotated",
@@ -190,7 +191,10 @@ Event = (
     | Printed | Annotated | AnnotationEnded | Reported
 )  # fmt: skip
 
-UNHASHED = (Printed, Annotated, AnnotationEnded, Reported)
+OUTPUT = (Printed, Annotated, AnnotationEnded)
+"""Events that debugging code adds to a run."""
+
+UNHASHED = (*OUTPUT, Reported)
 """Events that the hash leaves out. Two runs that differ only in these are the same run."""
 
 _UNHASHED = frozenset(UNHASHED)
@@ -228,12 +232,17 @@ class Journal:
         """Number of events in the temporary file. The chunks hold the events after them."""
         self._hash = hashlib.blake2b(digest_size=16)
         self._unhashed_yet: list[bytes] = []
-        self._count = 0
+        self._count = self._output_count = 0
         self.cut_short = False
         """Whether the journal was read from a file whose end is missing."""
 
     def __len__(self) -> int:
         return self._count
+
+    @property
+    def length_without_output(self) -> int:
+        """The number of events, without `OUTPUT`. Whatever steers a run counts these, so that printing cannot."""
+        return self._count - self._output_count
 
     @property
     def kinds(self) -> list[type]:
@@ -259,6 +268,8 @@ class Journal:
             pending.append(data)
             if len(pending) >= _HASH_CHUNKS:
                 self._update_hash()
+        elif kind is not Reported:
+            self._output_count += 1
         if self._chunk_bytes > self._spill_bytes:
             self._spill()
         for listener in self._subscribers[kind]:

@@ -3,7 +3,7 @@
     -s, --capture=tee-sys       at once
     -rP, -rA, junit_logging     with each run that has passed
 
-A failing run's output has its own section in the report. Output is read from the journal, so showing it changes no run.
+A failing run's output has its own section in the report. Showing output changes no run.
 """
 
 from __future__ import annotations
@@ -28,9 +28,8 @@ def reported_output(config: pytest.Config, run: Run) -> str:
     """Returns the hosts' output for the report of a passed run. Returns "" if pytest hides it, or it was shown live."""
     if not _is_reported(config) or _is_live(config):
         return ""
-    return "".join(
-        f"{_line(event)}\n" for cluster in run.clusters for event in cluster.journal if type(event) is Printed
-    )
+    journals = (cluster.coordinator.output.with_last_output() for cluster in run.clusters)
+    return "".join(f"{_line(event)}\n" for journal in journals for event in journal if type(event) is Printed)
 
 
 def _is_live(config: pytest.Config) -> bool:

@@ -10,6 +10,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from tester.plugin.options import SEED_VARIABLE
+from tester.report.omissions import STRICT
 
 _OF_THE_MACHINE = [
     "PATH", "HOME", "USER", "LOGNAME", "TMPDIR", "XDG_CACHE_HOME", "LD_LIBRARY_PATH", "DYLD_*", "OPENBLAS_*", "PYENV_*",
@@ -33,6 +34,7 @@ def for_tests(shell: Mapping[str, str]) -> dict[str, str]:
         "LANG": "C.UTF-8",
         "TERM": "xterm",
         SEED_VARIABLE: "1",  # no pytest that a test starts draws a seed by chance
+        STRICT: "1",  # an error in an explanation fails the test
         # A worker that has run the service's tests forks later, for a terminal or to read a submission. By default gRPC
         # starts threads in the child, which abort it when it closes their files.
         "GRPC_ENABLE_FORK_SUPPORT": "0",

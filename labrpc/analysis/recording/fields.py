@@ -102,6 +102,9 @@ class Fields:
         if id(value) in self._shadows or self._values.kind(value) != OBJECT:
             return
         earlier = self._parts.get(type(value).__name__)
+        if earlier is not None and earlier.parent is None and type(earlier.value) is not type(value):
+            self._forget(earlier)  # another class has the same name
+            earlier = None
         if earlier is None:
             is_weak = not may_keep and bool(type(value).__weakrefoffset__)
             self._compare(self._add(_WeakShadow(value, self._drop) if is_weak else _Shadow(value, OBJECT, None, None)))

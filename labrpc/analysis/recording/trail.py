@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from labrpc.analysis.recording.recording import Origin
 
-__all__ = ["MADE", "Received", "Seen", "Trail", "Turn"]
+__all__ = ["MADE", "Received", "Seen", "Trail", "Turn", "Yielded"]
 
 MADE = "<made>"
 """The key of the write that creates an object."""
@@ -30,15 +30,22 @@ class Received(NamedTuple):
 
 
 class Seen(Struct, gc=False):
-    """A trail entry: the statement at `site` read or computed a value; see `labrpc.hosts.code.recorded_values`.
+    """A trail entry: the statement `key` read or computed a value; see `labrpc.hosts.code.recorded_values`.
 
     Attributes:
         value: a number, a bool or None is stored unchanged, other data as text, and non-data (such as a lock) as "".
     """
 
-    site: str
+    key: str
     label: str
     value: float | str | None
+
+
+class Yielded(NamedTuple):
+    """A trail entry: a generator pauses at a `yield`, or resumes there. The two entries have the same `number`."""
+
+    number: int
+    resumes: bool
 
 
 class Turn(NamedTuple):
@@ -52,9 +59,9 @@ class Turn(NamedTuple):
 class Trail(list[Any]):
     """Everything that one incarnation did, in order. Each entry is one of:
 
-    - the site of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.hosts.code.recorded_lines`;
+    - the key of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.hosts.code.recorded_lines`;
     - an access, as a plain tuple; see `Observer.list_accesses`;
-    - a `Change`, a `Received` or a `Seen`.
+    - a `Change`, a `Received`, a `Seen` or a `Yielded`.
 
     Attributes:
         parents: for each thread, the length of the trail when another thread started it.

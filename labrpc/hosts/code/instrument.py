@@ -21,12 +21,14 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, TypeGuard
 
-from labrpc.hosts.code.output_only import OutputOnly, Vocabulary, functions_in, is_annotating, vocabulary_of
+from labrpc.hosts.code.local_flow import DEFINITIONS, blocks_of, statements_in
+from labrpc.hosts.code.output_only import OutputOnly, output_only_in
 from labrpc.hosts.code.shared_variables import shared_uses
+from labrpc.hosts.code.statement_effects import effects_in
 
-__all__ = ["call_node", "instrument", "order_sets", "order_targets"]
+__all__ = ["call_node", "instrument", "makes_output", "order_sets", "order_targets"]
 
 _NO_STEP = (
     ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Global, ast.Nonlocal,
@@ -42,14 +44,20 @@ _SET_OPERATORS: dict[type[ast.operator], str] = {
     ast.Sub: "__set_sub__",
 }
 _SET_METHODS = {f"__{side}{name}__" for side in ("", "r") for name in ("and", "or", "xor", "sub")}
-_MAY_MAKE_A_SET = "may_make_a_set"
+_MAY_MAKE_A_SET, _MAKES_OUTPUT = "may_make_a_set", "makes_output"
+_CHANGES = ast.Assign, ast.AnnAssign, ast.AugAssign, ast.Expr
 
 
-def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Module:
-    """Adds preemption points and ordered sets to `tree`, in place. `vocabulary` should cover the whole program."""
-    output_only = OutputOnly(tree, vocabulary or vocabulary_of(functions_in(tree)))
+def instrument(tree: ast.Module, output_only: OutputOnly | None = None) -> ast.Module:
+    """Adds preemption points and ordered sets to `tree`, in place.
+
+    Without `output_only`, the module is taken to be one file of a program whose other files are unknown.
+    """
+    output_only = output_only or output_only_in([effects_in(tree)], is_project=True)[0]
     tree = _Expressions(steps=True).visit(tree)
-    tree.body = _Steps(output_only, shared_uses(tree)).definitions(tree.body)
+    untimed = set(_outermost(tree.body, output_only.places))
+    shared = shared_uses(tree, () if output_only.shares_variables else untimed)
+    tree.body = _Steps(untimed, output_only, shared).definitions(tree.body)
     return ast.fix_missing_locations(tree)
 
 
@@ -68,6 +76,16 @@ def order_targets(tree: ast.Module) -> ast.Module:
             target: Any = node.target  # type: ignore[attr-defined]
             target.value = call_node("__ordering_target__", target, target.value)
     return ast.fix_missing_locations(tree)
+
+
+def _outermost(block: list[ast.stmt], places: frozenset[tuple[int, int]]) -> Iterator[ast.stmt]:
+    """Yields the statements at `places`, without those that are inside another one."""
+    for statement in block:
+        if (statement.lineno, statement.col_offset) in places:
+            yield statement
+        else:
+            for inner in [statement.body] if isinstance(statement, DEFINITIONS) else blocks_of(statement):
+                yield from _outermost(inner, places)
 
 
 def _evaluated(*nodes: ast.AST) -> Iterator[ast.AST]:
@@ -108,15 +126,16 @@ def _step_before(statement: ast.stmt) -> ast.stmt:
 class _Steps:
     """Inserts preemption points between statements."""
 
-    def __init__(self, output_only: OutputOnly, shared: dict[ast.AST, bool]) -> None:
+    def __init__(self, output_only: set[ast.stmt], parts: OutputOnly, shared: dict[ast.AST, bool]) -> None:
         self._shared = shared
         self._output_only = output_only
+        self._context_managers, self._unused = parts.context_managers, parts.unused
 
     def definitions(self, statements: list[ast.stmt]) -> list[ast.stmt]:
         """Instruments the body of a module or class. Its own statements run at import, and get no preemption points."""
         for statement in statements:
             self._descend(statement)
-        return [_untimed(node) if node in self._output_only else node for node in statements]
+        return [self._untimed(node) if _has_a_call(node) else node for node in statements]
 
     def _descend(self, statement: ast.stmt) -> None:
         if isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef)):
@@ -146,27 +165,48 @@ class _Steps:
             elif guarded := self._guarded(*header):
                 point = call_node("__at_variable__", statement, ast.Constant(all(guarded)))
                 result.append(ast.copy_location(ast.Expr(point), statement))
-            if is_annotating(statement):
+            if self._is_annotating(statement):
                 for item in statement.items:  # only its header is output-only
                     item.context_expr = call_node(
                         "__untimed__", statement, call_node("__untimed__", statement), item.context_expr
                     )
                 statement.body = self._block(statement.body, owed)
             else:
-                self._split_load_and_store(statement)
+                if statement not in self._output_only:
+                    self._split_load_and_store(statement)
                 self._descend(statement)
-            result.append(_untimed(statement) if statement in self._output_only else statement)
+            result.append(self._untimed(statement))
         return result
+
+    def _untimed(self, statement: ast.stmt) -> ast.stmt:
+        """Returns `statement`, inside `with __untimed__:` if it is output-only."""
+        if statement not in self._output_only or _does_nothing(statement):
+            return statement
+        simple = (node for node in statements_in([statement]) if isinstance(node, _CHANGES) and not _does_nothing(node))
+        is_unused = any((node.lineno, node.col_offset) in self._unused for node in simple)
+        if is_unused and not _has_a_call(statement):  # it has no preemption point, and the race detector still sees it
+            return statement
+        name = ast.copy_location(ast.Name("__untimed__", ast.Load()), statement)
+        untimed = ast.copy_location(ast.With([ast.withitem(name)], [statement]), statement)
+        setattr(untimed, _MAKES_OUTPUT, not is_unused)
+        return untimed
 
     def _first_timed(self, statements: list[ast.stmt]) -> ast.stmt | None:
         """Returns the first statement that is not output-only. It also looks inside `with annotate(...)` blocks."""
         timed = (node for node in statements if node not in self._output_only)
         return next(
-            filter(None, (self._first_timed(node.body) if is_annotating(node) else node for node in timed)), None
+            filter(None, (self._first_timed(node.body) if self._is_annotating(node) else node for node in timed)), None
         )
 
+    def _is_annotating(self, statement: ast.stmt) -> TypeGuard[ast.With]:
+        """Whether `statement` is a block such as `with annotate(...)`, of which at least the header is output-only."""
+        if not isinstance(statement, ast.With):
+            return False
+        functions = (getattr(item.context_expr, "func", None) for item in statement.items)
+        return all(getattr(each, "id", getattr(each, "attr", "")) in self._context_managers for each in functions)
+
     def _timed_header(self, statement: ast.stmt) -> list[ast.AST]:
-        if isinstance(statement, _NO_STEP) or statement in self._output_only or is_annotating(statement):
+        if isinstance(statement, _NO_STEP) or statement in self._output_only or self._is_annotating(statement):
             return []
         return _header(statement)
 
@@ -187,9 +227,18 @@ class _Steps:
             statement.value = call_node("__at_variable__", value, ast.Constant(is_guarded), value)
 
 
-def _untimed(statement: ast.stmt) -> ast.stmt:
-    name = ast.copy_location(ast.Name("__untimed__", ast.Load()), statement)
-    return ast.copy_location(ast.With([ast.withitem(name)], [statement]), statement)
+def _does_nothing(statement: ast.stmt) -> bool:
+    is_docstring = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)
+    return is_docstring or isinstance(statement, ast.Pass | ast.Global | ast.Nonlocal)
+
+
+def _has_a_call(statement: ast.stmt) -> bool:
+    return any(isinstance(node, ast.Call) for node in ast.walk(statement))
+
+
+def makes_output(node: ast.AST) -> TypeGuard[ast.With]:
+    """Whether `node` is the `with __untimed__:` around a statement that serves for output."""
+    return getattr(node, _MAKES_OUTPUT, False)
 
 
 class _Expressions(ast.NodeTransformer):

@@ -1,4 +1,4 @@
-"""Lists the imports, messages and functions of a file under test. Compiling a file needs the outlines of all files.
+"""Lists the imports, messages and statements of a file under test. Compiling a file needs the outlines of all files.
 
 source --parse once--> Outline --> helper modules, refused imports, output-only statements, duplicate message names
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ast
 import functools
+import hashlib
 import sys
 import warnings
 from collections.abc import Container, Iterable, Iterator
@@ -17,10 +18,10 @@ import msgspec
 
 from labrpc.hosts.code.class_shapes import Shape, shapes_in
 from labrpc.hosts.code.disk_cache import cached
-from labrpc.hosts.code.output_only import Function, functions_in
 from labrpc.hosts.code.project import is_installed, modules_in
+from labrpc.hosts.code.statement_effects import FileEffects, effects_in
 
-__all__ = ["Import", "Outline", "helpers_of", "may_be_a_helper", "outline_of"]
+__all__ = ["Import", "Outline", "helpers_of", "may_be_a_helper", "outline_of", "syntax_tree"]
 
 _NO_HELPERS = frozenset({"", "labrpc", "raftlab", "tester", "tests", *sys.stdlib_module_names})
 
@@ -45,15 +46,11 @@ class Import(NamedTuple):
 
 
 class Outline(NamedTuple):
-    """A summary of one file.
-
-    `messages` holds the names of its `@message` classes. `names` holds the names of its variables and attributes.
-    """
+    """A summary of one file. `messages` holds the names of its `@message` classes."""
 
     imports: tuple[Import, ...] = ()
     messages: tuple[str, ...] = ()
-    functions: tuple[Function, ...] = ()
-    names: frozenset[str] = frozenset()
+    effects: FileEffects = FileEffects()
     shapes: tuple[Shape, ...] = ()
 
 
@@ -89,12 +86,20 @@ def helpers_of(root: Path, files: Iterable[Path], known: Container[str]) -> dict
     return dict(sorted(found.items()))
 
 
-def _read(source: bytes) -> Outline:
+def syntax_tree(source: bytes) -> ast.Module:
+    """Parses `source`. Returns an empty module if it is not valid Python, which the run will report."""
     try:
         with warnings.catch_warnings(action="ignore"):
-            tree = ast.parse(source)
-        functions = tuple(functions_in(tree))
-    except (SyntaxError, ValueError, RecursionError, MemoryError):  # the run reports that
+            return ast.parse(source)
+    except (SyntaxError, ValueError, RecursionError, MemoryError):
+        return ast.Module([], [])
+
+
+def _read(source: bytes) -> Outline:
+    tree = syntax_tree(source)
+    try:
+        effects = effects_in(tree, hashlib.sha256(source).hexdigest()[:8])
+    except RecursionError:  # the run reports that too
         return Outline()
     nodes = list(ast.walk(tree))
     variables = {node.id for node in nodes if isinstance(node, ast.Name)}
@@ -104,9 +109,8 @@ def _read(source: bytes) -> Outline:
         if isinstance(node, ast.ClassDef)
         and any(getattr(mark, "id", getattr(mark, "attr", "")) == "message" for mark in node.decorator_list)
     ]
-    names = variables | {node.attr for node in nodes if isinstance(node, ast.Attribute)}
     imports = tuple(_imports(nodes, set(tree.body), variables))
-    return Outline(imports, tuple(messages), functions, frozenset(names), tuple(shapes_in(tree)))
+    return Outline(imports, tuple(messages), effects, tuple(shapes_in(tree)))
 
 
 def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> Iterator[Import]:
@@ -122,6 +126,5 @@ def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> I
 @functools.cache
 def _own_source() -> bytes:
     """Returns the source of the modules that make outlines. It is part of the cache key."""
-    return b"".join(
-        Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "output_only.py", "class_shapes.py")
-    )
+    names = "outline.py", "statement_effects.py", "variable_names.py", "local_flow.py", "class_shapes.py"
+    return b"".join(Path(__file__).with_name(name).read_bytes() for name in names)

@@ -1,252 +1,271 @@
-"""Finds the output-only statements in the code under test. They take no virtual time.
+"""Finds the output-only statements of a program: those on which nothing but output depends. They take no virtual time.
 
-    print(self.log.last_index())                     a call that prints, even if its arguments call other functions
-    dprint(f"{self.me} votes")                       a call of a function, in any module, that only makes output
-    if self.debug: …     for entry in log: …         a block that holds only output-only statements
-    last = self.log[-1]                              an assignment, if only output-only statements read `last`
+The method is that of a compiler which removes dead code, except that output does not count as an effect:
 
-So adding a line to debug a failing run does not change that run. Functions are identified by their names alone.
-A mistake in this analysis cannot make a correct program fail: it only removes preemption points.
+    it sends, saves, waits, raises or calls unknown code ---> a statement matters
+    a statement matters ---> so do those that assign what it reads, decide whether it runs, or call its function
+
+All other statements are output-only: a `print`, the loop around it, the helper that it is in, a counter that it shows.
+Adding such statements does not change which of the others matter, and so it does not change the run. For the same
+reason, an assignment to a variable that nobody reads is output-only too, since the next edit may print that variable.
+
+Attributes and functions are identified by their names alone. A mistake in this analysis cannot make a correct program
+fail, because it only removes preemption points.
 """
 
 from __future__ import annotations
 
-import ast
-from collections.abc import Iterable, Iterator
-from typing import NamedTuple, TypeGuard
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from typing import NamedTuple
 
-__all__ = ["Function", "OutputOnly", "Vocabulary", "functions_in", "is_annotating", "vocabulary_of"]
-
-_OUTPUT = frozenset(
-    """
-    print annotate pprint pp print_exc print_exception print_stack debug info warning warn error critical exception
-    setLevel addHandler setFormatter
-    """.split()  # noqa: SIM905 - a table of words
+from labrpc.hosts.code.statement_effects import (
+    ACTS,
+    CLASS,
+    DATA,
+    NESTED_DATA,
+    RAISES,
+    RETURNS,
+    Call,
+    Effects,
+    FileEffects,
 )
-_SINKS = frozenset({"annotate", "open", "logging"})
-"""Calls of these names return sinks: objects that are used only for output, such as loggers and files."""
-_SINK_METHODS = _OUTPUT | {"log", "write", "writelines", "flush", "close", "end"}
-_ACTIONS = frozenset(
+from labrpc.hosts.code.variable_names import LIBRARY, SELF, is_local, last_name
+
+__all__ = ["OutputOnly", "output_only_in"]
+
+
+def _words(text: str) -> frozenset[str]:
+    return frozenset(text.split())
+
+
+_SINKS = _words(
+    "annotate logging open print stdout stderr __stdout__ __stderr__ pprint traceback warnings faulthandler"
+)
+"""A sink is a module, a function or an object that serves only for output. So is whatever is reached through it."""
+_LOGGING = _words(
+    "print debug info warning warn error critical exception setLevel addHandler removeHandler setFormatter"
+)
+"""These methods make output even if the origin of their object is unknown."""
+_STREAM_METHODS = _words("log write writelines flush close end")
+"""These methods make output if their variable ever holds a sink."""
+_FILE_FUNCTIONS = _words("makedirs mkdir touch unlink rmtree fsync write_text writerow writerows writeheader")
+_ACTIONS = _words(
     """
-    call wait wait_for acquire get_nowait pop popleft popitem setdefault submit result next heappop
-    """.split()  # noqa: SIM905 - a table of words
+    call wait wait_for acquire get_nowait pop popleft popitem setdefault submit result next heappop write send recv
+    create_task ensure_future call_later call_at run_coroutine_threadsafe run_in_executor run run_until_complete
+    """
 )
 """Functions of the standard library and the lab that return a value and also have a side effect."""
+_LIBRARY_METHODS = _ACTIONS | _words(
+    """
+    add append appendleft cancel clear close discard extend flush get insert join notify notify_all put put_nowait
+    release remove save set set_result shutdown sort start stop update
+    """
+)
+"""A call of such a method may go to a library, even if the program has a method of the same name."""
+_FOR_DISPLAY = _words("__repr__ __str__ __format__")
 
-_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
-_BLOCKS = (ast.If, ast.For, ast.With, ast.Try)
-_JUMPS = (ast.Return, ast.Break, ast.Continue)
 
-
-class Function(NamedTuple):
-    """What a function under test does, as far as its own source shows.
+class OutputOnly(NamedTuple):
+    """The output-only parts of a file.
 
     Attributes:
-        acts: whether it changes anything but its local variables.
-        has_a_purpose: whether it returns a value, or is a stub for a method that is defined elsewhere.
-        uses: the functions whose results it uses.
-        calls: the functions that it calls as statements.
+        places: the line and column of each output-only statement.
+        context_managers: the functions for which `with function(…):` is output-only, whatever its body does.
+        unused: those `places` on which not even output depends. Reports show them, because such a statement may be a
+            slip, such as `role = LEADER` without `self.`.
+        shares_variables: whether these statements count when `shared_variables.py` decides what threads share.
     """
 
-    name: str
-    acts: bool = False
-    has_a_purpose: bool = False
-    uses: tuple[str, ...] = ()
-    calls: tuple[str, ...] = ()
+    places: frozenset[tuple[int, int]] = frozenset()
+    context_managers: frozenset[str] = frozenset({"annotate"})
+    unused: frozenset[tuple[int, int]] = frozenset()
+    shares_variables: bool = False
 
 
-class Vocabulary(NamedTuple):
-    """A program's function names, by effect: `acting` ones have side effects, `showing` ones only make output."""
+def output_only_in(files: Sequence[FileEffects], *, is_project: bool = False) -> list[OutputOnly]:
+    """Returns the output-only parts of each file of a program.
 
-    acting: frozenset[str]
-    showing: frozenset[str]
+    Args:
+        is_project: whether this is a user's own program. Its test may check any attribute, file or printed result.
+            Changes of its state then always matter, except in constructors. Unused statements take time, so that
+            a program without debugging code keeps its runs from one release to the next.
+    """
+    program = _Program(files, is_project)
+    matters = _reachable(program.implies, [ACTS])
+    # A function may also be called from outside the program, so its result is always computed in timed statements.
+    # When an output-only statement calls it, the clock stands still anyway.
+    timed = _reachable(program.needs, [*program.results, *(node for node in matters if type(node) is int)])
+    shown = _reachable(program.implies, [(ACTS, number) for number in program.output], matters)
+    if is_project:
+        numbered = enumerate(each for file in files for each in file.statements)
+        idle = (number for number, each in numbered if number not in shown and (each.writes or each.calls))
+        timed = _reachable(program.needs, idle, timed)
+    silent = {name for file in files for name in file.context_managers if (ACTS, name) not in matters}
+    found, first = [], 0
+    for file in files:
+        numbered = enumerate(file.statements, first)
+        places = {number: each.place for number, each in numbered if number not in timed}
+        unused = frozenset(place for number, place in places.items() if number not in shown)
+        found.append(OutputOnly(frozenset(places.values()), OutputOnly().context_managers | silent, unused))
+        first += len(file.statements)
+    return found
 
 
-def vocabulary_of(functions: Iterable[Function]) -> Vocabulary:
-    """Classifies a program's function names. A name is `acting` if any function of that name has side effects."""
-    rest = list(functions)
-    showing = ({func.name for func in rest} - {func.name for func in rest if func.has_a_purpose}) | _OUTPUT
-    showing -= {func.name for func in rest if func.name in func.calls} - _OUTPUT  # def put(self, x): self.queue.put(x)
-    acting = set(_ACTIONS)
+class _Program:
+    """A graph of facts about a program. Each fact implies those that it has an edge to, and `ACTS` is always true.
+
+    7               statement 7 matters            (ACTS, 7)           its effect is visible outside its function
+    ".log"          the variable matters           (ACTS, "persist")   the function has such a statement
+    (RETURNS, "f")  the function's result matters  (RAISES, "check")   the function may raise an exception
+    """
+
+    def __init__(self, files: Sequence[FileEffects], is_project: bool) -> None:
+        self._is_project = is_project
+        self._values: dict[str, set[tuple[str, ...]]] = defaultdict(set, {DATA: {(DATA,)}})
+        for variable, value in (pair for file in files for pair in file.values):
+            self._values[variable].add(value)
+        self._sinks = _sinks_among(self._values)
+        self._functions = {each.function for file in files for each in file.statements} - {""}
+        self._methods = {f"{each.owner}().{each.function}" for file in files for each in file.statements}
+        self._stubs = {name for file in files for name in file.stubs}
+        self.implies: dict[Hashable, list[Hashable]] = defaultdict(list)
+        self.needs: dict[Hashable, list[Hashable]] = {}
+        """The edges between the statements of one function."""
+        self.results: list[int] = []
+        self.output: list[int] = []
+        """The statements that make output, or call a helper that has been emptied."""
+        for file in files:
+            first = len(self.needs)
+            for number, effects in enumerate(file.statements, first):
+                self.needs[number] = [first + index for index in effects.needs]
+                self._add(number, effects)
+        self._add_results(files)
+
+    def _add_results(self, files: Sequence[FileEffects]) -> None:
+        """A result matters if a statement that matters names the function, or if it is called from outside."""
+        unnamed = self._functions - _FOR_DISPLAY
+        for variable in {variable for file in files for each in file.statements for variable in each.reads}:
+            if (name := last_name(variable)) in self._functions:
+                self.implies[variable].append((RETURNS, name))
+                unnamed.discard(name)
+        self.implies[ACTS] += ((RETURNS, name) for name in unnamed.union(*(file.handlers for file in files)))
+
+    def _add(self, number: int, effects: Effects) -> None:
+        implies = self.implies
+        implies[number] = [*self.needs[number], *effects.reads]
+        implies[ACTS, number] = [number, (ACTS, effects.function), (ACTS, f"{effects.owner}().{effects.function}")]
+        if effects.kind == ACTS:
+            implies[ACTS].append((ACTS, number))
+        elif effects.kind == RAISES:
+            implies[ACTS] += number, (RAISES, effects.function)
+        elif effects.kind == RETURNS:
+            implies[RETURNS, effects.function].append(number)
+            self.results.append(number)
+        for variable in effects.writes:
+            self._add_write(number, effects, variable)
+        calls = effects.calls
+        # The arguments of a call that prints are part of the output, whatever they call.
+        if calls and not calls[0].is_used and not calls[0].name.startswith("=") and not self._is_on_data(calls[0]):
+            calls = [call for call in calls if not call.is_used]
+        for call in calls:
+            self._add_call(number, effects, call)
+
+    def _add_write(self, number: int, effects: Effects, variable: str) -> None:
+        if variable in self._sinks and not is_local(variable):  # a logger may be passed around like any other value
+            self.output.append(number)
+            return
+        is_private = variable.startswith(effects.private)
+        reason = ACTS if self._is_project and not is_private else variable
+        self.implies[reason].append(number if is_private else (ACTS, number))
+        if variable[0] == "." and variable[1:] in self._functions:  # it may be a property
+            self.implies[ACTS, variable[1:]].append((ACTS, number))
+
+    def _add_call(self, number: int, effects: Effects, call: Call) -> None:
+        values = self._values.get(call.receiver, ())
+        paths = (call.path, *values) if call.name in _STREAM_METHODS else (call.path,)
+        if any(_leads_to_a_sink(path, self._sinks) for path in paths):
+            self.output.append(number)
+            return
+        if call.path[-1] in self._stubs or self._is_output(call):
+            self.output.append(number)
+        only_looks = call.is_used and call.name not in _ACTIONS
+        if only_looks and not call.is_deep and ((DATA,) in values or (NESTED_DATA,) in values):
+            return
+        is_own = call.receiver in ("", SELF) or (not call.is_deep and self._is_own_object(call.receiver))
+        if self._is_on_data(call):
+            if not only_looks:
+                self._add_write(number, effects, call.receiver)
+            return
+        if is_own and call.name.startswith("=."):
+            self._add_write(number, effects, call.receiver)
+            self._add_write(number, effects, call.name[1:])
+            return
+        if call.name in self._functions and call.receiver != LIBRARY:
+            methods = {f"{value[-1]}.{call.name}" for value in values if is_own}  # if the object's class is known
+            for function in methods if methods and methods <= self._methods else [call.name]:
+                self.implies[ACTS, function].append((ACTS, number))
+            if not call.is_used:  # it is called in order to check something
+                self.implies[RAISES, call.name] += number, (RAISES, effects.function)
+            if is_own or not (call.name in _LIBRARY_METHODS or f".{call.name}" in self._stubs):
+                return
+        if self._may_act(call) and not self._is_output(call):
+            self.implies[ACTS].append((ACTS, number))
+
+    def _is_output(self, call: Call) -> bool:
+        """Whether a library call logs or writes files. In the lab, no other host or later start sees a host's files."""
+        dumps = call.name == "dump" and not self._sinks.isdisjoint(call.arguments)
+        is_on_files = dumps or call.name in _FILE_FUNCTIONS or (call.receiver, call.name) == (LIBRARY, "remove")
+        return call.name in _LOGGING or (is_on_files and not self._is_project)
+
+    def _may_act(self, call: Call) -> bool:
+        """Whether a call of code outside the program may do more than return a value."""
+        is_callback = call.receiver == SELF or (not call.receiver and is_local(call.path[-1]))
+        takes_from_a_queue = call.name == "get" and not call.arguments
+        is_abstract = f".{call.name}" in self._stubs and call.receiver != LIBRARY
+        return not call.is_used or call.name in _ACTIONS or is_callback or takes_from_a_queue or is_abstract
+
+    def _is_on_data(self, call: Call) -> bool:
+        """Whether the call can change only the container in one variable. A function's result may be shared."""
+        values = None if call.receiver.endswith("()") else self._values.get(call.receiver)
+        return values is not None and values <= ({(NESTED_DATA,)} if call.is_deep else {(DATA,), (NESTED_DATA,)})
+
+    def _is_own_object(self, variable: str) -> bool:
+        values = self._values.get(variable, ())
+        return bool(values) and all(each == (CLASS,) or self._values.get(each[-1]) == {(CLASS,)} for each in values)
+
+
+def _sinks_among(values: Mapping[str, set[tuple[str, ...]]]) -> set[str]:
+    """Returns the variables that hold a sink, and nothing else but a function that stands in for it."""
+    sinks = set(_SINKS)
     while found := {
-        func.name for func in rest if func.acts or not acting.isdisjoint(func.uses) or not showing >= {*func.calls}
+        variable
+        for variable, options in values.items()
+        if variable not in sinks and any(_leads_to_a_sink(path, sinks) for path in options)
+        if all(_leads_to_a_sink(path, sinks) or _is_a_function(path, values) for path in options)
     }:
-        acting |= found
-        showing -= found
-        rest = [func for func in rest if func.name not in found]
-    return Vocabulary(frozenset(acting), frozenset(showing))
+        sinks |= found
+    return sinks
 
 
-def functions_in(tree: ast.Module) -> Iterator[Function]:
-    """Yields each function of a module, and each alias for output, such as `dprint = print if DEBUG else nothing`."""
-    reader = _Reader(tree)
-    for node in ast.walk(tree):
-        if isinstance(node, _FUNCTIONS):
-            effects = reader.effects(*node.body)
-            is_a_stub = not (effects.shows or effects.calls) and node not in tree.body  # as in a Protocol
-            has_a_purpose = effects.returns or is_a_stub
-            yield Function(
-                node.name, effects.acts, has_a_purpose, tuple(sorted(effects.uses)), tuple(sorted(effects.calls))
-            )
-        elif isinstance(node, ast.Assign):
-            options = [node.value.body, node.value.orelse] if isinstance(node.value, ast.IfExp) else [node.value]
-            values = [_callee(option.body) if isinstance(option, ast.Lambda) else option for option in options]
-            if any((isinstance(expr, ast.Name) and expr.id == "print") or reader.is_output(expr) for expr in values):
-                yield from (Function(_name(target)) for target in node.targets)
+def _is_a_function(path: tuple[str, ...], values: Mapping[str, set[tuple[str, ...]]]) -> bool:
+    return path == (CLASS,) or (len(path) == 1 and values.get(path[0]) == {(CLASS,)})
 
 
-class OutputOnly:
-    """The set of output-only statements in a module. If such statements are nested, only the outermost is included."""
-
-    def __init__(self, tree: ast.Module, vocabulary: Vocabulary) -> None:
-        self._reader, self._vocabulary = _Reader(tree), vocabulary
-        self._found = set(self._among(tree.body, set()))
-        for function in ast.walk(tree):
-            if isinstance(function, _FUNCTIONS) and any(self._among(function.body, set())):
-                self._found.update(self._of_function(function))
-
-    def __contains__(self, statement: ast.stmt) -> bool:
-        return statement in self._found
-
-    def _of_function(self, function: ast.stmt) -> list[ast.stmt]:
-        """Returns the output-only statements of `function`.
-
-        It starts by assuming that every variable serves only for output. Then it repeatedly drops the variables that an
-        ordinary statement reads.
-        """
-        nodes = list(ast.walk(function))
-        spare = {node.id for node in nodes if isinstance(node, ast.Name)}
-        spare -= {name for node in nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names}
-        while True:
-            found = list(self._among(_inner(function), spare))
-            inside = {node for statement in found for node in ast.walk(statement)}
-            used = {node.id for node in nodes if _is_read(node) and node not in inside}
-            if spare.isdisjoint(used):
-                return found
-            spare -= used
-
-    def _among(self, statements: Iterable[ast.stmt], spare: set[str]) -> Iterator[ast.stmt]:
-        """Yields the output-only statements, assuming that the variables in `spare` serve only for output."""
-        acting, showing = self._vocabulary
-        for statement in statements:
-            effects = self._reader.effects(statement)
-            is_harmless = (
-                not (effects.acts or effects.jumps) and acting.isdisjoint(effects.uses) and showing >= effects.calls
-            )
-            if is_harmless and spare >= effects.stores and (effects.shows or effects.calls or effects.stores):
-                yield statement
-            elif not isinstance(statement, (*_FUNCTIONS, ast.ClassDef)):
-                yield from self._among(_inner(statement), spare)
+def _leads_to_a_sink(path: tuple[str, ...], sinks: set[str]) -> bool:
+    return not sinks.isdisjoint(path) and not last_name(path[-1]).startswith("read")
 
 
-def is_annotating(statement: ast.AST) -> TypeGuard[ast.With]:
-    """Whether `statement` is a `with annotate(...)`. Its body need not be output-only."""
-    return isinstance(statement, ast.With) and all(
-        _name(_callee(item.context_expr)) == "annotate" for item in statement.items
-    )
-
-
-class _Effects:
-    """The effects of some statements. `acts`, `uses` and `calls` are as in `Function`.
-
-    `shows` is whether the statements certainly produce output. `stores` holds the local variables that they assign.
-    """
-
-    def __init__(self) -> None:
-        self.acts = self.jumps = self.returns = self.shows = False
-        self.uses: set[str] = set()
-        self.calls: set[str] = set()
-        self.stores: set[str] = set()
-
-
-class _Reader:
-    def __init__(self, tree: ast.Module) -> None:
-        self._sinks = {"stdout", "stderr", "logging"}
-        """The names of the module's loggers, files and annotations."""
-        for node in ast.walk(tree):
-            if isinstance(node, ast.withitem) and _makes_a_sink(node.context_expr):
-                self._sinks.add(_name(node.optional_vars))
-            elif isinstance(node, ast.Assign | ast.AnnAssign) and _makes_a_sink(node.value):
-                self._sinks.update(map(_name, node.targets if isinstance(node, ast.Assign) else [node.target]))
-        self._sinks.discard("")
-
-    def is_output(self, function: ast.AST | None) -> bool:
-        """Whether `function` is a method of a sink. The name alone is not enough: `self.log` may be Raft's log."""
-        if not isinstance(function, ast.Attribute):
-            return False
-        return _makes_a_sink(function.value) or (
-            function.attr in _SINK_METHODS and _name(function.value) in self._sinks
-        )
-
-    def effects(self, *statements: ast.stmt) -> _Effects:
-        effects, waiting = _Effects(), list(statements)
-        while waiting and not effects.acts:
-            statement = waiting.pop()
-            waiting += _inner(statement)
-            self._read(statement, effects)
-        return effects
-
-    def _read(self, statement: ast.stmt, effects: _Effects) -> None:
-        value = getattr(statement, "value", None)
-        if isinstance(statement, ast.Expr):
-            while isinstance(value, ast.BoolOp | ast.IfExp):  # DEBUG and print(…)
-                value = value.body if isinstance(value, ast.IfExp) else value.values[-1]
-            if _makes_a_sink(value) or self.is_output(_callee(value)):
-                effects.shows = True
-            elif not isinstance(value, ast.Constant):
-                effects.calls.add(_name(_callee(value)))
-            effects.acts = any(isinstance(node, ast.Yield | ast.YieldFrom | ast.Await) for node in ast.walk(statement))
-        elif isinstance(statement, ast.Assign | ast.AnnAssign) and _makes_a_sink(value):
-            effects.shows = True
-        elif isinstance(statement, (ast.Assign, ast.AnnAssign, ast.AugAssign, ast.Pass, *_BLOCKS, *_JUMPS)):
-            effects.jumps |= isinstance(statement, _JUMPS)
-            effects.returns |= isinstance(statement, ast.Return) and value is not None
-            headers = (child for child in ast.iter_child_nodes(statement) if isinstance(child, ast.expr | ast.withitem))
-            for node in (node for header in headers for node in ast.walk(header)):
-                _read_expression(node, effects)
-        else:
-            effects.acts = True
-
-
-def _read_expression(node: ast.AST, effects: _Effects) -> None:
-    if isinstance(node, ast.Call):
-        effects.uses.add(_name(node.func))
-        effects.acts |= _name(node.func) == "get" and not node.args  # of a queue
-    elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
-        effects.stores.add(node.id)
-    elif isinstance(getattr(node, "ctx", None), ast.Store):
-        effects.acts |= not isinstance(node, ast.Tuple | ast.List | ast.Starred)
-    else:
-        effects.acts |= isinstance(node, ast.Yield | ast.YieldFrom | ast.Await)
-
-
-def _inner(statement: ast.AST) -> Iterator[ast.stmt]:
-    """Yields the statements directly inside the blocks of `statement`."""
-    for child in ast.iter_child_nodes(statement):
-        if isinstance(child, ast.stmt):
-            yield child
-        elif isinstance(child, ast.ExceptHandler | ast.match_case):
-            yield from child.body
-
-
-def _is_read(node: ast.AST) -> TypeGuard[ast.Name]:
-    return isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Store)
-
-
-def _makes_a_sink(node: ast.AST | None) -> bool:
-    """Whether `node` is a call such as `annotate(...)`, `open(...)` or `logging.getLogger(...).getChild(...)`."""
-    root = _callee(node)
-    while isinstance(root, ast.Attribute | ast.Call):
-        root = root.value if isinstance(root, ast.Attribute) else root.func
-    return isinstance(root, ast.Name) and root.id in _SINKS and _name(_callee(node)) not in ("read", "readlines")
-
-
-def _callee(node: ast.AST | None) -> ast.expr | None:
-    return node.func if isinstance(node, ast.Call) else None
-
-
-def _name(node: ast.AST | None) -> str:
-    """Returns the last name in a variable or attribute, such as `log` for `self.log`, or "" for other nodes."""
-    if isinstance(node, ast.Attribute):
-        return node.attr
-    return node.id if isinstance(node, ast.Name) else ""
+def _reachable(
+    edges: Mapping[Hashable, list[Hashable]], starts: Iterable[Hashable], known: Iterable[Hashable] = ()
+) -> set[Hashable]:
+    """Returns `starts` and all that follows from them, together with the result of an earlier search, `known`."""
+    waiting = list(starts)
+    reached = {*known, *waiting}
+    while waiting:
+        for node in edges.get(waiting.pop(), ()):
+            if node not in reached:
+                reached.add(node)
+                waiting.append(node)
+    return reached

@@ -1,23 +1,30 @@
 """The AST pass that reports each executed statement, and each write, to `labrpc.analysis.recording`.
 
-    self.term = 3            -->   __ran__("raft/raft.py:88"); __owner__(self).term = 3; __wrote__(None, 1)
-    self.log.append(entry)   -->   __ran__("raft/raft.py:89"); __wrote__(__owner__(self.log).append(entry), 1)
-    return Reply(term)       -->   __ran__("raft/raft.py:90"); return __made__(Reply(term))
+    self.term = 3            -->   __ran__("raft/raft.py:88@8"); __owner__(self).term = 3; __wrote__(None, 1)
+    self.log.append(entry)   -->   __ran__("raft/raft.py:89@8"); __wrote__(__owner__(self.log).append(entry), 1)
+    return Reply(term)       -->   __ran__("raft/raft.py:90@8"); return __made__(Reply(term))
+    yield entry              -->   __ran__("raft/raft.py:91@8"); yield from __yields__(entry)
+    print(self.last())       -->   with __unlisted__(): print(self.last())
 
 `__owner__` records an object that is about to change, and `__wrote__(value, n)` examines the last n such objects. These
 hooks return their first argument, so everything is evaluated once and in Python's order. None is a preemption point.
+
+Output is left out of the trail, with all that it calls, and so is a decorator that only passes a call on. So
+neither can take the place of a line that matters in a report.
 """
 
 from __future__ import annotations
 
 import ast
+from collections.abc import Iterator
 
-from labrpc.hosts.code.instrument import call_node
+from labrpc.hosts.code.instrument import call_node, makes_output
+from labrpc.hosts.code.local_flow import blocks_of, header_of
 
-__all__ = ["CHANGING_METHODS", "ENTER", "LEAVE", "record_lines"]
+__all__ = ["CHANGING_METHODS", "ENTER", "LEAVE", "key_of", "record_lines", "site_of"]
 
 ENTER, LEAVE = "(", ")"
-"""The arguments of `__ran__` at the start and the end of a function. Generators report neither."""
+"""The arguments of `__ran__` at the start and the end of a function. Asynchronous generators report neither."""
 
 CHANGING_METHODS = frozenset({
     "add", "append", "appendleft", "clear", "difference_update", "discard", "extend", "extendleft", "insert",
@@ -37,39 +44,48 @@ def record_lines(tree: ast.Module, file: str) -> ast.Module:
     return ast.fix_missing_locations(tree)
 
 
+def key_of(file: str, statement: ast.stmt) -> str:
+    """Returns the name of `statement` in a trail. It has the column, since a line may have several statements."""
+    return f"{file}:{statement.lineno}@{statement.col_offset}"
+
+
+def site_of(key: str) -> str:
+    """Returns the `file:line` of the statement that `key` names."""
+    return key.rpartition("@")[0]
+
+
 class _Lines(ast.NodeTransformer):
     def __init__(self, file: str) -> None:
         self._file = file
-        self._is_in_function = False
+        self._function: ast.FunctionDef | ast.AsyncFunctionDef | None = None
 
     def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             return self._definition(node)
-        if isinstance(node, ast.With) and _is_untimed(node.items[0].context_expr):  # an output-only statement
-            return self._statement(node) if self._is_in_function else node
         self.generic_visit(node)
-        if not self._is_in_function:
+        if makes_output(node):
+            node.items.append(ast.withitem(call_node("__unlisted__", node)))
+        if self._function is None or (isinstance(node, ast.With) and _is_untimed(node.items[0].context_expr)):
             return node
         if isinstance(node, ast.Call):
             return _recorded_call(node)
+        if isinstance(node, ast.Yield | ast.YieldFrom) and isinstance(self._function, ast.FunctionDef):
+            arguments = node.value or ast.Constant(None), ast.Constant(isinstance(node, ast.YieldFrom))
+            return ast.copy_location(ast.YieldFrom(call_node("__yields__", node, *arguments)), node)
         return self._statement(node) if isinstance(node, ast.stmt) else node
 
     def _definition(self, node: ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) -> ast.AST:
-        if node.name != "__del__":
-            before, self._is_in_function = self._is_in_function, not isinstance(node, ast.ClassDef)
-            node.body = self.generic_visit(ast.Module(node.body, [])).body  # type: ignore[attr-defined]
-            if self._is_in_function and not any(isinstance(sub, ast.Yield | ast.YieldFrom) for sub in ast.walk(node)):
-                enter, leave = (ast.Expr(call_node("__ran__", node, ast.Constant(mark))) for mark in (ENTER, LEAVE))
-                first = int(ast.get_docstring(node) is not None)
-                node.body[first:] = [
-                    ast.Try(
-                        [enter, *(node.body[first:] or self._statement(ast.copy_location(ast.Pass(), node.body[0])))],
-                        [],
-                        [],
-                        [leave],
-                    )
-                ]
-            self._is_in_function = before
+        if node.name == "__del__":
+            return node
+        outer = self._function
+        self._function = None if isinstance(node, ast.ClassDef) or (outer and _only_passes_on(node, outer)) else node
+        node.body = self.generic_visit(ast.Module(node.body, [])).body  # type: ignore[attr-defined]
+        if self._function and not any(isinstance(part, ast.Yield) for part in _own_nodes(node.body)):
+            enter, leave = (ast.Expr(call_node("__ran__", node, ast.Constant(mark))) for mark in (ENTER, LEAVE))
+            first = int(ast.get_docstring(node) is not None)
+            body = node.body[first:] or self._statement(ast.copy_location(ast.Pass(), node.body[0]))
+            node.body[first:] = [ast.Try([enter, *body], [], [], [leave])]
+        self._function = outer
         return node
 
     def _statement(self, node: ast.stmt) -> list[ast.stmt]:
@@ -79,7 +95,7 @@ class _Lines(ast.NodeTransformer):
             return [node]
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and _name(node.value) in _HOOKS:
             return [node]
-        ran = ast.copy_location(ast.Expr(call_node("__ran__", node, ast.Constant(f"{self._file}:{node.lineno}"))), node)
+        ran = ast.copy_location(ast.Expr(call_node("__ran__", node, ast.Constant(key_of(self._file, node)))), node)
         if isinstance(node, ast.While) and not isinstance(node.test, ast.Constant):  # record the test in each iteration
             node.test = ast.copy_location(ast.BoolOp(ast.Or(), [ran.value, node.test]), node.test)
             return [node]
@@ -91,6 +107,29 @@ class _Lines(ast.NodeTransformer):
 
 
 _HOOKS = frozenset({"__step__", "__at_variable__", "__assigned__"})
+
+
+def _only_passes_on(
+    inner: ast.FunctionDef | ast.AsyncFunctionDef, outer: ast.FunctionDef | ast.AsyncFunctionDef
+) -> bool:
+    """Whether `inner` is a decorator's wrapper that only prints, locks and calls the decorated function."""
+    nodes = list(_own_nodes(inner.body))
+    called = {_name(node) for node in nodes if isinstance(node, ast.Call)} - _HOOKS - {"acquire", "release"}
+    decides = any(isinstance(node, ast.If | ast.While | ast.For | ast.Match) for node in nodes)
+    stores = any(isinstance(node, ast.Attribute | ast.Subscript) and type(node.ctx) is not ast.Load for node in nodes)
+    return len(called) == 1 and called == {arg.arg for arg in outer.args.args} and not (decides or stores)
+
+
+def _own_nodes(body: list[ast.stmt]) -> Iterator[ast.AST]:
+    """Yields the nodes of a function's `body`, without its output and the bodies of inner functions."""
+    for statement in body:
+        if not makes_output(statement):
+            waiting: list[ast.AST] = [statement]
+            while waiting:
+                yield (node := waiting.pop())
+                waiting += header_of(node)
+            for block in blocks_of(statement):
+                yield from _own_nodes(block)
 
 
 def _targets(node: ast.stmt) -> list[ast.expr]:

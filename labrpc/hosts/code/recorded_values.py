@@ -18,13 +18,13 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 
-from labrpc.hosts.code.instrument import call_node
-from labrpc.hosts.code.recorded_lines import ENTER
+from labrpc.hosts.code.instrument import call_node, makes_output
+from labrpc.hosts.code.recorded_lines import ENTER, key_of
 
-__all__ = ["DECISION", "OUTPUT", "RESULT", "label_of", "record_values"]
+__all__ = ["DECISION", "RESULT", "label_of", "record_values"]
 
-DECISION, OUTPUT, RESULT = "<decision>", "<output>", "<result>"
-"""Labels for `__saw__`: a branch or loop iteration begins; an output-only statement runs; a value is returned."""
+DECISION, RESULT = "<decision>", "<result>"
+"""Labels for `__saw__`: a branch or loop iteration begins; a value is returned."""
 
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Place = tuple[int, int, int | None, int | None]
@@ -49,13 +49,13 @@ def label_of(expression: ast.expr) -> str:
 class _Values(ast.NodeTransformer):
     def __init__(self, original: ast.Module, file: str) -> None:
         self._file = file
-        self._labels: dict[_Place, tuple[int, str, bool]] = {}
-        """(statement's line, label, whether it is an operand) for each expression to record, by source position."""
+        self._labels: dict[_Place, tuple[ast.stmt, str, bool]] = {}
+        """(statement, label, whether it is an operand) for each expression to record, by source position."""
         self._statements: dict[tuple[_Place, type], ast.stmt] = {}
         for statement in _statements_in_functions(original, is_inside=False):
             self._statements[_place(statement), type(statement)] = statement
             for node, label, is_operand in _recorded(statement):
-                self._labels[_place(node)] = statement.lineno, label, is_operand
+                self._labels[_place(node)] = statement, label, is_operand
 
     def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
         if isinstance(node, ast.expr):
@@ -63,8 +63,8 @@ class _Values(ast.NodeTransformer):
             found = self._labels.pop(_place(node), None) if hasattr(node, "lineno") else None
             self.generic_visit(node)
             return node if found is None else self._saw(node, node, *found)
-        if isinstance(node, ast.With) and getattr(node.items[0].context_expr, "id", "") == "__untimed__":
-            return [self._mark(node, ast.Constant(True), OUTPUT), node] if self._is_known(node.body[0]) else node
+        if makes_output(node):
+            return node
         self.generic_visit(node)
         if not isinstance(node, ast.stmt) or not self._is_known(node):
             return node
@@ -88,7 +88,7 @@ class _Values(ast.NodeTransformer):
     def _mark_arguments(self, function: _Function) -> None:
         """Inserts a `__saw__` call for each argument of `function`, right after its `ENTER` mark.
 
-        A generator has no such mark, and is skipped.
+        A function that has no such mark is skipped.
         """
         match function.body[-1]:
             case ast.Try([ast.Expr(ast.Call(ast.Name("__ran__"), [ast.Constant(mark)])), *_] as body) if mark == ENTER:
@@ -102,10 +102,10 @@ class _Values(ast.NodeTransformer):
                 yield self._mark(statement, ast.Name(node.id, ast.Load()), node.id)
 
     def _mark(self, statement: ast.stmt, value: ast.expr, label: str, is_operand: bool = False) -> ast.stmt:
-        return ast.copy_location(ast.Expr(self._saw(statement, value, statement.lineno, label, is_operand)), statement)
+        return ast.copy_location(ast.Expr(self._saw(statement, value, statement, label, is_operand)), statement)
 
-    def _saw(self, at: ast.AST, value: ast.expr, line: int, label: str, is_operand: bool) -> ast.expr:
-        site = ast.Constant(f"{self._file}:{line}")
+    def _saw(self, at: ast.AST, value: ast.expr, statement: ast.stmt, label: str, is_operand: bool) -> ast.expr:
+        site = ast.Constant(key_of(self._file, statement))
         return call_node("__saw__", at, value, site, ast.Constant(label), ast.Constant(is_operand))
 
 

@@ -17,7 +17,7 @@ A shared variable is guarded if all its uses are inside `with` statements on the
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -27,10 +27,15 @@ _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 
 
-def shared_uses(tree: ast.Module) -> dict[ast.AST, bool]:
-    """Finds the nodes in `tree` that read or write a shared variable. Maps each to whether the variable is guarded."""
+def shared_uses(tree: ast.Module, ignored: Collection[ast.stmt] = ()) -> dict[ast.AST, bool]:
+    """Finds the nodes in `tree` that read or write a shared variable. Maps each to whether the variable is guarded.
+
+    The uses in the `ignored` statements do not count.
+    """
     found: dict[ast.AST, bool] = {}
-    for (owner, _), uses in _variables(tree).items():
+    unseen = {node for statement in ignored for node in ast.walk(statement)}
+    for (owner, _), all_uses in _variables(tree).items():
+        uses = [use for use in all_uses if use.node not in unseen]
         exposed = _exposed(owner, uses, _FUNCTIONS)
         if any(not isinstance(use.node.ctx, ast.Load) for use in exposed):
             is_guarded = bool(set.intersection(*(_guards(use.place, owner) for use in exposed)))

@@ -11,6 +11,7 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report, place_in
 from tester.report.failures.report_page import report_page
 from tester.report.failures.report_text import report_text
+from tester.report.omissions import Omissions
 
 __all__ = ["DRAWN_EVENTS", "NO_REPLAY", "artefacts_of"]
 
@@ -25,8 +26,14 @@ DRAWN_EVENTS = (40_000, 10_000, 2_000)
 
 
 def artefacts_of(evidence: Evidence, symptoms: Sequence[str], races: Sequence[Race] = ()) -> dict[str, bytes]:
-    report = Report.of(evidence, symptoms=symptoms, races=races)
-    return {"report.txt": _report(evidence, report), "timeline.html": _page(evidence, report)}
+    omissions, files = Omissions(), {}
+    with omissions.guard("an explanation"):
+        report = Report.of(evidence, symptoms=symptoms, races=races)
+        with report.omissions.guard("timeline.html"):
+            files["timeline.html"] = _page(evidence, report)
+        return {"report.txt": _report(evidence, report), **files}
+    lines = str(evidence.verdict), f"to replay it: {evidence.replay}", *omissions.lines(), ""
+    return {"report.txt": "\n".join(lines).encode("utf-8", "replace"), **files}
 
 
 def _report(evidence: Evidence, report: Report) -> bytes:

@@ -6,10 +6,10 @@ import ast
 import functools
 import re
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-__all__ = ["SourceLines", "Statement", "expressions_of", "parsed", "statements_by_line"]
+__all__ = ["SourceLines", "Statement", "expressions_of", "own_lines", "parsed", "statements_by_line", "statements_of"]
 
 
 class Statement(NamedTuple):
@@ -46,21 +46,41 @@ class SourceLines:
     def line_numbers(self, site: str) -> range:
         """Returns the line numbers of the statement at `site`, or just the site's line if no statement is found."""
         node = self._node(site)[0]
-        return range(_line_of(site), _line_of(site) + 1) if node is None else _own_lines(node)
+        return range(_line_of(site), _line_of(site) + 1) if node is None else own_lines(node)
 
     def _node(self, site: str) -> tuple[ast.stmt | None, str]:
         return statements_by_line(self._sources.get(site.rpartition(":")[0], "")).get(_line_of(site), (None, ""))
+
+    def text_of(self, file: str, node: ast.stmt) -> str:
+        """Returns the source of one statement in one line, without other statements that share its lines."""
+        own = own_lines(node)
+        lines = [line.encode() for line in _lines_of(self._sources[file])[own.start - 1 : own.stop - 1]]
+        body: list[ast.stmt] = getattr(node, "body", [])
+        if body and body[0].lineno == own[-1]:
+            lines[-1] = lines[-1][: body[0].col_offset]
+        elif node.end_lineno == own[-1]:
+            lines[-1] = lines[-1][: node.end_col_offset]
+        lines[0] = lines[0][node.col_offset :]
+        return _joined(line.decode(errors="replace") for line in lines)
 
     def _read(self, site: str) -> Statement:
         file, (node, function) = site.rpartition(":")[0], self._node(site)
         if node is None:
             return Statement(site)
-        own = _own_lines(node)
-        lines = self._sources[file].replace("\r\n", "\n").split("\n")[own.start - 1 : own.stop - 1]
-        text = " ".join(line.strip() for line in lines if not line.strip().startswith("#"))
+        own = own_lines(node)
+        text = _joined(_lines_of(self._sources[file])[own.start - 1 : own.stop - 1])
         parts = (part for expr in expressions_of(node) for part in ast.walk(expr) if isinstance(part, ast.Attribute))
         reads = frozenset(part.attr for part in parts if not isinstance(part.ctx, ast.Store))
-        return Statement(f"{file}:{node.lineno}", function, re.sub(r"(?<=[(\[{]) |,? (?=[)\]}])", "", text), reads)
+        return Statement(f"{file}:{node.lineno}", function, text, reads)
+
+
+def _lines_of(source: str) -> list[str]:
+    return re.split(r"\r\n?|\n", source.removeprefix("\ufeff"))
+
+
+def _joined(lines: Iterable[str]) -> str:
+    text = " ".join(line.strip() for line in lines if not line.strip().startswith("#"))
+    return re.sub(r"(?<=[(\[{]) |,? (?=[)\]}])", "", text)
 
 
 def _line_of(site: str) -> int:
@@ -70,8 +90,8 @@ def _line_of(site: str) -> int:
 
 @functools.lru_cache(maxsize=32)
 def statements_by_line(source: str) -> dict[int, tuple[ast.stmt, str]]:
-    """Maps each line number to the statement on that line and the name of the enclosing function."""
-    return {line: (node, name) for node, name in _statements(parsed(source), "") for line in _own_lines(node)}
+    """Maps each line number to the last statement on that line and the name of the enclosing function."""
+    return {line: (node, name) for node, name in statements_of(source) for line in own_lines(node)}
 
 
 @functools.lru_cache(maxsize=32)
@@ -82,6 +102,11 @@ def parsed(source: str) -> ast.AST:
             return ast.parse(source.removeprefix("\ufeff"))
     except (SyntaxError, ValueError, RecursionError):
         return ast.Module([], [])
+
+
+def statements_of(source: str) -> Iterator[tuple[ast.stmt, str]]:
+    """Yields each statement in the order of the source, with the name of the enclosing function."""
+    return _statements(parsed(source), "")
 
 
 def _statements(node: ast.AST, function: str) -> Iterator[tuple[ast.stmt, str]]:
@@ -99,5 +124,5 @@ def expressions_of(node: ast.stmt) -> list[ast.expr]:
     return [child for child in own if isinstance(child, ast.expr)]
 
 
-def _own_lines(node: ast.stmt) -> range:
+def own_lines(node: ast.stmt) -> range:
     return range(node.lineno, max([node.lineno, *(expr.end_lineno or 0 for expr in expressions_of(node))]) + 1)

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from labrpc.hosts.code.recorded_lines import CHANGING_METHODS
-from tester.judge.trace.source_lines import SourceLines, expressions_of, statements_by_line
+from labrpc.hosts.code.recorded_lines import CHANGING_METHODS, key_of
+from tester.judge.trace.source_lines import SourceLines, expressions_of, own_lines, statements_of
 
 __all__ = ["Code", "CodeFacts", "Uses", "uses_of"]
 
@@ -78,6 +78,20 @@ class Code:
         return self.site.rpartition(":")[0]
 
     @cached_property
+    def key(self) -> str:
+        """The statement's name in a trail."""
+        return key_of(self.file, self.node)
+
+    @cached_property
+    def start(self) -> tuple[int, int]:
+        return self.node.lineno, self.node.col_offset
+
+    @cached_property
+    def sites(self) -> list[str]:
+        """The `file:line` of each of the statement's own lines. Other statements may share the first and the last."""
+        return [f"{self.file}:{line}" for line in own_lines(self.node)]
+
+    @cached_property
     def nodes(self) -> list[ast.AST]:
         """The syntax nodes of the statement's own expressions, without those of nested blocks."""
         return [node for expression in expressions_of(self.node) for node in ast.walk(expression)]
@@ -119,7 +133,7 @@ class Code:
         return isinstance(self.node, ast.While) or any(isinstance(node, _EXITS) for node in ast.walk(self.node))
 
     def contains(self, other: Code) -> bool:
-        return self.node.lineno < other.node.lineno <= (self.node.end_lineno or 0)
+        return self.start < other.start < (self.node.end_lineno or 0, self.node.end_col_offset or 0)
 
     def has_in_body(self, other: Code) -> bool:
         """Whether `other` is in the body of this block, and not in its `else`."""
@@ -170,8 +184,9 @@ class CodeFacts:
 
     def __init__(self, sources: Mapping[str, str], fields: Mapping[str, Iterable[str]] | None = None) -> None:
         self.lines = SourceLines(sources)
-        self.at: dict[str, Code] = {}
-        """The statement at each site (`file:line`). A statement of several lines is listed under each of them."""
+        self.by_key: dict[str, Code] = {}
+        self.at: dict[str, list[Code]] = {}
+        """The statements at each site (`file:line`). A statement of several lines is listed under each of them."""
         self.constants: dict[str, list[Code]] = {}
         self._fields = {name: list(names) for name, names in (fields or {}).items()}
         self._functions: dict[str, list[Code]] = {}
@@ -183,24 +198,24 @@ class CodeFacts:
 
     def _add(self, file: str, text: str) -> None:
         definitions: dict[str, ast.FunctionDef | ast.AsyncFunctionDef] = {}
-        known: dict[ast.stmt, Code] = {}
-        for line, (node, function) in statements_by_line(text).items():
-            if node not in known:
-                known[node] = code = Code(f"{file}:{node.lineno}", function, node, definitions.get(function))
-                name = function.rpartition(".")[2]
-                earlier = (loop for loop in self._bodies.get(code.definition, ()) if loop.is_loop)
-                code.loops = (*(loop for loop in earlier if loop.has_in_body(code)), *[code] * code.tests_each_turn)
-                if isinstance(node, _FUNCTIONS):
-                    definitions[f"{function}.{node.name}".lstrip(".")] = node
-                elif code.definition is not None:
-                    self._functions.setdefault(name, []).append(code)
-                    self._bodies.setdefault(code.definition, []).append(code)
-                elif function and isinstance(node, ast.AnnAssign):
-                    self._fields.setdefault(name, []).append(_name(node.target))
-                elif isinstance(node, ast.Assign | ast.AnnAssign):
-                    for constant in code.assigns:
-                        self.constants.setdefault(constant, []).append(code)
-            self.at[f"{file}:{line}"] = known[node]
+        for node, function in statements_of(text):
+            code = Code(f"{file}:{node.lineno}", function, node, definitions.get(function))
+            name = function.rpartition(".")[2]
+            earlier = (loop for loop in self._bodies.get(code.definition, ()) if loop.is_loop)
+            code.loops = (*(loop for loop in earlier if loop.has_in_body(code)), *[code] * code.tests_each_turn)
+            if isinstance(node, _FUNCTIONS):
+                definitions[f"{function}.{node.name}".lstrip(".")] = node
+            elif code.definition is not None:
+                self._functions.setdefault(name, []).append(code)
+                self._bodies.setdefault(code.definition, []).append(code)
+            elif function and isinstance(node, ast.AnnAssign):
+                self._fields.setdefault(name, []).append(_name(node.target))
+            elif isinstance(node, ast.Assign | ast.AnnAssign):
+                for constant in code.assigns:
+                    self.constants.setdefault(constant, []).append(code)
+            self.by_key[code.key] = code
+            for site in code.sites:
+                self.at.setdefault(site, []).append(code)
 
     def body_around(self, code: Code) -> list[Code]:
         return self._bodies.get(code.definition, [])
@@ -251,7 +266,7 @@ class CodeFacts:
         `return`, the rest of the function counts too.
         """
         if decision not in self._governed:
-            later = (code for code in self.body_around(decision) if code.node.lineno > decision.node.lineno)
+            later = (code for code in self.body_around(decision) if code.start > decision.start)
             self._governed[decision] = self._changed_by(
                 code for code in later if decision.may_leave or decision.contains(code)
             )

@@ -37,7 +37,7 @@ class EssentialRows:
         self, trace: RunTrace, verdict: Verdict, source: CodeFacts, reached: Collection[Step], named: Collection[str]
     ) -> None:
         self._source, self._reached = source, reached
-        self._named = {source.at[site] for site in named if site in source.at}
+        self._named = {code for site in named for code in source.at.get(site, ())}
         # A wait can explain a missed deadline, or a failure at a line of code, such as a thread that has died.
         self._keeps_waits = verdict.rule not in RULES or RULES[verdict.rule].kind != "safety" or bool(verdict.place)
         has_restarts = any(note.kind == "boot" and note.value > 1 for note in trace.notes)

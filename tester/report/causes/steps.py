@@ -15,7 +15,7 @@ from operator import attrgetter
 from typing import Any
 
 from labrpc.analysis.recording.recording import Change, Origin
-from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail
+from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail, Yielded
 from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
 from labrpc.hosts.code.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
@@ -57,7 +57,7 @@ class Frame:
             if seen.label == DECISION:
                 self.turns[code] = {}
             else:
-                self.turns[code][seen.label] = seen.value
+                self.turns.setdefault(code, {})[seen.label] = seen.value
         elif code in self.latest:
             self.latest[code].values.setdefault(seen.label, seen.value)
 
@@ -135,8 +135,8 @@ class Steps:
         number = bisect_left(steps, position, key=attrgetter("position"))
         if not number:
             return None
-        last, code = self._owners.get(position - 1, steps[number - 1]), self._source.at.get(site)
-        return next((step for step in steps[number - 1].callers() if step.code is code), last)
+        last = self._owners.get(position - 1, steps[number - 1])
+        return next((step for step in steps[number - 1].callers() if site in step.code.sites), last)
 
     def last_write(self, owner: int, key: object, position: int) -> int:
         """Returns the trail position of the last write to a field before `position`, or -1 if there is none.
@@ -156,12 +156,12 @@ class Steps:
         steps = self.of_thread(self.trail.turns[self.turn_at(position)].thread)
         first, found = bisect_left(steps, position, key=attrgetter("position")), []
         lines = (
-            {caller.frame: caller.code.node.lineno for caller in self._owners[position].callers()}
+            {caller.frame: caller.code.start for caller in self._owners[position].callers()}
             if position in self._owners
             else {}
         )
         for step in steps[first : first + _LONGEST_REACTION]:
-            if step.code.node.lineno <= lines.get(step.frame, 0):
+            if step.code.start <= lines.get(step.frame, (0, 0)):
                 break
             found.append(step)
         return found
@@ -185,11 +185,11 @@ class Steps:
 
     def last_run(self, code: Code, position: int) -> int:
         """Returns the position of the last execution of `code` before `position`, or -1 if there is none."""
-        return _last(self._index[1].get(code.site, []), position)
+        return _last(self._index[1].get(code.key, []), position)
 
     @cached_property
     def statements(self) -> list[Code]:
-        return [self._source.at[site] for site in self._index[1] if site in self._source.at]
+        return [self._source.by_key[key] for key in self._index[1] if key in self._source.by_key]
 
     @cached_property
     def _index(self) -> tuple[dict[Any, list[int]], dict[str, list[int]]]:
@@ -232,37 +232,72 @@ class Steps:
         return self._threads[thread]
 
     def _read(self, thread: int) -> list[Step]:
-        trail, codes, owners = self.trail, self._source.at, self._owners
-        steps: list[Step] = []
-        stack = self._open[thread] = []
-        step = received = None
+        reader = _ThreadReader(self, self._source.by_key, thread)
         for position in (position for turn in self.turns[thread] for position in turn):
-            entry = trail[position]
-            if type(entry) is Seen:
-                if stack and entry.site in codes:
-                    stack[-1].note(codes[entry.site], entry)
-                if step is not None:
-                    owners[position] = step
-            elif type(entry) is not str:
-                if step is not None:
-                    step.entries.append(position)
-                    owners[position] = step
-                elif type(entry) is Received:
-                    received = entry
-                    for frame in stack[-1:] if entry.is_grpc else ():  # a handler has just been given its request
-                        frame.received = entry
-            elif entry == LEAVE:
-                for frame in stack[-1:]:
-                    frame.end = position
-                step = stack.pop().caller if stack else None
+            entry = self.trail[position]
+            if type(entry) is Yielded:
+                reader.read_yield(entry, position)
+            elif type(entry) is str:
+                reader.read_mark(entry, position)
             else:
-                if entry == ENTER or not stack:
-                    stack.append(Frame(step, thread, received))
-                    if step is not None:
-                        step.callees.append(stack[-1])
-                if entry in codes:
-                    steps.append(step := Step(self, codes[entry], stack[-1], position))
-        return steps
+                reader.read_value(entry, position)
+                if reader.step is not None:
+                    self._owners[position] = reader.step
+        self._open[thread] = reader.stack
+        return reader.steps
+
+
+class _ThreadReader:
+    """Builds the steps and calls of one thread from its entries in the trail."""
+
+    def __init__(self, of: Steps, codes: dict[str, Code], thread: int) -> None:
+        self._of, self._codes, self._thread = of, codes, thread
+        self.steps: list[Step] = []
+        self.stack: list[Frame] = []
+        self.step: Step | None = None
+        """The step that is running."""
+        self._received: Received | None = None
+        self._paused: dict[int, Frame] = {}
+
+    def read_value(self, entry: object, position: int) -> None:
+        if type(entry) is Seen:
+            if self.stack and entry.key in self._codes:
+                self.stack[-1].note(self._codes[entry.key], entry)
+        elif self.step is not None:
+            self.step.entries.append(position)
+        elif type(entry) is Received:
+            self._received = entry
+            for frame in self.stack[-1:] if entry.is_grpc else ():  # a handler has just been given its request
+                frame.received = entry
+
+    def read_mark(self, entry: str, position: int) -> None:
+        if entry == LEAVE:
+            self._leave(position)
+            return
+        if entry == ENTER or not self.stack:
+            self.stack.append(Frame(self.step, self._thread, self._received))
+        if entry in self._codes:
+            frame = self.stack[-1]
+            if not frame.steps and frame.caller is not None:  # a call that only prints is nobody's callee
+                frame.caller.callees.append(frame)
+            self.step = Step(self._of, self._codes[entry], frame, position)
+            self.steps.append(self.step)
+
+    def read_yield(self, entry: Yielded, position: int) -> None:
+        """A generator counts as one call for as long as the same caller resumes it, as a `for` or a `with` does."""
+        if not entry.resumes:
+            self._paused.update((entry.number, frame) for frame in self.stack[-1:])
+            self._leave(position)
+        elif (frame := self._paused.pop(entry.number, None)) and frame.caller and frame.caller.frame in self.stack:
+            self.stack.append(frame)
+            self.step = frame.steps[-1] if frame.steps else self.step
+        else:
+            self.read_mark(ENTER, position)
+
+    def _leave(self, position: int) -> None:
+        if self.stack:
+            self.stack.pop().end = position
+        self.step = next((frame.steps[-1] for frame in reversed(self.stack) if frame.steps), None)
 
 
 def _last(positions: list[int], before: int) -> int:

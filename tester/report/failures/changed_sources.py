@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from tester.base.text import some
 
-__all__ = ["SourceFile", "note_on_changes"]
+__all__ = ["SourceFile", "is_edited_in", "note_on_changes"]
 
 
 class SourceFile(NamedTuple):
@@ -47,6 +47,13 @@ def note_on_changes(folder: Path, sources: Mapping[str, SourceFile]) -> str:
     if missing:
         facts.append(f"{some(missing)} can no longer be found")
     return f"{', and '.join(facts)}; the run's line numbers refer to the code as it was" if facts else ""
+
+
+def is_edited_in(folder: Path, sources: Mapping[str, SourceFile], texts: Mapping[str, str]) -> bool:
+    """Whether `texts`, which maps paths to contents, has an edited version of a source of the run in `folder`."""
+    digests = dict(sources.values())
+    now = (SourceFile.of(Path(path), text, folder) for path, text in texts.items())
+    return any(digests.get(file.place, file.digest) != file.digest for file in now)
 
 
 def _digest(text: str) -> str:

@@ -70,19 +70,26 @@ class Evidence:
         return replace(verdict, text=text, place=place, events=self.as_kept(verdict.events), facts=facts)
 
     def as_kept(self, events: tuple[int, ...]) -> tuple[int, ...]:
-        """Converts event numbers of the full journal to those of `journal`.
+        """Converts event numbers of the run's own journal to those of `journal`.
 
         If `journal` was shortened, only the events after its gap are returned.
         """
-        if not events or not self.run.clusters or self.journal is self.run.clusters[-1].journal:
+        if not events or not self.run.clusters:
             return events
-        gap, fewer = self.trace.gap, len(self.run.clusters[-1].journal) - len(self.journal)
+        events = tuple(map(self.run.clusters[-1].coordinator.output.renumbered, events))
+        if self.journal is self._whole_journal:
+            return events
+        gap, fewer = self.trace.gap, len(self._whole_journal) - len(self.journal)
         return tuple(order - fewer for order in events if gap is not None and order - fewer > gap.order)
 
     @cached_property
     def journal(self) -> Journal:
         """The run's journal, without its middle if it is very long."""
-        return shortened(self.run.clusters[-1].journal, _MOST_BYTES_STOPPED if self._was_stopped else _MOST_BYTES)
+        return shortened(self._whole_journal, _MOST_BYTES_STOPPED if self._was_stopped else _MOST_BYTES)
+
+    @property
+    def _whole_journal(self) -> Journal:
+        return self.run.clusters[-1].coordinator.output.with_last_output()
 
     @property
     def _was_stopped(self) -> bool:
@@ -99,7 +106,7 @@ class Evidence:
     @cached_property
     def recording(self) -> Recording | None:
         """The recording of the code, or None if there is none or its event numbers do not match `journal`."""
-        if self.recorder is None or not self.run.clusters or self.journal is not self.run.clusters[-1].journal:
+        if self.recorder is None or not self.run.clusters or self.journal is not self._whole_journal:
             return None
         return self.recorder.recording
 

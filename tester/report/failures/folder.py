@@ -55,6 +55,7 @@ __all__ = [
     "Failure",
     "Kept",
     "failure_in",
+    "folder_name",
     "keep",
     "kept",
     "write_run",
@@ -96,7 +97,7 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
 
     @property
     def name(self) -> str:
-        return f"{self.test}-seed-{self.seed}{'-shrunk' if self.is_shrunk else ''}"
+        return folder_name(self.test, self.seed, is_shrunk=self.is_shrunk)
 
     @property
     def seed_text(self) -> str:
@@ -107,6 +108,10 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
 class Kept:
     folder: Path
     failure: Failure
+
+
+def folder_name(test: str, seed: int, *, is_shrunk: bool) -> str:
+    return f"{test}-seed-{seed}{'-shrunk' if is_shrunk else ''}"
 
 
 def keep(
@@ -171,14 +176,18 @@ def write_run(folder: Path, evidence: Evidence, report: Report, title: str | Non
     if report.history is not None and isinstance(cluster, WithClerks):
         save_history(folder / "history.jsonl", cluster.clerks.model_name, cluster.clerks.checked_history)
     if report.history is not None:
-        visualize(*report.history, folder / "history.html", time_unit="ns")
-    if report.recording is not None:
-        (folder / RECORDING).write_bytes(msgspec.msgpack.encode(report.recording))
-    if report.verdict is not None:  # msgspec's encoder refuses lone surrogates, which the code's values may have
-        (folder / CAUSE).write_text(json.dumps(msgspec.to_builtins(page_cause(report))), encoding="ascii")
+        with report.omissions.guard("history.html"):
+            visualize(*report.history, folder / "history.html", time_unit="ns")
     _keep_files(folder / "files", cluster.coordinator.written_files())
-    page = report_page(report, title)
-    (folder / "timeline.html").write_text(page, encoding="utf-8", newline="\n")
+    files = {}
+    with report.omissions.guard("timeline.html"):
+        if report.recording is not None:
+            files[RECORDING] = msgspec.msgpack.encode(report.recording)
+        if report.verdict is not None:  # msgspec's encoder refuses lone surrogates, which the code's values may have
+            files[CAUSE] = json.dumps(msgspec.to_builtins(page_cause(report))).encode()
+        files["timeline.html"] = report_page(report, title).encode()
+    for name, content in files.items():
+        (folder / name).write_bytes(content)
 
 
 def _keep_files(folder: Path, files: Mapping[tuple[str, int, str], bytes | bytearray]) -> None:

@@ -19,7 +19,8 @@ def report_page(report: Report, title: str | None = None) -> str:
     facts = {**report.facts, "replay": report.replay, "note": report.trace.what_is_left_out}
     if report.verdict is not None:
         facts |= {"rule": report.verdict.rule, "journal hash": report.journal_hash}
-        facts |= {"probe": report.probe, "fault": report.obstacle}
+        facts |= {"probe": report.probe, "fault": report.obstacle, "exception": report.unretrieved}
+        facts["missing"] = " ".join(report.omissions.lines())
         facts |= {f"warning {number}": text for number, text in enumerate(report.warnings, 1)}
     if report.recording is not None:  # a file cannot notice later edits
         facts["source"] = "as it was in this run; tester timeline names the files that you edit later"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Sequence
 
 from rich.console import Console
@@ -40,7 +41,7 @@ def report_text(
     verdict, trace, causes = parts.verdict, report.trace, report.causes
     head = [Text(verdict.text, style="bold red"), *map(Text, report.more)]
     head += [Text(f"probe: {report.probe}")] if report.probe else []
-    head += [*parts.obstacle(), *parts.findings(causes.findings), *parts.races(_MOST_RACES)]
+    head += [*parts.obstacles(), *parts.findings(causes.findings), *parts.races(_MOST_RACES)]
     head += (Text(f"warning: {warning}", style="yellow") for warning in report.warnings)
     head += (Text(f"clue: {clue.text}", style="bold") for clue in causes.clues)
     head += (Text(f"later symptom: {symptom}", style="dim") for symptom in report.symptoms)
@@ -49,8 +50,10 @@ def report_text(
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))
     sections = [parts.facts([*facts, *notes]), parts.detail(), parts.shrunk(_MOST_DECISIONS)]
     if trace is not None and not verdict.breaks(NO_RACE):
-        rows = terminal.lines(trace, width=parts.width, verdict=verdict, marked=causes.marked)
-        sections += parts.timeline(rows), parts.logs(), parts.output(_OUTPUT_LINES), parts.code(is_whole=True)
+        draw = functools.partial(terminal.lines, trace, width=parts.width, verdict=verdict, marked=causes.marked)
+        timeline = parts.guarded("the timeline", lambda: parts.timeline(draw()))
+        logs = parts.guarded("the logs", parts.logs)
+        sections += timeline, logs, parts.output(_OUTPUT_LINES), parts.code(is_whole=True)
     return parts.text(head, sections)
 
 

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from labrpc.analysis.recording.host import Recorder
 from labrpc.analysis.recording.trail import Seen
-from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
+from labrpc.hosts.code.recorded_lines import ENTER, LEAVE, site_of
 from labrpc.hosts.code.recorded_values import DECISION
 
 __all__ = ["Contrast", "Executed", "Suspect", "contrast", "executed"]
@@ -48,9 +48,9 @@ def executed(recorder: Recorder) -> Executed:
     found: dict[tuple[str, bool | None], None] = {}
     for entry in (entry for trail in reversed(recorder.trails) for entry in reversed(trail)):
         if type(entry) is Seen and entry.label == DECISION:
-            found[entry.site, bool(entry.value)] = None
+            found[site_of(entry.key), bool(entry.value)] = None
         elif type(entry) is str and entry not in (ENTER, LEAVE):
-            found[entry, None] = None
+            found[site_of(entry), None] = None
     return list(found)
 
 

@@ -59,10 +59,11 @@ class Dialogue:
         """
         talk, seen = self._talk, 0
         for step in self._script.steps:
-            if step.action != "restart" and len(talk.server.journal) > seen:  # a crash comes right after the reply
+            # A crash comes right after the reply.
+            if step.action != "restart" and talk.server.journal.length_without_output > seen:
                 talk.wait(0.001)
                 talk.state()
-                seen = len(talk.server.journal)
+                seen = talk.server.journal.length_without_output
             getattr(self, step.action)(step)
             self._check_offer()
         talk.wait(0.05)

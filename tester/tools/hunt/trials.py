@@ -91,7 +91,7 @@ class Trial:
                 raise made.error
             return TrialResult(
                 **asdict(Result.of(made)),
-                cost=_EVENTS_OF_A_START + sum(len(cluster.journal) for cluster in run.clusters),
+                cost=_EVENTS_OF_A_START + sum(cluster.journal.length_without_output for cluster in run.clusters),
                 is_stormy=run.is_stormy,
                 undecided=undecided,
                 project=run.options.project,

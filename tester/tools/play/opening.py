@@ -110,7 +110,8 @@ def saved_story(
         return
     run.options = replace(run.options, schedule=schedule)
     if shrunk:
-        plan = ShrunkRun.load(Path(shrunk)).plan()
+        kept = ShrunkRun.load(Path(shrunk))
+        plan, run.options = kept.plan(), replace(run.options, old_timing=kept.old_timing)
         run.plan = replace(run.plan, overrides=plan.overrides, calm=plan.calm)
     with inside_a_test(run, lambda: graded_test(during).attempt(run), cluster) as story:
         yield story

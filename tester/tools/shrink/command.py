@@ -9,7 +9,7 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.errors import UsageError
+from labrpc.errors import HarnessError, UsageError
 from tester.clusters.run import Options, parse_seed
 from tester.engine.find_test import file_name_of, find_test
 from tester.engine.pytest_command import run_pytest
@@ -30,6 +30,7 @@ Solution = Annotated[
     typer.Option(help="The folder that contains the solution to test.", show_default="the lab that you are in"),
 ]
 
+_CRASHED = 3
 _NOT_FOUND = (4, 5)
 """pytest's exit codes for a test that does not exist."""
 
@@ -88,6 +89,8 @@ def shrink(
         if _changed_at(file) == before:
             raise
         code = 1  # the run fails, and the smallest one that was found by then is kept
+    if code == _CRASHED:
+        raise HarnessError("pytest ended with an internal error, which is shown above")
     if _changed_at(file) != before:
         console.print(Text(f"the shrunk run is in {file}; the command after `replay` above repeats it"), soft_wrap=True)
         return

@@ -11,6 +11,7 @@ the value 1 means that it happens. Decisions that are not listed disturb nothing
     schedule        missing if the run uses the default schedule
     breaches_fail   true if a breach of a watched variable ends the run
     revision        the revision of the test; missing for revision 1
+    old_timing      false since version 0.7.0, in which fewer statements take time; see `Options.old_timing`
 
 `pytest TEST --shrunk FILE` repeats the run.
 """
@@ -19,7 +20,7 @@ from __future__ import annotations
 
 import json
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated
 
@@ -72,6 +73,7 @@ class _File(_Head, forbid_unknown_fields=True):
     schedule: str = Options.schedule
     breaches_fail: bool = False
     revision: int = 1
+    old_timing: bool = True
 
 
 @dataclass(frozen=True)
@@ -87,6 +89,7 @@ class ShrunkRun:
     breaches_fail: bool = False
     has_test_changed: bool = False
     """Whether the run was shrunk under another revision of its test."""
+    old_timing: bool = field(default=False, compare=False)
 
     def plan(self, *, recorded: bool = False, longest_s: float = math.inf) -> Plan:
         return Plan(self.decisions, calm=True, recorded=recorded, longest_s=longest_s)
@@ -102,6 +105,8 @@ class ShrunkRun:
             head["breaches_fail"] = True
         if self.test in _REVISIONS and not self.has_test_changed:
             head["revision"] = _REVISIONS[self.test]
+        if not self.old_timing:
+            head["old_timing"] = False
         fields = ",\n ".join(f"{json.dumps(key)}: {json.dumps(value)}" for key, value in head.items())
         rows = ",\n  ".join(json.dumps([stream, number, value]) for (stream, number), value in self.decisions.items())
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -124,4 +129,6 @@ class ShrunkRun:
             raise UsageError(f"--shrunk {path}: schedule is {file.schedule!r}, not one of {', '.join(SCHEDULES)}")
         decisions = {(stream, number): value for stream, number, value in file.decisions}
         has_changed = file.revision != _REVISIONS.get(file.test, 1)
-        return cls(file.test, file.seed, decisions, file.of, file.schedule, file.breaches_fail, has_changed)
+        return cls(
+            file.test, file.seed, decisions, file.of, file.schedule, file.breaches_fail, has_changed, file.old_timing
+        )

@@ -11,6 +11,7 @@ from labrpc.base import python_internals
 from labrpc.errors import UsageError
 from labrpc.hosts.code.deterministic_builtins import OrderedSet
 from labrpc.hosts.code.host_interface import CodeHost
+from labrpc.hosts.code.stdlib.futures import annotate_exceptions
 from labrpc.hosts.coroutines import watch_for_missing_awaits
 
 __all__ = ["AFTER_IMPORT", "refusing", "socket_constants", "subprocess_namespace"]
@@ -82,6 +83,7 @@ AFTER_IMPORT: dict[str, Callable[[Any, ModuleType], None]] = {
     "asyncio.base_events": _adapt_loops,
     "asyncio.events": _record_loops,
     "asyncio.tasks": _adapt_tasks,
+    "concurrent.futures._base": annotate_exceptions,
     "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # ignore the real machine's proxies
 }
 """The functions that adapt a host's copy of a module after its import, by module name."""

@@ -61,6 +61,8 @@ class _RawStream(io.RawIOBase):
             *lines, self._line = b"".join((self._line, data)).split(b"\n")
         for line in lines:
             host.output(line.decode("utf-8", "replace"))
+        if self._line and host.bundle.project is None:  # a project's test may expect the rest on the same line
+            host.unfinished_lines[self._fd] = self.flush
         return len(data)
 
     def flush(self) -> None:

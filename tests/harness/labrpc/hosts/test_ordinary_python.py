@@ -79,7 +79,11 @@ def test_looking_does_not_change_the_run(lab, look):
         cluster.server(0).call("work")
         return cluster.journal.digest()
 
-    assert run(SERVER.replace("pass  # look", look)) == run(SERVER) != run(SERVER.replace("pass  # look", "self.x = 1"))
+    assert (
+        run(SERVER.replace("pass  # look", look))
+        == run(SERVER)
+        != run(SERVER.replace("pass  # look", "self.log += []"))
+    )
 
 
 @pytest.mark.parametrize("module", ["socket", "subprocess"])

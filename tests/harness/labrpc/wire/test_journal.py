@@ -98,7 +98,7 @@ def framed(data: bytes) -> bytes:
 def test_the_examples_are_of_every_kind() -> None:
     assert set(kinds) == set(Event.__args__)
     public = {getattr(journal_module, name) for name in journal_module.__all__}
-    assert set(kinds) == public - {Event, Journal, UNHASHED, VERSION}
+    assert set(kinds) == public - {Event, Journal, journal_module.OUTPUT, UNHASHED, VERSION}
 
 
 @pytest.mark.slow

@@ -170,7 +170,7 @@ def test_a_failing_run_is_repeated_without_stopping(session, tmp_path):
 def test_without_a_terminal_the_breakpoint_is_reported(session, stopping, options):
     code, text = session.run(INITIAL, "--seed=2", f"--solution={stopping}", *options)
     assert code == 1
-    assert "it asks for a debugger, but has no terminal: run with --servers threads -n 0 at raft/raft.py:" in text
+    assert "only under pytest --servers threads -n 0; remove the breakpoint at raft/raft.py:" in text
 
 
 @pytest.mark.slow

@@ -20,6 +20,7 @@ import raft
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
 from labrpc.hosts.code.instrument import instrument
+from labrpc.hosts.code.output_only import OutputOnly
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings, Output
 
@@ -27,7 +28,7 @@ FILE = "/server/raft.py"
 
 
 def instrumented(source: str) -> CodeType:
-    return compile(instrument(ast.parse(textwrap.dedent(source), FILE)), FILE, "exec", dont_inherit=True)
+    return compile(instrument(ast.parse(textwrap.dedent(source), FILE), OutputOnly()), FILE, "exec", dont_inherit=True)
 
 
 def server_builtins(step: Callable[[], bool], stepped: Callable[[Any], Any]) -> dict[str, Any]:
@@ -80,7 +81,8 @@ def marked_and_found(source: str) -> tuple[dict[int, set[str]], dict[int, set[st
         if comment:
             marks[number] = set(comment.split())
     found: dict[int, set[str]] = {}
-    tree = instrument(ast.parse(source))
+    # Most of these sources have statements whose results nobody uses. Such statements would take no time.
+    tree = instrument(ast.parse(source), None if "logging" in source else OutputOnly())
     before = {node.value for node in ast.walk(tree) if isinstance(node, ast.Expr)}
     for node in ast.walk(tree):
         if (
@@ -107,7 +109,6 @@ PLACES = {
                 votes -= mine  # variable between
                 votes = self.votes  # step between
                 self.votes = votes  # step between
-                print(votes)
                 if votes > mine:  # variable
                     votes = 0  # variable
             def other(votes):
@@ -264,6 +265,10 @@ PLACES = {
                 self.x = 1  # step
             while xs:
                 print(self.x)  # step
+            def ask():
+                nonlocal xs
+                print(xs)
+            return ask
     """,
     "docstrings": '''
         def f(self):
@@ -423,6 +428,7 @@ def main():
     for thread in threads:
         thread.join()
     print(counter.count)
+    return counter.count
 """
 
 RACES = {

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import builtins
+import contextlib
 import sys
 import textwrap
 from pathlib import Path
@@ -24,6 +25,7 @@ FILE = "/server/raft.py"
 SERVER_BUILTINS = {
     **vars(builtins),
     **set_operators,
+    "__untimed__": contextlib.nullcontext(),
     "__step__": lambda: True,
     "__at_variable__": lambda is_guarded, value=None: value,
     "__stepped__": lambda value: value,

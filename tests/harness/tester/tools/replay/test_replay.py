@@ -492,6 +492,9 @@ def test_a_note_on_a_busy_thread_is_not_recorded(lab, monkeypatch):
             def __init__(self, ends, me, persister):
                 for number in range(500_000 * (me == 1)):
                     self.last = number
+
+            def latest(self):
+                return self.last
         """
     cluster = lab(snippet, start=False)
     recorder = RecordingMachines(InProcessMachines(cluster.run.options.bundle()), "1")
