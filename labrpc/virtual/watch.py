@@ -66,8 +66,8 @@ class _Change(Struct):
 
     Attributes:
         locks: how many locks the thread held at the first assignment.
-        site, at: the file:line and the time of the assignment that made the value suspect. `site` is "" while the value
-            is not suspect.
+        site, at, assigned: the file:line, the time and the value of the assignment that made the attribute suspect.
+            `site` is "" while it is not suspect.
     """
 
     owner: object
@@ -77,6 +77,7 @@ class _Change(Struct):
     locks: int
     site: str = ""
     at: int = 0
+    assigned: Any = None
 
 
 class _Suspicion(NamedTuple):
@@ -177,7 +178,7 @@ class VariableWatch:
             if is_judges or host.is_constructing() or not _CONSTRUCTORS.isdisjoint(diagnosis.functions(host, thread)):
                 change.old = new
             else:
-                change.site, change.at = diagnosis.where(host, thread), host.clock()
+                change.site, change.at, change.assigned = diagnosis.where(host, thread), host.clock(), new
 
     def _on_visible(self, thread: GreenThread, waits_for: Any) -> None:
         try:
@@ -217,6 +218,7 @@ class VariableWatch:
             if undone is None:
                 return
         if change.site and self._may_report(change.site) and self._is_state(owner, variable):
+            new = change.assigned
             how = (
                 f"changed from {old!r} to {new!r} within term {undone.term}" if undone else f"fell from {old} to {new}"
             )

@@ -54,7 +54,8 @@ class Convergence(Check):
         if self.trace.has_own_messages and len(appends) < self.size - 1:
             return None  # its heartbeats may be among those messages
         if not appends:
-            text = f"{(group and f'group {group}') or 'the cluster'} has no leader after {waited:g} s without any fault"
+            who = f"group {group}" if group else "the cluster"
+            text = f"{who} has no leader in its newest term, {term}, after {waited:g} s without any fault"
             return LEADER_IN_TIME.broken(text, *(prefix + name for name in names), group=group)
         leader = appends[0].message.source
         index = max(self._applied.last_command(leader), *(append.commit for append in appends))

@@ -22,6 +22,9 @@ from tester.porcupine import KvOutput, Operation
 
 __all__ = ["Answerer", "OperationStory"]
 
+_FINAL = "OK", "VERSION", "NO_KEY"
+"""A clerk that gets one of these answers has no reason to try again."""
+
 
 class Answerer(NamedTuple):
     """The `server` whose reply gave an operation its result.
@@ -121,12 +124,17 @@ class OperationStory:
                 return f"its clerk sent it again after {waited} without an answer from server {request.target}", ""
             case [request, reply, _]:
                 answer = err_of(reply.body)
+                if answer in _FINAL:  # the journal does not show whether the call was still waiting for this reply
+                    took = seconds(reply.arrivals[0] - request.sent)
+                    late = f"the answer of server {request.target} took {took}, so the call may have timed out"
+                    return f"its clerk sent it again; {late}", ""
                 return f"its clerk sent it again after server {request.target} had answered {answer}", answer
         return "", ""
 
     def retry_of(self, operation: Operation) -> list[Message]:
         """Returns the messages of `why_sent_again`: a request, its reply if that came in time, and the retry."""
         pairs = list(pairwise(self._sent_for(operation)))
+        pairs.sort(key=lambda pair: pair[0].error not in _FINAL)  # such an attempt may have taken effect
         for exchange, following in pairs:
             if exchange.reply is None or exchange.reply.arrivals[0] > following.request.sent:
                 return [exchange.request, following.request]

@@ -54,7 +54,7 @@ class Findings:
             return
         self._reported.add(key)
         both = self._access((*now[:3], self.callers()), writes), self._access(earlier, wrote)
-        first, second = sorted(both, key=lambda access: (len(access.locks), not access.file, not access.by_lab))
+        first, second = sorted(both, key=_innocence)
         guards = [name for name in (*map(self._name, place.guard), *second.locks) if name not in first.locks]
         variable, settings = _variable(place, Site(*earlier[1]), Site(*now[1])), self._host.settings
         self.new.append(Race(variable, first, second, "".join(guards[-1:]), settings.name, settings.incarnation))
@@ -75,6 +75,12 @@ class Findings:
         if lock not in self._lock_names:
             self._lock_names[lock] = diagnosis.lock_name(self._host, lock)
         return self._lock_names[lock]
+
+
+def _innocence(access: Access) -> tuple[int, int, bool, bool]:
+    """A lock that no variable holds, as in `with threading.Lock():`, protects less than one that has a name."""
+    named = sum(name.rpartition(".")[2].isidentifier() for name in access.locks)
+    return len(access.locks), named, not access.file, not access.by_lab
 
 
 def _is_polled_flag(place: Place, earlier: Record, wrote: bool, now: Record, writes: bool) -> bool:

@@ -10,7 +10,7 @@ from labrpc.analysis.recording.recording import Origin
 from labrpc.hosts.coroutines import waiting_tasks
 from labrpc.hosts.thread_states import site_of
 from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.virtual.green_thread import SLEEPS, GreenThread
 from labrpc.virtual.host import Host
 
 __all__ = ["ThreadWaits", "Wait"]
@@ -25,6 +25,7 @@ class Wait(NamedTuple):
         holder: the thread that holds the lock for which this one waits.
         has_ended: whether the thread has ended. If so, `origin` has the stack of its first wait.
         peer: the host that it called last.
+        log_index: the index that `Raft.start` last gave to the thread, or 0.
     """
 
     origin: Origin
@@ -32,6 +33,11 @@ class Wait(NamedTuple):
     holder: Origin | None = None
     has_ended: bool = False
     peer: str = ""
+    log_index: int = 0
+
+    @property
+    def sleeps(self) -> bool:
+        return self.state == SLEEPS
 
 
 class ThreadWaits:
@@ -42,6 +48,9 @@ class ThreadWaits:
         self._last_ran: dict[int, tuple[int, int, int]] = {}
         self._ended: list[Wait] = []
         self.peers: dict[int, str] = {}
+        self.indices: dict[int, int] = {}
+        self.overdue: set[int] = set()
+        """The threads that have woken up only to report a long wait for a lock, and will go on waiting."""
         self.founders: set[int] = set()
         """The threads that the server's constructor has started, each until its first wait.
 
@@ -49,7 +58,10 @@ class ThreadWaits:
         """
 
     def on_pause(self, thread: GreenThread) -> None:
-        self._last_ran[thread.ident] = self._moment()
+        if thread.ident in self.overdue:
+            self.overdue.remove(thread.ident)
+        else:
+            self._last_ran[thread.ident] = self._moment()
         if thread.ident in self.founders and (first := self._thread_origin(thread)).stack:
             self.founders.remove(thread.ident)
             thread.on_exit.append(lambda: self._on_exit(first))
@@ -70,6 +82,7 @@ class ThreadWaits:
                     diagnosis.state(host, thread),
                     holder,
                     peer=self.peers.get(thread.ident, ""),
+                    log_index=self.indices.get(thread.ident, 0),
                 )
             )
             loop = thread.ident if thread.runs_loop else loop

@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from labrpc.analysis.recording.recording import Origin
 
-__all__ = ["MADE", "Received", "Seen", "Trail", "Turn", "Yielded"]
+__all__ = ["MADE", "Handed", "Received", "Seen", "Trail", "Turn", "Yielded"]
 
 MADE = "<made>"
 """The key of the write that creates an object."""
@@ -27,6 +27,13 @@ class Received(NamedTuple):
     origin: Origin
     is_applied: bool = False
     is_grpc: bool = False
+
+
+class Handed(NamedTuple):
+    """A trail entry: Raft put the `ApplyMsg` whose `id` is `value` into `apply_ch`. It reaches up to `log_index`."""
+
+    value: int
+    log_index: int
 
 
 class Seen(Struct, gc=False):
@@ -61,7 +68,7 @@ class Trail(list[Any]):
 
     - the key of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.hosts.code.recorded_lines`;
     - an access, as a plain tuple; see `Observer.list_accesses`;
-    - a `Change`, a `Received`, a `Seen` or a `Yielded`.
+    - a `Change`, a `Handed`, a `Received`, a `Seen` or a `Yielded`.
 
     Attributes:
         parents: for each thread, the length of the trail when another thread started it.

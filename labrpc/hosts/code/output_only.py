@@ -98,10 +98,11 @@ def output_only_in(files: Sequence[FileEffects], *, is_project: bool = False) ->
     # When an output-only statement calls it, the clock stands still anyway.
     timed = _reachable(program.needs, [*program.results, *(node for node in matters if type(node) is int)])
     shown = _reachable(program.implies, [(ACTS, number) for number in program.output], matters)
-    if is_project:
-        numbered = enumerate(each for file in files for each in file.statements)
-        idle = (number for number, each in numbered if number not in shown and (each.writes or each.calls))
-        timed = _reachable(program.needs, idle, timed)
+    numbered = enumerate(each for file in files for each in file.statements)
+    kept = (
+        number for number, each in numbered if _is_meant(each, is_unused=number not in shown, is_project=is_project)
+    )
+    timed = _reachable(program.needs, kept, timed)
     silent = {name for file in files for name in file.context_managers if (ACTS, name) not in matters}
     found, first = [], 0
     for file in files:
@@ -111,6 +112,12 @@ def output_only_in(files: Sequence[FileEffects], *, is_project: bool = False) ->
         found.append(OutputOnly(frozenset(places.values()), OutputOnly().context_managers | silent, unused))
         first += len(file.statements)
     return found
+
+
+def _is_meant(statement: Effects, *, is_unused: bool, is_project: bool) -> bool:
+    """Whether a statement is no debugging code, even if nothing depends on it. An unused loop serves to take time."""
+    does_something = bool(statement.writes or statement.calls)
+    return statement.keeps_an_argument or (is_unused and (statement.is_loop or (is_project and does_something)))
 
 
 class _Program:

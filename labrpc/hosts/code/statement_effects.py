@@ -76,6 +76,8 @@ class Effects(Struct, array_like=True):
     reads: set[str] = set()
     writes: set[str] = set()
     calls: list[Call] = []
+    is_loop: bool = False
+    keeps_an_argument: bool = False
 
 
 class FileEffects(Struct, array_like=True):
@@ -120,6 +122,7 @@ class _ScopeReader:
     def read(self) -> None:
         for node, effects in self._effects.items():
             effects.kind = _kind_of(node)
+            effects.is_loop, effects.keeps_an_argument = isinstance(node, _LOOPS), self._keeps_an_argument(node)
             self._link_control(node)
             self._read_assignments(node)
             discarded = list(_discarded(node.value)) if isinstance(node, ast.Expr) else []
@@ -127,6 +130,14 @@ class _ScopeReader:
                 self._read(child, node, discarded, frozenset())
             if isinstance(node, DEFINITIONS):
                 self._read_definition(node)
+
+    def _keeps_an_argument(self, node: ast.stmt) -> bool:
+        """Whether `node` stores a required argument of a constructor, as `self.me = me` does."""
+        function, value = self._scope.node, getattr(node, "value", None)
+        if not (isinstance(function, ast.FunctionDef) and function.name == "__init__"):
+            return False
+        required = self._scope.parameters[1 : len(function.args.args) - len(function.args.defaults)]
+        return any(getattr(part, "id", "") in required for part in getattr(value, "elts", [value]))
 
     def _link_control(self, node: ast.stmt) -> None:
         """Makes a statement depend on the block that it is in, and on the jumps that may skip it."""
@@ -172,6 +183,9 @@ class _ScopeReader:
             case ast.Assign([target], value) | ast.AnnAssign(target, _, ast.expr() as value):
                 if isinstance(target, ast.Name | ast.Attribute):
                     values[scope.path(target)[-1]] = self._values_of(value)
+                for part, given in zip(getattr(target, "elts", ()), getattr(value, "elts", ()), strict=False):
+                    if isinstance(part, ast.Name | ast.Attribute):
+                        values[scope.path(part)[-1]] = self._values_of(given)
             case ast.With(items):
                 for item in items:
                     if item.optional_vars:
@@ -269,7 +283,9 @@ def _kind_of(node: ast.stmt) -> str:
             return RETURNS
         case ast.Expr(value) if not any(_discarded(value)):  # it is evaluated for the exception that it may raise
             return RAISES
-        case ast.For(body=body) | ast.With(body=body) if _is_empty(body):  # its purpose can only be to take time
+        case ast.For(body=body) if _is_empty(body):  # its purpose can only be to take time
+            return ACTS
+        case ast.With(body=[ast.With(body=body)]) if _is_empty(body):  # its purpose can only be the order of the locks
             return ACTS
         case ast.With() if any(isinstance(part, ast.Yield) for part in ast.walk(node)):  # it locks for its caller
             return ACTS

@@ -12,6 +12,7 @@ from time import struct_time
 from types import SimpleNamespace
 from typing import Any
 
+from labrpc.virtual.green_thread import SLEEPS
 from labrpc.virtual.kernel import Kernel
 from labrpc.virtual.stdlib.wait_queues import TIMEOUT_MAX, deadline_after
 
@@ -89,7 +90,7 @@ class HostTime:
             host.yield_now()
             return
         deadline = deadline_after(host, length)
-        while host.park(deadline, "sleeps") and host.clock() < deadline:
+        while host.park(deadline, SLEEPS) and host.clock() < deadline:
             pass
 
     def gmtime(self, seconds: float | None = None, /) -> struct_time:

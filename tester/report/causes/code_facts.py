@@ -132,6 +132,10 @@ class Code:
         """Whether the statement may skip the code after it: it is a `while`, or contains a jump such as `return`."""
         return isinstance(self.node, ast.While) or any(isinstance(node, _EXITS) for node in ast.walk(self.node))
 
+    @cached_property
+    def may_return(self) -> bool:
+        return any(isinstance(node, ast.Return) for node in ast.walk(self.node))
+
     def contains(self, other: Code) -> bool:
         return self.start < other.start < (self.node.end_lineno or 0, self.node.end_col_offset or 0)
 

@@ -28,7 +28,7 @@ class Edge(enum.Enum):
     """How a step depends on an earlier one. Each value says what the earlier step did; "it" is the later step."""
 
     LOCAL = "assigned a variable, or passed an argument, that it reads"
-    CLOSURE = "assigned a variable of an enclosing function that it reads"
+    CLOSURE = "assigned a variable of an enclosing function, or passed an argument to its thread, that it reads"
     RESULT = "returned a value that it uses"
     FIELD = "assigned a field or an item that it reads"
     MESSAGE = "made a message, a record or a saved state that it reads"
@@ -70,6 +70,10 @@ class Dependencies:
 
     def step_of(self, origin: Origin) -> Step | None:
         return self.incarnations[origin.trail].before(origin.step, "".join(origin.stack[:1]))
+
+    def reaction_to(self, origin: Origin, host: str) -> list[Step]:
+        """Returns the steps with which `host` handled the message that was made at `origin`."""
+        return [step for steps in self.incarnations if steps.trail.host == host for step in steps.reaction_to(origin)]
 
     def of(self, question: Question) -> dict[Edge, list[Question]]:
         if question not in self._edges:
@@ -171,7 +175,8 @@ class Dependencies:
         elif frame.received is not None:
             yield from self._made_at(frame.received.origin, field)
         elif (starter := _starter(step)) is not None:
-            yield Edge.LOCAL, Question(starter, None, field)
+            passed = _thread_argument(starter, code.parameters.index(variable))
+            yield (Edge.CLOSURE, Question(*passed, field)) if passed else (Edge.LOCAL, Question(starter, None, field))
 
     def _enclosing(self, step: Step, variable: str) -> Step | None:
         """If `step` reads `variable` through a closure, returns a step of the call that the variable belongs to.
@@ -217,6 +222,20 @@ class Dependencies:
 def _starter(step: Step) -> Step | None:
     position = step.of.trail.parents.get(step.frame.thread)
     return step.of.before(position) if position else None
+
+
+def _thread_argument(starter: Step, number: int) -> tuple[Step, ast.expr] | None:
+    """Returns the step and the expression that gave argument `number` to the thread which `starter` has started."""
+    for step in reversed(starter.frame.steps[max(starter.number - _FARTHEST, 0) : starter.number + 1]):
+        for given in (node.value for node in step.code.nodes if isinstance(node, ast.keyword) and node.arg == "args"):
+            caller, parameters = step.frame.caller, step.code.parameters
+            if isinstance(given, ast.Name) and given.id in parameters and caller:  # def spawn(self, target, *args)
+                calls = caller.code.calls.get(_called_name(step.frame), ())
+                step, arguments = caller, [each for call in calls for each in call.args[parameters.index(given.id) :]]
+            else:
+                arguments = getattr(given, "elts", [])
+            return (step, arguments[number]) if number < len(arguments) else None
+    return None
 
 
 def _called_name(frame: Frame) -> str:

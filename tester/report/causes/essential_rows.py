@@ -31,12 +31,19 @@ class EssentialRows:
     Args:
         reached: the steps of the backward slice.
         named: the `file:line` of each statement that the report's sentences name. Such a row always stays.
+        required: the decisions and their guards. These stay too, unless they only ask whether the server was killed.
     """
 
     def __init__(
-        self, trace: RunTrace, verdict: Verdict, source: CodeFacts, reached: Collection[Step], named: Collection[str]
+        self,
+        trace: RunTrace,
+        verdict: Verdict,
+        source: CodeFacts,
+        reached: Collection[Step],
+        named: Collection[str],
+        required: Collection[Step],
     ) -> None:
-        self._source, self._reached = source, reached
+        self._source, self._reached, self._required = source, reached, required
         self._named = {code for site in named for code in source.at.get(site, ())}
         # A wait can explain a missed deadline, or a failure at a line of code, such as a thread that has died.
         self._keeps_waits = verdict.rule not in RULES or RULES[verdict.rule].kind != "safety" or bool(verdict.place)
@@ -54,10 +61,12 @@ class EssentialRows:
         return call._replace(rows=rows or call.rows[-1:])
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
+        if step in self._required:
+            return not self._is_idle(step.code)
         path = [caller for caller in step.callers() if caller in shown]
         # A condition that has skipped a save, or the wait for one, has no effect that the slice could follow.
         may_skip_a_save = self._is_about_saves and isinstance(step.code.node, ast.If)
-        matters = step in self._reached or _has_effect(step) or may_skip_a_save
+        matters = step in self._reached or _has_effect(step) or may_skip_a_save or "sleep" in step.code.calls
         if not matters or _repeats_a_value(step, shown) or any(self._is_idle(each.code) for each in path):
             return False
         if not self._keeps_waits and any(self._only_waits(caller.code) for caller in path):

@@ -8,9 +8,11 @@ Each thread is parsed lazily, when one of its steps is first needed.
 
 from __future__ import annotations
 
+import ast
 import sys
 from bisect import bisect_left, bisect_right
 from functools import cached_property
+from itertools import takewhile
 from operator import attrgetter
 from typing import Any
 
@@ -154,17 +156,14 @@ class Steps:
         if position < 0:
             return []
         steps = self.of_thread(self.trail.turns[self.turn_at(position)].thread)
-        first, found = bisect_left(steps, position, key=attrgetter("position")), []
-        lines = (
-            {caller.frame: caller.code.start for caller in self._owners[position].callers()}
-            if position in self._owners
-            else {}
-        )
-        for step in steps[first : first + _LONGEST_REACTION]:
-            if step.code.start <= lines.get(step.frame, (0, 0)):
-                break
-            found.append(step)
-        return found
+        first = bisect_left(steps, position, key=attrgetter("position"))
+        return _until_a_jump_back(steps[first : first + _LONGEST_REACTION], self._owners.get(position))
+
+    def rest_of_the_iteration(self, step: Step, most: int) -> list[Step]:
+        """Returns at most `most` steps that follow `step` in its thread, until a loop around it begins again."""
+        steps = self.of_thread(step.frame.thread)
+        first = bisect_right(steps, step.position, key=attrgetter("position"))
+        return _until_a_jump_back(steps[first : first + most], step)
 
     def received_before(self, step: Step) -> Received | None:
         """Returns the message from the network that the thread of `step` is handling.
@@ -176,12 +175,19 @@ class Steps:
         begin = callers[-1].frame.steps[0].position
         for caller in (caller for caller in callers if caller.turns):
             loop, turn = next(iter(caller.turns.items()))
+            if isinstance(loop.node, ast.For) and not self._has_received(caller.frame.latest.get(loop, caller), step):
+                continue  # the whole loop is a part of handling one message
             begin = next(other.position for other in caller.frame.steps if other.turns.get(loop) is turn)
         for span in reversed(self.turns[step.frame.thread]):
             for entry in reversed(self.trail[max(span.start, begin) : min(span.stop, step.position)]):
                 if type(entry) is Received and not entry.is_applied:
                     return entry
         return step.frame.received
+
+    def _has_received(self, first: Step, last: Step) -> bool:
+        spans = self.turns[last.frame.thread]
+        parts = (self.trail[max(span.start, first.position) : min(span.stop, last.position)] for span in spans)
+        return first.position > last.position or any(type(entry) is Received for part in parts for entry in part)
 
     def last_run(self, code: Code, position: int) -> int:
         """Returns the position of the last execution of `code` before `position`, or -1 if there is none."""
@@ -298,6 +304,11 @@ class _ThreadReader:
         if self.stack:
             self.stack.pop().end = position
         self.step = next((frame.steps[-1] for frame in reversed(self.stack) if frame.steps), None)
+
+
+def _until_a_jump_back(steps: list[Step], start: Step | None) -> list[Step]:
+    places = {caller.frame: caller.code.start for caller in start.callers()} if start else {}
+    return list(takewhile(lambda step: step.code.start > places.get(step.frame, (0, 0)), steps))
 
 
 def _last(positions: list[int], before: int) -> int:

@@ -57,8 +57,7 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
     """Finds out whether the verdict's put returned VERSION, though an earlier attempt may have taken effect."""
     if not run.facts.get("is_refused"):  # a store that remembers requests may know that the attempt had no effect
         return
-    named = [call for call in run.trace.calls if not {call.order, call.end_order}.isdisjoint(run.verdict.events)]
-    for call in reversed(named or run.trace.calls):
+    for call in reversed(run.own(run.trace.calls)):
         if call.host != (run.host or call.host):
             continue
         if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in run.clerks.exchanges:

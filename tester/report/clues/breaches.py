@@ -6,13 +6,14 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import islice
 
-from labrpc.base.code_rules import THREADS_SURVIVE
+from labrpc.base.code_rules import CALLS_RETURN, THREADS_SURVIVE
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.wire.journal import Event, Reported
 from tester.base.text import seconds
 from tester.judge.answers import NEWER_TERM, VOTE_STAYS
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
+from tester.judge.election_timers import NEW_TIMEOUT, TIMER_RESET
 from tester.judge.elections import ONE_VOTE
 from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT, STEADY_TERM
@@ -22,11 +23,12 @@ from tester.report.clues.clue import Clue, JudgedRun
 from tester.report.clues.relevance import Relevance
 from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
 
-__all__ = ["Breach", "breach_clues"]
+__all__ = ["Breach", "breach_clues", "can_explain"]
 
 _OF_A_VOTE = ONE_VOTE, VOTE_STAYS, VOTE_SAVED, OWN_VOTE_SAVED, RECOVERABLE, *FALSE_LEADER, *DIVERGED, *UNSPECIFIED
 _OF_A_TERM = NEWER_TERM, TERM_SAVED, TELLS_ITS_TERM, FOLLOWS, KEEPS_ACKNOWLEDGED, STEADY_TERM, *NO_LEADER, *STALLED
 _OF_AN_INDEX = IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE, THREADS_SURVIVE, *STALLED, *UNSPECIFIED
+_OF_A_DELAY = STEADY_TERM, *NO_LEADER, *STALLED
 _OF_A_SERVICE = RIGHT_COUNT, DISTINCT_RESULTS, OWN_RESULT, *WRONG_RESULT
 """A service has a `last_applied` too. If it falls, commands are done twice."""
 
@@ -35,7 +37,17 @@ _EXPLAINS: dict[str, tuple[Rule | str, ...]] = {
     "current_term": (*_OF_A_TERM, *_OF_A_VOTE),
     "commit_index": _OF_AN_INDEX,
     "last_applied": (*_OF_AN_INDEX, *_OF_A_SERVICE),
+    **dict.fromkeys((TIMER_RESET.name, NEW_TIMEOUT.name, TELLS_ITS_TERM.name), _OF_A_DELAY),
+    **dict.fromkeys(("rpc-under-lock", "wait-under-lock"), (CALLS_RETURN, *_OF_A_DELAY)),
+    VOTE_STAYS.name: (ONE_VOTE, *FALSE_LEADER),
 }
+"""The rules that a warning can explain, by the variable that it is about, or else by its own rule."""
+
+
+def can_explain(warning: Verdict, verdict: Verdict) -> bool:
+    """Whether the mistake in `warning` can cause `verdict`. Its server does not matter, since all run the same code."""
+    rules = _EXPLAINS.get(str(warning.facts.get("variable", warning.rule)), ())
+    return verdict.rule in {getattr(rule, "name", rule) for rule in rules if rule not in UNSPECIFIED}
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
@@ -10,7 +11,7 @@ from labrpc.base.code_rules import THREADS_SURVIVE
 from labrpc.base.verdict import RULES, Rule, Verdict
 from tester.judge.trace.clerk_run import ClerkRun
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import Message, RunTrace
+from tester.judge.trace.run_elements import Call, Message, RunTrace
 
 __all__ = ["Clue", "Finder", "JudgedRun", "explains"]
 
@@ -24,6 +25,7 @@ class Clue:
         hosts: the server or clerk that acted, and then those that it acted on.
         key: the key of the store that the fact is about, if any.
         place: the `file:line` of the code that the text names, if any.
+        indices: the log indices that the fact can affect. By default it can affect all.
     """
 
     text: str
@@ -31,6 +33,7 @@ class Clue:
     hosts: tuple[str, ...] = ()
     key: str | None = None
     place: str = ""
+    indices: range = range(sys.maxsize)
 
 
 class JudgedRun(RaftRun):
@@ -59,6 +62,16 @@ class JudgedRun(RaftRun):
     def breaks(self, rules: Iterable[Rule | str]) -> bool:
         """Whether the verdict is about one of `rules`, which may be given by name."""
         return any(self.verdict.rule == (rule if isinstance(rule, str) else rule.name) for rule in rules)
+
+    @cached_property
+    def named_calls(self) -> list[Call]:
+        """The calls of the test, such as a clerk's operations, whose start or end is an event of the verdict."""
+        events = set(self.verdict.events)
+        return [call for call in self.trace.calls if call.order in events or call.end_order in events]
+
+    def own(self, calls: list[Call]) -> list[Call]:
+        """Returns those of `calls` that the verdict names, or all of them if it names none."""
+        return [call for call in self.named_calls if call in calls] or calls
 
     def carrier_of(self, index: int) -> Message:
         """Returns the first message that carried the command `commands[index]`."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Iterator
 
@@ -56,6 +57,7 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
 def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that sent a snapshot other than the last one it saved. Only the sizes are compared."""
     sent = [append for append in run.appends_to(run.host) if append.is_snapshot and append.message.arrivals]
+    sent = [append for append in sent if run.index in (0, append.last)]
     if not sent:
         return
     leader, order = sent[-1].message.source, sent[-1].message.order
@@ -103,6 +105,7 @@ def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
                         f"{other}, and at {seconds(append.message.sent)} that it is of term {term}",
                         (earlier.message.order, append.message.order),
                         (leader, append.message.target),
+                        indices=range(index, sys.maxsize),
                     )
 
 
@@ -121,6 +124,7 @@ def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
                 f"{seconds(message.sent)} sent an entry of term {term} as index {index}",
                 (message.order, vote.message.order),
                 (leader, message.target),
+                indices=range(index, sys.maxsize),
             )
 
 
@@ -196,4 +200,5 @@ def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
             f"{seconds(append.message.sent)}{since}",
             tuple(orders),
             (leader, append.message.target),
+            indices=range(append.last, append.last + 1),
         )

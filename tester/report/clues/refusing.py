@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 
 from tester.base.text import seconds
@@ -134,6 +135,7 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
                 f"and applied index {run.highest_applied(server, reply.order)}",
                 (reply.order,),
                 (server,),
+                indices=range(append.first, sys.maxsize),
             )
         if run.replaced_by(append):
             yield Clue(
@@ -141,6 +143,7 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
                 "it had been seen with an entry of another term (Fig. 2, AppendEntries receiver 3)",
                 (reply.order,),
                 (server,),
+                indices=range(append.first, sys.maxsize),
             )
 
 

@@ -4,6 +4,7 @@ A fact is relevant if all of these hold. In doubt it is not, because a student b
 
     rule    its kind can explain the broken rule; see `explains`
     who     it concerns a host or a key that the verdict concerns
+    what    it concerns the verdict's own log entry, or an attempt of one of the verdict's own operations
     when    it happened before the failure
     open    if the verdict misses some progress: the servers have not made that progress since the fact
 """
@@ -47,8 +48,10 @@ class Relevance:
             return False
         if self._trace.gap is not None and min(clue.orders) < self._trace.gap.order:
             return False  # the events that were cut out may refute it
+        if self._run.index > 0 and self._run.index not in clue.indices:
+            return False
         if clue.key is not None and self._keys:
-            is_concerned = clue.key in self._keys
+            is_concerned = clue.key in self._keys and self._is_during_a_named_call(clue)
         else:
             is_concerned = any(map(self.concerns, clue.hosts[:1] if self._is_local else clue.hosts))
         return is_concerned and not self._is_made_good(clue, of_an_election)
@@ -94,12 +97,16 @@ class Relevance:
         }
         return {server for server in self._trace.servers if group_of(server) in groups}
 
+    def _is_during_a_named_call(self, clue: Clue) -> bool:
+        calls, end = self._run.named_calls, self._trace.events
+        own = (call for call in calls if call.host in clue.hosts)
+        return not calls or any(call.order <= clue.orders[0] <= (call.end_order or end) for call in own)
+
     @cached_property
     def _keys(self) -> set[str]:
         """The keys of the operations and requests that the verdict names."""
         events, messages = set(self._verdict.events), self._trace.messages
-        calls = (call for call in self._trace.calls if call.order in events or call.end_order in events)
-        keys = [call.args[0] for call in calls if call.name in ("get", "put") and call.args]
+        keys = [call.args[0] for call in self._run.named_calls if call.name in ("get", "put") and call.args]
         for message in messages.values() if events else ():
             if message.order in events or not events.isdisjoint(message.arrival_orders):
                 body = messages.get(message.reply_to, message).body

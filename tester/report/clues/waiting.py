@@ -7,10 +7,8 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from labrpc.base.code_rules import CALLS_RETURN
-from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
-from tester.judge.trace.message_text import words
 from tester.judge.trace.run_elements import Call
 from tester.report.clues.clue import Clue, JudgedRun, explains
 
@@ -56,14 +54,14 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
     open_calls = [call for call in submits if call.end is None]
     if run.facts.get("call") != "submit" or not open_calls:
         return
-    server, call = run.host, open_calls[0]
+    server, call = run.host, run.own(open_calls)[0]
     led = [
         (appends[0].message.order, appends[-1].message.sent, term, appends[-1].message.order)
         for (name, term), appends in run.appends_by_leader.items()
         if name == server and appends[0].message.order < call.order
     ]
     _, last, term, last_order = max(led, default=(0, 0, 0, 0))
-    began = f"the oldest submit that waits began at {seconds(call.start)}"
+    began = f"the submit that waits began at {seconds(call.start)}"
     if not term:
         yield Clue(f"{began}, before server {server} had sent anything as a leader", (call.order,), (server,))
         return
@@ -87,13 +85,9 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
 
 @explains(OWN_RESULT)
 def whose_result(run: JudgedRun) -> Iterator[Clue]:
-    """Looks for a reason why a submit returned the wrong result.
-
-    The server may have taken a snapshot just as the submit returned. Or two commands may have the same value in their
-    first field, which is probably their ID.
-    """
+    """Finds a snapshot that the server took just as the submit returned without a result."""
     server = run.host
-    ends = [call.end for call in run.clerks.calls[server] if call.name == "submit" and call.end is not None]
+    ends = [call.end for call in run.own(run.clerks.calls[server]) if call.name == "submit" and call.end is not None]
     taken = [note for note in run.notes(server, "snapshot") if any(abs(note.at - end) < _RACE_NS for end in ends)]
     if taken and not run.facts.get("has_value"):
         yield Clue(
@@ -102,25 +96,12 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
             (taken[-1].order,),
             (server,),
         )
-        return
-    marks: dict[str, tuple[int, str]] = {}
-    for index, command in run.commands.items():
-        if not isinstance(command, Record) or len(command.fields) < 2:
-            continue
-        name, mark = next(iter(command.fields.items()))
-        first, text = marks.setdefault(repr(mark), (index, words(command)))
-        if first != index:
-            yield Clue(
-                f"index {first} and index {index} have the same {name}: {text} and {words(command)}",
-                (run.carrier_of(index).order, run.carrier_of(first).order),
-                tuple(run.servers),
-            )
 
 
 @explains(DISTINCT_RESULTS)
 def equal_results(run: JudgedRun) -> Iterator[Clue]:
     results: dict[str, list[Call]] = defaultdict(list)
-    for call in run.trace.calls:
+    for call in run.own(run.trace.calls):
         if call.name == "submit" and call.end is not None:
             results[repr(call.result)].append(call)
     for text, calls in results.items():

@@ -6,13 +6,15 @@ A student believes what stands next to the verdict, so a remark is printed only 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
+from labrpc.hosts.code.watched_names import VARIABLES
 from labrpc.wire.races import Race
 from tester.report.causes.chain import Finding
+from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
 from tester.report.failures.report import Report
 
@@ -38,17 +40,23 @@ def relevant_remarks(report: Report) -> Remarks:
     named = {verdict.place, *(clue.place for clue in clues), *(site for each in findings for site in each.places)}
     links = filter(None, (causes.raised, *causes.brief_chain))
     cited = named | {line.site for link in links for line in link.lines}
-    # An unlocked read, as in `get_state`, can only mislead its own call. An unlocked write can affect any other call.
-    shows_code = bool(causes.chain or report.detail)
-    races = [race for race in report.races if race.first.site in cited or _writes_unlocked(race) or not shows_code]
+    # If the report shows no code, nothing can link a race to the verdict, or rule out such a link.
+    races = [
+        race
+        for race in report.races
+        if not (causes.chain or report.detail) or _is_linked(race, cited, causes.variables)
+    ]
     warnings = [warning for warning in report.last_warnings if not (warning.place and warning.place in named)]
     about_a_field = [warning for warning in warnings if warning.facts.get("variable") in causes.variables]
+    explaining = [warning for warning in warnings if can_explain(warning, verdict)]
     about_a_host = [warning for warning in warnings if _concerns(warning, verdict)]
-    return Remarks(findings, clues, races[:1], (about_a_field or about_a_host)[:1])
+    return Remarks(findings, clues, races[:1], (about_a_field or explaining or about_a_host)[:1])
 
 
-def _writes_unlocked(race: Race) -> bool:
-    return race.first.writes or not race.second.locks
+def _is_linked(race: Race, cited: Collection[str], variables: Collection[str]) -> bool:
+    """Whether the report shows the line that lacks the lock, or uses a variable which that line writes."""
+    name = race.variable.rpartition(".")[2]
+    return race.first.site in cited or (race.first.writes and VARIABLES.get(name, name) in variables)
 
 
 def _concerns(warning: Verdict, verdict: Verdict) -> bool:

@@ -166,6 +166,8 @@ class Dialogue:
             end = previous
         if previous == end > acknowledged and not habits.probes_with_heartbeats:
             previous -= 1
+        if not habits.sends_batches:
+            end = min(end, previous + 1)
         self._model.may_know(whole.log[:commit])
         self._send(whole._replace(log=whole.log[:end], previous=previous))
 

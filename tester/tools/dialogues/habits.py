@@ -71,6 +71,7 @@ class Habits:
         has_own_messages: whether the solution has extra RPCs. If so, the model infers less from the server's replies.
         probes_with_heartbeats: whether the leader sends heartbeats whose `prev_log_index` the follower has not yet
             acknowledged.
+        sends_batches: whether the leader ever sends more than one entry in a request.
         stops_short: contains `APPEND` or `HEARTBEAT` if the leader sends such a request with a `leader_commit` beyond
             the request's last entry.
         ignores_candidates: whether the server ignores vote requests while a leader may be alive (§6).
@@ -88,6 +89,7 @@ class Habits:
     compacts: bool = False
     has_own_messages: bool = False
     probes_with_heartbeats: bool = False
+    sends_batches: bool = False
     stops_short: set[str] = field(default_factory=set)
     ignores_candidates: bool = False
     left_out: list[str] = field(default_factory=list)

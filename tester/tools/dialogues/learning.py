@@ -68,6 +68,7 @@ class _Learner:
         self._requests: dict[str, list[Example]] = defaultdict(list)
         self._replies: dict[tuple[str, str], list[Example]] = defaultdict(list)
         self._unreadable: set[str] = set()
+        self._negative = ""
         self._has_own_entries = self._has_saved = self._spins = False
 
     def learn(self) -> Habits:
@@ -114,6 +115,8 @@ class _Learner:
             self._leave_out("whether it must grant a vote", "it may ignore candidates while it hears a leader")
         if APPEND in habits.requests and not habits.probes_with_heartbeats:
             self._leave_out("heartbeats that do not fit its log", "its leader sent none in a short run")
+        if APPEND in habits.requests and not habits.sends_batches:
+            self._leave_out("appends with several entries", "its leader sent none in a short run")
         if APPEND in habits.requests and APPEND not in habits.stops_short:
             self._leave_out("appends that end before the leader's log does", "its leader sent none in a short run")
 
@@ -191,7 +194,9 @@ class _Learner:
         fields = fields_of(body)
         paper = {name: value for name, value in fields.items() if any(name in names for names in FIELDS.values())}
         self._requests[kind].append((body, facts_of(paper)))
-        if kind != PRE_VOTE and any(type(value) is int and value < 0 for value in paper.values()):
+        negative = [f"{name}={value}" for name, value in paper.items() if type(value) is int and value < 0]
+        if kind != PRE_VOTE and negative:
+            self._negative = self._negative or f" (it sends {negative[0]}, but an empty log has index 0 and term 0)"
             self._unreadable |= {kind} if kind == VOTE else {HEARTBEAT, APPEND, INSTALL}  # it uses another first index
         if kind == INSTALL:
             state = value_of(fields["data"]) if isinstance(fields["data"], bytes) else None
@@ -202,6 +207,7 @@ class _Learner:
             if entries is None:
                 self._unreadable.add(kind)
                 return
+            self._habits.sends_batches |= len(entries) > 1
             self._has_own_entries |= any(entry.command != _COMMAND for entry in entries)
             for index, entry in enumerate(fields["entries"] or (), fields["prev_log_index"] + 1):
                 self._requests[ENTRY].append((entry, {"index": index}))
@@ -212,7 +218,7 @@ class _Learner:
         """Learns the template for requests of `kind`. Returns "" on success, or why the test cannot send them."""
         habits = self._habits
         if kind in self._unreadable or (kind == APPEND and self._has_own_entries):
-            return "its own differ from the paper's"
+            return f"its own differ from the paper's{self._negative}"
         if kind not in self._requests:
             if kind in (APPEND, INSTALL) or habits.has_own_messages or APPEND in self._requests:
                 return "it sent none in a short run"

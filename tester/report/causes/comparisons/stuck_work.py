@@ -74,6 +74,8 @@ def stuck_work(
     if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
         return next(end.longest_wait(), None)
     steps = [end.not_applied()]
+    if verdict.breaks(*_OF_CALLS, HANDLERS_RETURN):
+        steps.append(end.not_woken())
     if verdict.breaks(*_OF_RAFT):
         steps += end.not_replicated(), end.not_elected()
     if verdict.breaks(*_OF_CALLS):
@@ -130,6 +132,23 @@ class _EndOfRun:
                 restart = " since its restart" if boot and boot.value > 1 else ""
                 text = f"{title} {news}, but has put nothing{after} into apply_ch{restart}"
                 yield self._finding(text, self._thread(host, _APPLIES), events)
+
+    def not_woken(self) -> Iterator[Finding]:
+        """Finds calls of `submit` that still wait, although their log entry was applied long ago."""
+        for host in self._hosts:
+            boot = max((note.order for note in self._run.notes(host, "boot")), default=0)
+            applied = [note for note in self._run.notes(host, "apply", "snapshot") if note.order > boot]
+            for wait in (wait for wait in self._waits[host] if wait.log_index):
+                note = next((note for note in applied if note.value >= wait.log_index), None)
+                is_in_submit = any(self._source.function(site) == "submit" for site in wait.origin.stack)
+                if note is not None and is_in_submit and self._is_old(note.at):
+                    what = "a snapshot that covers it" if note.kind == "snapshot" else f"index {note.value}"
+                    text = (
+                        f"a submit on {host_title(host)} got index {wait.log_index} from start(), and still waits at "
+                        f"{self._source.place(wait.origin.stack[0])}, although {what} was applied already at "
+                        f"{seconds(note.at)}"
+                    )
+                    yield Finding(text, (wait.origin,), (note.order,), is_cause=True, log_index=wait.log_index)
 
     def not_replicated(self) -> Iterator[Finding]:
         """Finds out whether the newest leader's last entry is missing on a follower, or is not yet committed."""
@@ -329,6 +348,8 @@ class _EndOfRun:
         if wait.has_ended:
             text = f"its thread in {self._source.function(origin.stack[-1])} ended at {seconds(origin.at)}"
             return Finding(f"{step}; {text}", (origin,), events, is_cause)
+        if wait.sleeps and not is_cause and not self._is_old(origin.at):  # every thread that polls is usually asleep
+            return Finding(step, (origin,), events)
         who = (
             origin.thread.replace(CALL, "call of ")
             if origin.thread.startswith((CALL, "task "))

@@ -55,6 +55,7 @@ class Server:
             with annotate("turn", f"{i}"):
                 self.total += 1
         time.sleep(0.5)
+        return self.total
 
     def finish(self):
         time.sleep(0.2)

@@ -9,11 +9,12 @@ import textwrap
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
+from unittest import mock
 
 import msgspec
 import pytest
 
-from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.bundle import CodeBundle, _output_only
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings, InboxItem, Output, SetClock
 
@@ -67,7 +68,11 @@ def run(tmp_path: Path) -> Iterator[Run]:
             for path, text in texts.items():
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_text(textwrap.dedent(text))
-            bundles[repr(texts)] = CodeBundle.build(root, {})
+            # These programs print their results, so their state must take time, as that of a user's project does.
+            with mock.patch(
+                "labrpc.hosts.code.bundle._output_only", lambda program, *_: _output_only(program, True, False)
+            ):
+                bundles[repr(texts)] = CodeBundle.build(root, {})
         settings = HostSettings(name, 1, seed.to_bytes(16, "big"), name, [], mean_gap, 1_000_000, 0, 1 << 20)
         host = Host(msgspec.structs.replace(settings, **more), bundles[repr(texts)])
         hosts.append(host)

@@ -159,7 +159,6 @@ class Client:
     def ask(self):
         reply = self.server.call("Server.ask", "x")
         time.sleep(1)
-        print("the recording goes on until the last event")
         time.sleep(100 + len(reply))
 """
 
@@ -169,6 +168,7 @@ class LongWait:
 
     def attempt(self, run):
         cluster = ClassCluster(run, "slow:Server", 1)
+        cluster.spawn(lambda: (cluster.sleep(2), cluster.crash(0)))  # the recording goes on until the last event
         try:
             cluster.client("slow:Client").ask()
         except AssertionError as error:
