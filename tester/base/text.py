@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import sys
+import textwrap
 from collections.abc import Iterable, Sequence
 
-__all__ = ["contrasted", "listed", "seconds", "short_repr", "shortened", "some", "span"]
+__all__ = ["contrasted", "listed", "seconds", "short_repr", "shortened", "some", "span", "wrapped_lines"]
 
 
 def listed(items: Iterable[object]) -> str:
@@ -59,3 +60,11 @@ def contrasted(one: object, other: object, most: int = 40) -> tuple[str, str]:
         start = min(same - head, longest - (most - head - 1))
         first, second = (f"{text[:head]}…{text[start:]}" for text in (first, second))
     return shortened(first, most), shortened(second, most)
+
+
+def wrapped_lines(text: str, columns: int | None) -> list[str]:
+    """Wraps one line between words, and keeps its indentation. Without `columns`, as for a pipe, it stays whole."""
+    if columns is None or len(text) <= columns:
+        return [text]
+    indent = " " * (len(text) - len(text.lstrip()))
+    return textwrap.wrap(text, columns, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)

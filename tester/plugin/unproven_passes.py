@@ -7,7 +7,8 @@ from dataclasses import replace
 
 import msgspec
 
-from tester.base.shell_words import command_line
+from tester.base.shell_words import command_line, folded
+from tester.base.text import wrapped_lines
 from tester.clusters.run import Run
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.options import SETTINGS
@@ -34,8 +35,11 @@ def properties_of(test: PytestTest, run: Run) -> list[tuple[str, object]]:
     return [(_PROPERTY, msgspec.json.encode(arguments).decode())]
 
 
-def warning(properties: Iterable[tuple[str, object]]) -> list[str]:
-    """Returns one line about all such runs among those that have `properties`, or no line if there is none."""
+def warning(properties: Iterable[tuple[str, object]], columns: int | None = None) -> list[str]:
+    """Returns one line about all such runs among those that have `properties`, or no line if there is none.
+
+    The line is wrapped for a terminal with so many `columns`.
+    """
     runs = [msgspec.json.decode(str(value), type=list[str]) for name, value in properties if name == _PROPERTY]
     if not runs:
         return []
@@ -43,4 +47,7 @@ def warning(properties: Iterable[tuple[str, object]]) -> list[str]:
     selection = tests if len(tests) == 1 else sorted({test.partition("::")[0] for test in tests})
     command = command_line(["pytest", *selection, *runs[0][1:], "--runs", str(_RUNS)])
     passes = "A seed that failed now passes" if len(runs) == 1 else f"{len(runs)} runs that failed now pass"
-    return [f"{passes}, but your edit may only have changed the schedule. Try more seeds: {command}"]
+    text = f"{passes}, but your edit may only have changed the schedule. Try more seeds:"
+    if columns is None:
+        return [f"{text} {command}"]
+    return [*wrapped_lines(text, columns), f"  {folded(command, columns, indent=2)}"]

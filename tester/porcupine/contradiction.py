@@ -19,12 +19,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from tester.porcupine.errors import ModelError
+from tester.porcupine.explain import named_in
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import CheckResult, Contradiction, Model, NondeterministicModel, Operation
 from tester.porcupine.partition_check import PartitionCheck
 from tester.porcupine.time_limit import OutOfTime, TimeLimit
 
-__all__ = ["Contradiction", "find_contradiction"]
+__all__ = ["Contradiction", "contradiction_of_the_culprit", "find_contradiction"]
 
 _FEW, _MOST = 3, 4
 """A contradiction may list `_MOST` answers if they are illegal by themselves.
@@ -64,6 +65,19 @@ def find_contradiction(
     return answers.contradiction(partition, places, min(places, default=0))
 
 
+def contradiction_of_the_culprit(
+    model: Model, info: LinearizationInfo, *, timeout: float = 10.0
+) -> Contradiction | None:
+    """Finds a contradiction that involves the operation which `info` blames. It need not be the earliest one."""
+    earliest = find_contradiction(model, info, timeout=timeout)
+    if earliest is None or info.culprit is None or info.culprit[1] in earliest.operations:
+        return earliest
+    with contextlib.suppress(OutOfTime, ModelError):
+        answers = _Answers(model, info.partitions[earliest.partition], TimeLimit(timeout))
+        return answers.contradiction(earliest.partition, answers.illegal_among(named_in(info.explanation or "")), 0)
+    return None
+
+
 class _Answers:
     """The operations of a partition that returned. A *place* is a position among them, in the order of returns."""
 
@@ -91,6 +105,11 @@ class _Answers:
                 return 0
             legal, count, stride = count, min(count + stride, len(self._order)), stride * 4
         return self.fewest((), count, legal)
+
+    def illegal_among(self, named: Sequence[Operation]) -> list[int]:
+        """Returns the places of the `named` operations if their answers alone are illegal, and otherwise []."""
+        places = [place for place, index in enumerate(self._order) if self._operations[index] in named]
+        return places if self._are_illegal(0, places) else []
 
     def fewest(self, places: Sequence[int], illegal: int, legal: int = -1) -> int:
         """Returns the smallest n for which the first n answers, plus the answers at `places`, are illegal.

@@ -58,7 +58,7 @@ class Decisions:
     def of_raft(self, action: Step | None) -> list[Step]:
         """Returns the decisions behind a verdict on Raft. `action` is the step that made the blamed event."""
         verdict, found = self._verdict, list[Step | None]()
-        if verdict.breaks(LEADER_IN_TIME):
+        if verdict.breaks(LEADER_IN_TIME) and not verdict.facts.get("overdue"):  # else a server does not even try
             found = [self._count_of_the_last_vote()]
         elif action is None:
             pass
@@ -150,7 +150,7 @@ def _is_a_number(change: Change) -> bool:
 
 def _last_write(step: Step, name: re.Pattern[str], fits: Callable[[Change], bool] = bool) -> Step | None:
     change = next(_changes_before(step, name, fits), None)
-    return change and step.of.before(change.origin.step, change.origin.stack[0])
+    return None if change is None else step.of.before(change.origin.step, change.origin.stack[0])
 
 
 def _handling_of(wait: Step, index: int) -> list[Step]:

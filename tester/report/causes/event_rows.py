@@ -269,7 +269,7 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
         message.sent,
         message.order,
         message.source,
-        text,
+        f"{text} (lost)" if is_lost else text,
         ROUTINE if is_lost else weight,
         kind=f"{'reply' if message.reply_to else 'request'} {kind}",
         targets=(message.target,),
@@ -277,6 +277,7 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
         span=span,
         arrival=message.arrival_orders[0] if message.arrivals else None,
         shard=shard,
+        lost=is_lost,
     )
     yield row
     asked_in = -1 if request is None else request.sender_term
@@ -308,7 +309,6 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
             text=f"loses {what}{'' if message.reason == 'lost' else f' ({_brief(message.reason)})'}",
             weight=DETAIL if matters else ROUTINE,
             kind=f"lost {kind}",
-            lost=True,
         )
 
 

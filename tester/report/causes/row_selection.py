@@ -23,6 +23,7 @@ __all__ = [
     "Gap",
     "between",
     "is_about_a_result",
+    "merged",
     "names",
     "near",
     "quieten_groups",
@@ -99,7 +100,7 @@ def between(
         and (end is None or row.at <= end)
         and (not hosts or not row.actor or not {row.actor, *row.targets}.isdisjoint(hosts))
     )
-    return _merged(found)
+    return merged(found)
 
 
 def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
@@ -285,7 +286,7 @@ def _gap(rows: Sequence[Row]) -> Sequence[Row | Gap]:
     return [Gap(len(rows), rows[0].at, rows[-1].at)] if len(rows) > 1 else rows
 
 
-def _merged(rows: Iterable[Row]) -> list[Row]:
+def merged(rows: Iterable[Row]) -> list[Row]:
     merged: list[Row] = []
     for row in rows:
         if row.cited:

@@ -18,6 +18,7 @@ import msgspec
 
 from labrpc.base.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
 from labrpc.base.verdict import ASSERTION, ERROR, Verdict
+from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
 from tester.clusters.run import Run
@@ -36,6 +37,7 @@ __all__ = [
     "reported",
     "rule_summary",
     "rule_title",
+    "same_bug",
     "summary",
     "test_of",
 ]
@@ -181,7 +183,19 @@ def group_by_rule(runs: Iterable[FailedRun]) -> dict[str, list[FailedRun]]:
     return dict(sorted(groups.items(), key=lambda group: -len({run.test for run in group[1]})))
 
 
-def rule_summary(runs: Iterable[FailedRun]) -> Iterator[str]:
+def same_bug(runs: Iterable[FailedRun]) -> list[list[FailedRun]]:
+    """Groups the runs whose reports have the same rule and cite the same lines, the largest group first.
+
+    In each group, the shortest harmful run is first. A report that cites no line is in a group of its own.
+    """
+    groups: dict[object, list[FailedRun]] = {}
+    for run in sorted(runs, key=lambda run: (is_only_risk(run.verdict), run.events, _name(run))):
+        cited = getattr(run.source, "raftlab_cited", "") or run.verdict.place
+        groups.setdefault((rule_title(run.verdict), cited or id(run)), []).append(run)
+    return sorted(groups.values(), key=len, reverse=True)
+
+
+def rule_summary(runs: Iterable[FailedRun], columns: int | None = None) -> Iterator[str]:
     """Yields a line for each group of `group_by_rule`, under a heading. Yields nothing for a single failure.
 
     Runs whose rule an earlier release did not store are left out.
@@ -194,7 +208,11 @@ def rule_summary(runs: Iterable[FailedRun]) -> Iterator[str]:
         tests, shortest = len({run.test for run in group}), group[0]
         count = f"{tests} test{'s' * (tests > 1)}{f', {len(group)} runs' * (len(group) > tests)}"
         length = "length unknown" if shortest.events is None else f"{shortest.events:,} events"
-        yield f"  {title} ({count}; {length}): {shortest.replay}"
+        line = f"  {title} ({count}; {length}): {shortest.replay}"
+        if columns is None or len(line) <= columns:
+            yield line
+        else:
+            yield from f"  {title} ({count}; {length}):\n    {folded(shortest.replay, columns, indent=4)}".splitlines()
 
 
 def _name(run: FailedRun) -> str:

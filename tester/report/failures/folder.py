@@ -3,7 +3,7 @@
     .raftlab/failures/index.html                              all of them, the latest first
     .raftlab/failures/test_many_elections-seed-2/             …-shrunk/ for a run that was shrunk
         failure.json      test, seed, verdict, the command that replays it
-        report.txt        what pytest printed
+        report.txt        what pytest -v prints, as plain text
         timeline.html     the run as a page
         run.journal       its events, for `labrpc.wire.journal.Journal.read`
         run.recording     the fields of the code under test and the lines behind the events
@@ -40,6 +40,7 @@ from tester.histories.history_file import save_history
 from tester.judge.old_verdicts import read_old_verdict
 from tester.parts import PACKAGES
 from tester.porcupine import visualize
+from tester.porcupine.contradiction import contradiction_of_the_culprit
 from tester.report.failures.changed_sources import SourceFile
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.failure_kinds import length_of
@@ -126,7 +127,7 @@ def keep(
     """Writes the folder of a failure below `root`, replacing an earlier one of the same test and seed.
 
     Args:
-        text: the report as it was printed.
+        text: the whole report.
         report: the `Report` of `evidence`, if it has been built already.
         is_shrunk: whether the run is the result of shrinking a longer one.
         disk: the files of a disk that caused the failure, by name.
@@ -177,7 +178,8 @@ def write_run(folder: Path, evidence: Evidence, report: Report, title: str | Non
         save_history(folder / "history.jsonl", cluster.clerks.model_name, cluster.clerks.checked_history)
     if report.history is not None:
         with report.omissions.guard("history.html"):
-            visualize(*report.history, folder / "history.html", time_unit="ns")
+            contradiction = contradiction_of_the_culprit(*report.history)
+            visualize(*report.history, folder / "history.html", time_unit="ns", contradiction=contradiction)
     _keep_files(folder / "files", cluster.coordinator.written_files())
     files = {}
     with report.omissions.guard("timeline.html"):
@@ -185,7 +187,9 @@ def write_run(folder: Path, evidence: Evidence, report: Report, title: str | Non
             files[RECORDING] = msgspec.msgpack.encode(report.recording)
         if report.verdict is not None:  # msgspec's encoder refuses lone surrogates, which the code's values may have
             files[CAUSE] = json.dumps(msgspec.to_builtins(page_cause(report))).encode()
-        files["timeline.html"] = report_page(report, title).encode()
+        files["timeline.html"] = report_page(
+            report, title, has_history_page=(folder / "history.html").exists()
+        ).encode()
     for name, content in files.items():
         (folder / name).write_bytes(content)
 

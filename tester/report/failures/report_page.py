@@ -13,7 +13,7 @@ def page_cause(report: Report) -> PageCause:
     return PageCause.of(report.causes, report.races)
 
 
-def report_page(report: Report, title: str | None = None) -> str:
+def report_page(report: Report, title: str | None = None, *, has_history_page: bool = False) -> str:
     """Returns the timeline page as HTML. The run must have a cluster."""
     assert report.trace is not None
     facts = {**report.facts, "replay": report.replay, "note": report.trace.what_is_left_out}
@@ -32,4 +32,6 @@ def report_page(report: Report, title: str | None = None) -> str:
         operations_verdict=report.history,
         cause=page_cause(report),
         recording=report.recording,
+        picture=report.picture,
+        has_history_page=has_history_page,
     )

@@ -1,4 +1,4 @@
-"""Renders the whole of a `Report`, for `pytest -v` and `report.txt`: verdict, clues, facts, timeline, logs and code."""
+"""Renders the whole of a `Report`, for `pytest -v` and `report.txt`: verdict, clues, facts, timeline, picture, code."""
 
 from __future__ import annotations
 
@@ -52,8 +52,8 @@ def report_text(
     if trace is not None and not verdict.breaks(NO_RACE):
         draw = functools.partial(terminal.lines, trace, width=parts.width, verdict=verdict, marked=causes.marked)
         timeline = parts.guarded("the timeline", lambda: parts.timeline(draw()))
-        logs = parts.guarded("the logs", parts.logs)
-        sections += timeline, logs, parts.output(_OUTPUT_LINES), parts.code(is_whole=True)
+        picture = [] if report.picture and report.picture.is_of_messages else parts.picture()
+        sections += timeline, picture, parts.output(_OUTPUT_LINES), parts.code(is_whole=True)
     return parts.text(head, sections)
 
 

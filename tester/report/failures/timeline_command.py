@@ -18,8 +18,10 @@ from tester.base.terminal_excerpt import Excerpt
 from tester.judge.trace.journal_reader import read
 from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
-from tester.report.timeline import terminal, terminal_logs
+from tester.report.omissions import Omissions
+from tester.report.timeline import terminal
 from tester.report.timeline.html_page import write_page
+from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.terminal_code import watch_lines
 
 __all__ = ["register", "show_timeline"]
@@ -72,11 +74,25 @@ def show_timeline(
         err.print(Text(f"{trace.what_is_left_out}; {how}"), soft_wrap=True)
     failure = found.failure
     verdict = failure.verdict if failure else None
+    omissions, picture = Omissions(), None
+    with omissions.guard("the picture"):
+        picture = picture_of(trace, verdict) if verdict is not None and until is None else None
+    for line in omissions.lines():
+        err.print(Text(line), soft_wrap=True)
     if html is not None:
         facts = {"note": note} if (note := found.changes()) else {}
         cause, recording = found.cause(), found.recording()
         try:
-            write_page(trace, html, title=found.title, verdict=verdict, facts=facts, cause=cause, recording=recording)
+            write_page(
+                trace,
+                html,
+                title=found.title,
+                verdict=verdict,
+                facts=facts,
+                cause=cause,
+                recording=recording,
+                picture=picture,
+            )
         except OSError as error:
             raise UsageError(f"cannot write {name_of(html)}: {error.strerror or error}") from None
         (err if html == STDOUT else out).print(Text(f"{name_of(html)} shows {found.title}"), soft_wrap=True)
@@ -87,9 +103,8 @@ def show_timeline(
     width = max(40, out.width)
     lines = terminal.lines(trace, width=width, full=full, start=since, end=until, hosts=hosts, verdict=verdict)
     _print_rows(out, lines)
-    if verdict is not None and until is None and terminal_logs.is_about_logs(verdict):
-        logs = [*terminal_logs.log_lines(trace, verdict, width=width)]
-        _print_rows(out, [Text(), *logs, Text(terminal_logs.LEGEND, style="dim")] if logs else [])
+    if picture is not None and not picture.is_of_messages:
+        _print_rows(out, [Text(), Text(picture.title, style="bold"), *picture.lines])
     return None
 
 

@@ -2,7 +2,7 @@
 
     RunTrace --page_data--> JSON, deflated --> page/page.html with styles, scripts and the data in it --> one file
 
-Time runs from left to right. Each server has a lane with its role, term and log, and each clerk one with its
+Time runs from left to right. Each server has a lane with its role and term, and each clerk one with its
 operations. Messages are arrows, and faults are bands. Panels show the servers' logs, fields and code at the cursor. All
 texts are computed here, and the page only draws them. It is built with the kit in `tester.base.pages`.
 """
@@ -27,6 +27,8 @@ from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.timeline.page_cause import NO_CAUSE, PageCause, cause_of
 from tester.report.timeline.page_code import code_of
 from tester.report.timeline.page_data import data_of
+from tester.report.timeline.page_picture import picture_html
+from tester.report.timeline.pictures.picture import Picture
 
 __all__ = ["page_html", "timeline_parts", "write_page"]
 
@@ -51,6 +53,8 @@ def page_html(
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
     cause: PageCause = NO_CAUSE,
     recording: Recording | None = None,
+    picture: Picture | None = None,
+    has_history_page: bool = False,
 ) -> str:
     """Returns the whole page as HTML, with its styles, scripts and data.
 
@@ -63,16 +67,22 @@ def page_html(
             order in which they took effect, or the operation that has no place in any order.
         cause: the chain, findings, data races and clues.
         recording: the fields and lines of the code under test.
+        picture: is shown beside the chart until the reader asks for the details.
+        has_history_page: whether to link to a `history.html` in the same folder.
     """
     verdict_at = None if verdict is None else min(time_of_failure(verdict) or trace.end, trace.end)
     named = frozenset(verdict.events if verdict else ())
     data = data_of(trace, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
     data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
+    data["disputed"] = verdict and {"host": "".join(verdict.hosts[:1]), "index": verdict.index}
     is_illegal = operations_verdict is not None and operations_verdict[1].explanation
     is_news = is_illegal and not (verdict is not None and verdict.breaks(LINEARIZABLE, SERIALIZABLE))
     history = f"The clerks' history is not linearizable: {data['order']['explanation']}" if is_news else ""
-    body, css, js = timeline_parts(title, verdict.text if verdict else "", history, cause.clues, facts)
+    drawn = picture_html(picture) if picture else ""
+    link = tag("a", "The clients' history", href="history.html") if has_history_page else ""
+    text = verdict.text if verdict else ""
+    body, css, js = timeline_parts(title, text, history, cause.clues, facts, picture=drawn, link=link)
     return chart_page(title, body, css=css, js=join([js, Markup("showRun(await pageData());")]), data=data)
 
 
@@ -83,6 +93,9 @@ def timeline_parts(
     clues: Sequence[str] = (),
     facts: Mapping[str, str] = MappingProxyType({}),
     controls: str = "",
+    *,
+    picture: str = "",
+    link: str = "",
 ) -> tuple[Markup, Markup, Markup]:
     """Returns the body, the styles, and the script that defines `showRun(data)`. `controls` go above the chart."""
     body = filled(
@@ -94,10 +107,12 @@ def timeline_parts(
         facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
         opened=Markup(" open" if "note" in facts else ""),  # a note, such as that events are left out, must be seen
         controls=controls,
+        picture=picture,
+        link=link,
     )
     run = Markup(f"function showRun(data) {{\n{source('tester.report.timeline', *_SCRIPTS)}\n}}\n")
     return (
         body,
-        source("tester.report.timeline", "page.css", "insides.css", "cause.css"),
+        source("tester.report.timeline", "page.css", "insides.css", "cause.css", "picture.css"),
         join([source("tester.report.timeline", "state.js"), run]),
     )

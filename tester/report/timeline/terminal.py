@@ -15,6 +15,7 @@ the left shows how long a fault of the whole network lasts. Colours only repeat 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from copy import copy
 from itertools import accumulate
 
 from rich.text import Span, Text
@@ -28,6 +29,7 @@ from tester.report.causes.event_rows import DETAIL, Row, rows_of
 from tester.report.causes.row_selection import (
     Gap,
     between,
+    merged,
     names,
     near,
     quieten_groups,
@@ -38,7 +40,7 @@ from tester.report.causes.row_selection import (
 
 __all__ = ["LEGEND", "legend", "lines", "lines_of_events"]
 
-LEGEND = "role (F follower, C candidate, L leader, - down) and term, as messages show"
+LEGEND = "role (Follower, Candidate, Leader, - down) and term, as messages show"
 
 _MARKS = {
     "*": "* is about what the verdict names",
@@ -155,7 +157,7 @@ def lines_of_events(
     drawing = _Drawing(trace, width)
     while rows:
         in_order = sorted(rows, key=lambda row: row.order)
-        drawn = list(drawing.draw(in_order))
+        drawn = list(drawing.draw(merged(map(copy, in_order))))
         if len(drawn) <= most or len(rows) <= least:
             return drawn
         rows.pop()

@@ -75,6 +75,7 @@ class Habits:
         stops_short: contains `APPEND` or `HEARTBEAT` if the leader sends such a request with a `leader_commit` beyond
             the request's last entry.
         ignores_candidates: whether the server ignores vote requests while a leader may be alive (§6).
+        obstacle: names a value that keeps the test from understanding the requests, or is "".
         left_out: notes for the user on what is not checked, and why.
     """
 
@@ -92,6 +93,7 @@ class Habits:
     sends_batches: bool = False
     stops_short: set[str] = field(default_factory=set)
     ignores_candidates: bool = False
+    obstacle: str = ""
     left_out: list[str] = field(default_factory=list)
 
     def request(self, request: Request) -> Any:

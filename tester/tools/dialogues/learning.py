@@ -68,7 +68,6 @@ class _Learner:
         self._requests: dict[str, list[Example]] = defaultdict(list)
         self._replies: dict[tuple[str, str], list[Example]] = defaultdict(list)
         self._unreadable: set[str] = set()
-        self._negative = ""
         self._has_own_entries = self._has_saved = self._spins = False
 
     def learn(self) -> Habits:
@@ -196,7 +195,7 @@ class _Learner:
         self._requests[kind].append((body, facts_of(paper)))
         negative = [f"{name}={value}" for name, value in paper.items() if type(value) is int and value < 0]
         if kind != PRE_VOTE and negative:
-            self._negative = self._negative or f" (it sends {negative[0]}, but an empty log has index 0 and term 0)"
+            self._habits.obstacle = f"it sends {negative[0]}, but an empty log has index 0 and term 0"
             self._unreadable |= {kind} if kind == VOTE else {HEARTBEAT, APPEND, INSTALL}  # it uses another first index
         if kind == INSTALL:
             state = value_of(fields["data"]) if isinstance(fields["data"], bytes) else None
@@ -218,7 +217,7 @@ class _Learner:
         """Learns the template for requests of `kind`. Returns "" on success, or why the test cannot send them."""
         habits = self._habits
         if kind in self._unreadable or (kind == APPEND and self._has_own_entries):
-            return f"its own differ from the paper's{self._negative}"
+            return habits.obstacle or "its own differ from the paper's"
         if kind not in self._requests:
             if kind in (APPEND, INSTALL) or habits.has_own_messages or APPEND in self._requests:
                 return "it sent none in a short run"

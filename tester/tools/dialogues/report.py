@@ -41,7 +41,8 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lis
         lines.append(f"no rule broken in {effort}")
     else:
         result = "nothing was checked: the dialogues could exchange no request and reply with the server"
-        lines.append(result + "; begin with request_vote" * search.is_pointless)
+        remedy = search.habits.obstacle or "begin with request_vote"
+        lines.append(f"{result}; {remedy}" if search.is_pointless else result)
     return "\n".join(lines)
 
 

@@ -1,7 +1,6 @@
 // The buttons that walk the chain, and the findings and data races below the verdict. Each button leads to a "stop" of
 // page_cause.py, whose statements the code panel then shows.
 
-const MOST_OPEN_RACES = 2;
 const stopsOf = (notices) => notices.flatMap((notice) => notice.stops);
 
 let chosenStop = cause.chain[0] ?? stopsOf([...cause.findings, ...cause.races])[0] ?? null;
@@ -21,6 +20,7 @@ function goToStop(stop) {
   state.kept = state.hovered = state.field = null;
   state.lane = hosts.indexOf(stop.host);
   hideTip();
+  showDetails();
   document.body.classList.remove("no-insides");
   moveCursor(stop.at ?? state.cursor);
   const mark = marks.find((other) => other.links.includes(stop));
@@ -58,9 +58,10 @@ function buildCause() {
   element("chain").replaceChildren(...cause.chain.map((link, nth) => stopButton(link, node("b", nth + 1),
     node("code", link.function), node("span", stopText({ ...link, at: null })))));
   const races = cause.races.map((race) => noticeOf(race, "race"));
-  const more = races.splice(MOST_OPEN_RACES);
-  if (more.length) races.push(around("details", node("summary", `more data races: ${more.length}`), ...more));
-  element("findings").replaceChildren(...cause.findings.map((found) => noticeOf(found, "finding")), ...races);
+  const folded = around("details", node("summary", `data races: ${races.length}`), ...races);
+  element("races").replaceChildren(...(races.length ? [folded] : []));
+  element("findings").replaceChildren(...cause.findings.map((found) => noticeOf(found, "finding")));
+  element("notices").hidden = !element("notices").textContent;
 }
 
 function pressStop() {

@@ -18,12 +18,8 @@ function drawRun(c, visible) {
 }
 
 function drawLanes(c, visible) {
-  const scale = scaleOfIndices();
   for (const lane of visible) if (lane.host >= 0) drawFaults(c, lane);
-  for (const lane of visible.filter((other) => isServer(other.host))) {
-    drawProgress(c, lane, scale);
-    drawRoles(c, lane);
-  }
+  for (const lane of visible.filter((other) => isServer(other.host))) drawRoles(c, lane);
   for (const lane of visible) if (lane.host >= 0) drawIntervals(c, lane);
   for (const lane of visible) {
     if (lane.host < 0 || isServer(lane.host)) continue;

@@ -1,4 +1,4 @@
-// Draws what is in a lane: roles, indices, faults and notes. If several things fall on one pixel, only one is drawn.
+// Draws what is in a lane: roles, faults and notes. If several things fall on one pixel, only one is drawn.
 
 const ROLES = {
   L: { fill: "l", text: "l-text", word: "leader" },
@@ -61,88 +61,6 @@ function drawRoleTexts(c, lane) {
     const short = down ? "-" : `${role}${term}`;
     const rim = down ? laneColour(lane) : colours[ROLES[role].fill];
     labelBetween(c, long, left + 5, left + 5 + room, middle, { shorter: [short, role], rim });
-  }
-}
-
-// -------------------------------------------------------------- indices
-
-/** Returns the lowest and the highest log index in view. All lanes share this scale, so they can be compared. */
-function scaleOfIndices() {
-  let low = Infinity;
-  let high = 0;
-  for (const { host } of lanes) {
-    if (!isServer(host)) continue;
-    const all = progress[host];
-    const first = Math.max(0, lastUpTo(all.at, view.from));
-    const end = lowerBound(all.at, view.to);
-    const stride = Math.max(1, Math.floor((end - first) / 2000));
-    for (let i = first; i < end; i += stride) {
-      low = Math.min(low, all.applied[i] || all.commit[i], all.last[i]);
-      high = Math.max(high, all.last[i], all.commit[i]);
-    }
-  }
-  if (low > high) return [0, 1];
-  if (low < high * 0.3 || high < 8) low = 0;
-  return [low, Math.max(high, low + 4)];
-}
-
-function progressRoom(lane) {
-  const top = laneTop(lane) + 3 + ROLE + MARKS + intervalRoom(lane.host) + 2;
-  const bottom = laneTop(lane) + lane.height - (hostBands[lane.host].length || hasGroups ? FAULTS + 3 : 3);
-  return [top, bottom];
-}
-
-const hasGroups = bands.some((band) => band.groups.length);
-
-function drawProgress(c, lane, [low, high]) {
-  const all = progress[lane.host];
-  const [top, bottom] = progressRoom(lane);
-  if (!hasLog || bottom - top < 8 || !all.at.length) return;
-  const y = (index) => bottom - ((Math.max(index, low) - low) / (high - low)) * (bottom - top - 1);
-  const first = Math.max(0, lastUpTo(all.at, view.from));
-  const steps = []; // [px, row]: for each pixel its last row
-  for (let i = first; i < all.at.length && all.at[i] <= view.to; i++) {
-    const px = Math.max(x(all.at[i]), gutter);
-    if (steps.length && px - steps[steps.length - 1][0] < 1) steps[steps.length - 1][1] = i;
-    else steps.push([px, i]);
-  }
-  if (!steps.length) return;
-  const right = Math.min(width, x(END));
-  const trace = (values, begin) => {
-    steps.forEach(([px, i], nth) => {
-      const level = y(values[i]);
-      if (nth === 0 && begin) c.moveTo(px, level);
-      else c.lineTo(px, level);
-      c.lineTo(nth + 1 < steps.length ? steps[nth + 1][0] : right, level);
-    });
-  };
-  c.fillStyle = colours["applied-fill"];
-  c.beginPath();
-  c.moveTo(steps[0][0], bottom);
-  trace(all.applied, false);
-  c.lineTo(right, bottom);
-  c.fill();
-  for (const [values, colour, thick] of [[all.last, "last-line", 1], [all.commit, "append", 1.8]]) {
-    c.beginPath();
-    trace(values, true);
-    stroke(c, colours[colour], thick);
-  }
-  drawIndexTexts(c, lane, all, steps, y, top, bottom);
-}
-
-/** Writes the last index where it changes, if there is room, and the commit index if it differs. */
-function drawIndexTexts(c, lane, all, steps, y, top, bottom) {
-  setText(c, colours.soft, 10);
-  let room = gutter;
-  let before = -1;
-  for (const [px, i] of steps) {
-    const last = all.last[i];
-    if (last === before || px < room || last === 0) continue;
-    const text = all.commit[i] === last ? `${last}` : `${last}, commit ${all.commit[i]}`;
-    const level = clamp(y(last) - 2, top + 8, bottom - 1); // of the text's baseline
-    labelAt(c, text, [[px + 3, level - 3]], { rank: RANK.aside, rim: laneColour(lane) });
-    room = px + 12 + textWidth(c, text);
-    before = last;
   }
 }
 

@@ -1,6 +1,7 @@
 // The servers' logs at the cursor, side by side: a row of entries for each, coloured by term.
 
 const MOST_ENTRIES = 12; // in a row
+const TERM_COLOURS = ["red", "green", "yellow", "blue", "magenta", "cyan"];
 
 /** Returns each host's log as { terms, snapshot }: the term at each index, and the snapshot's last index. */
 function logsAt(time) {
@@ -24,7 +25,7 @@ function indicesOf(rows) {
   ]).filter((index) => index > 0);
   const chosen = new Set();
   for (let away = 0; away < longest && chosen.size < MOST_ENTRIES; away++) {
-    for (const index of [longest, ...marks].flatMap((mark) => [mark - away, mark + away])) {
+    for (const index of [data.disputed?.index ?? longest, longest, ...marks].flatMap((mark) => [mark - away, mark + away])) {
       if (index > 0 && index <= longest && chosen.size < MOST_ENTRIES) chosen.add(index);
     }
   }
@@ -35,7 +36,8 @@ function indicesOf(rows) {
 function entryCell({ terms, snapshot, commit }, index) {
   if (index === null || index >= terms.length) return node("td");
   const made = node("td", terms[index] || (index <= snapshot ? "" : "?"), "entry");
-  made.style.setProperty("--hue", (terms[index] * 137.5) % 360);
+  made.classList.add(`on-${TERM_COLOURS[terms[index] % TERM_COLOURS.length]}`);
+  made.classList.toggle("disputed", index === data.disputed?.index);
   made.classList.toggle("unknown", !terms[index] && index > snapshot);
   made.classList.toggle("compacted", index <= snapshot);
   made.classList.toggle("committed", index <= commit);
@@ -50,7 +52,8 @@ function fillLogs() {
   const rows = servers.filter((host) => progress[host].at.length && !hiddenHosts.has(host))
     .map((host) => ({ host, ...logs[host], commit: progressAt(host, state.cursor)?.commit ?? 0 }));
   const indices = indicesOf(rows);
-  const rowOf = (row) => around("tr", node("th", hostName(row.host)), ...indices.map((index) => entryCell(row, index)));
+  const titleOf = (host) => hostName(host) + (data.disputed?.index && hosts[host] === data.disputed.host ? " claims" : "");
+  const rowOf = (row) => around("tr", node("th", titleOf(row.host)), ...indices.map((index) => entryCell(row, index)));
   const heads = around("tr", node("th", "index"), ...indices.map((index) => node("th", index ?? "…")));
   element("logs").replaceChildren(heads, ...rows.map(rowOf));
 }

@@ -4,6 +4,7 @@
 
 function click(px, py) {
   const lane = laneAt(py);
+  showDetails();
   if (px < gutter) {
     if (lane) choose(lane.host === state.lane ? -1 : lane.host);
     return;
@@ -57,13 +58,25 @@ function clearSelection() {
   choose(-1);
 }
 
+/** Shows the panels in place of the picture, or the other way round. A page without a picture always has the panels. */
+function showDetails(isWanted = true) {
+  const hasPicture = element("picture").hasChildNodes();
+  document.body.classList.toggle("pictured", hasPicture && !isWanted);
+  Object.assign(element("details"), { hidden: !hasPicture, textContent: `Show the ${isWanted ? "picture" : "details"}` });
+  showPanel();
+}
+
+const isPictured = () => document.body.classList.contains("pictured");
+
 function togglePanel() {
+  if (isPictured()) return void showDetails();
   document.querySelector("main").classList.toggle("wide");
   showPanel();
   draw();
 }
 
 function toggleInsides() {
+  if (isPictured()) return void showDetails();
   document.body.classList.toggle("no-insides");
   showPanel();
 }
@@ -84,6 +97,7 @@ const KEYS = {
   h: () => toggle("heartbeat"),
   s: () => togglePanel(),
   e: () => toggleAxis(),
+  o: () => showDetails(isPictured()),
   i: () => toggleInsides(),
   "/": () => element("search").focus(),
   "?": () => element("help").showModal(),
@@ -105,6 +119,7 @@ listen(element("filters"), "click", ({ target }) => {
 listen(element("lane-list"), "change", ({ target }) => toggleLane(target));
 onClicks({
   axis: toggleAxis,
+  details: KEYS.o,
   "insides-toggle": toggleInsides,
   "go-verdict": showVerdict,
   "go-culprit": showCulprit,
@@ -181,6 +196,7 @@ buildFilters();
 buildLaneList();
 buildSigns();
 buildCause();
+showDetails(false);
 filterMessages();
 if (!data.is_live) state.cursor = data.verdict_at ?? 0;
 view.span = data.span ?? [-END * 0.02, END * 1.02];

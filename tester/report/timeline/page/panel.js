@@ -105,8 +105,7 @@ function printedItems() {
   for (let nth = lastUpTo(printedTimes, state.cursor); nth >= 0 && rows.length < PRINTED; nth--) {
     if (state.lane < 0 || printed[nth][1].host === state.lane) rows.push(printed[nth]);
   }
-  const nothing = printed.length ? "nothing up to here" : "no server printed or annotated anything";
-  if (!rows.length) return [node("li", nothing, "none")];
+  if (!rows.length) return [node("li", "nothing up to here", "none")];
   return rows.reverse().map(([time, thing]) => {
     const item = timedItem(time, thing.host, printedText(thing));
     item.addEventListener("click", () => {
@@ -139,6 +138,7 @@ function fillPanel() {
   list.replaceChildren(...eventItems());
   const here = list.querySelector(".here, .now");
   if (here) list.scrollTop = here.offsetTop - list.offsetTop - list.clientHeight / 2 + here.clientHeight / 2;
+  element("printed-section").hidden = !printed.length;
   const lines = element("printed");
   lines.replaceChildren(...printedItems());
   lines.scrollTop = lines.scrollHeight;

@@ -3,11 +3,11 @@
 const ROLE = 20; // px, a server's role
 const MARKS = 16; // px, a server's notes below it
 const FAULTS = 13; // px, a server's network faults, at the bottom of its lane if it has any
-const SERVER_LEAST = 54;
+const SERVER_LEAST = 36;
 const ASIDE_LEAST = 29; // px, a server that has no part in the cause
 const TWO_ROWS = 38; // px, a lane with room for a text below the role
-const SERVER_MOST = 150;
-const CLERK = 30;
+const SERVER_MOST = 100;
+const CLERK = 26;
 const BAR = 20;
 const BAND = 17; // px, a fault of the whole network
 

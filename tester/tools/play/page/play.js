@@ -75,7 +75,7 @@ const button = (text, onclick, more = {}) => Object.assign(node("button", text),
 function serverRow({ name, title, role, term, is_up: isUp, is_paused: isPaused, side }) {
   const idle = { disabled: !isUp || isPaused };
   const sides = around("select", ...SIDES.map((letter, number) => new Option(letter, number, false, number === side)));
-  Object.assign(sides, { title: "its side of a partition", onchange: partition });
+  Object.assign(sides, { title: "its side of a partition", ariaLabel: `side of server ${name}`, onchange: partition });
   const buttons = [
     button("timer", () => act("fire_timer", [name]), { ...idle, title: "its next timer fires now" }),
     ...(now.work === "raft" ? [button("submit", () => act("submit", [name, nextCommand()]), idle)] : []),

@@ -1,0 +1,80 @@
+"""Decides which failures pytest prints in full, and sums up the others and the points."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Iterator
+
+import pytest
+
+from tester.base.text import listed, wrapped_lines
+from tester.plugin import points, unproven_passes
+from tester.plugin.last_screen import LastScreen
+from tester.plugin.options import SETTINGS
+from tester.plugin.pytest_internals import mark_as_shown
+from tester.plugin.report import terminal_columns
+from tester.report.failures import failure_kinds
+
+__all__ = ["Summary"]
+
+
+class Summary:
+    """Must be made before pytest prints the failures, and written after pytest's own summary."""
+
+    def __init__(self, reporter: pytest.TerminalReporter) -> None:
+        config, failed = reporter.config, reporter.stats.get("failed", ())
+        self._reporter, self._columns, settings = reporter, terminal_columns(config), config.stash[SETTINGS]
+        runs = failure_kinds.reported(failed)
+        self._unwritten = failure_kinds.of_the_code_itself(runs)
+        repeated = {id(run) for kind in self._unwritten for run in kind.runs}
+        self._others = [run for run in runs if id(run) not in repeated]
+        self._kinds = failure_kinds.group_by_kind(self._others) if settings.runs > 1 else {}
+        kinds = [kind for found in self._kinds.values() for kind in found]
+        bugs = failure_kinds.same_bug([kind.runs[0] for kind in kinds] or self._others)
+        has_reports = config.option.tbstyle not in ("no", "line")
+        self._bugs = bugs if has_reports and config.get_verbosity() < 1 else []
+        for group in (*(kind.runs for kind in (*self._unwritten, *kinds)), *self._bugs):
+            for run in group[1:]:
+                mark_as_shown(run.source)
+        self._points = list(points.summary(reporter.stats, settings.options.clock))
+        self._last_screen = None
+        if runs and has_reports and self._columns is not None:
+            first = bugs[0][0] if bugs else self._unwritten[0].runs[0]
+            self._last_screen = LastScreen(first, self._points, self._columns)
+        # pytest's own list cuts each verdict at the edge of the terminal.
+        is_replaced = self._last_screen is not None and len(runs) == len(failed) and not _asks_for_a_list(config)
+        if kinds or len(repeated) == len(failed) or is_replaced:
+            reporter.reportchars = reporter.reportchars.replace("f", "")
+
+    def write(self) -> None:
+        reporter = self._reporter
+        self._write(self._failures())
+        properties = (pair for report in reporter.stats.get("passed", ()) for pair in report.user_properties)
+        for line in unproven_passes.warning(properties, self._columns):
+            reporter.write_line(line, yellow=True)
+        if self._last_screen is not None:
+            self._last_screen.write(reporter)
+        self._write(iter(self._points))
+
+    def _failures(self) -> Iterator[str]:
+        ended = (report for outcome in ("passed", "failed") for report in self._reporter.stats.get(outcome, ()))
+        runs = Counter(failure_kinds.test_of(report) for report in ended if report.when == "call")
+        yield from failure_kinds.summary(self._kinds, runs) if self._kinds else ()
+        for kind in self._unwritten:
+            yield f"{len({run.test for run in kind.runs})} tests fail in the same way: {kind.runs[0].verdict.text}"
+        for group in (group for group in self._bugs if len(group) > 1):
+            shown, *others = (run.source.head_line for run in group)
+            yield f"The report of {shown} also stands for {listed(others)} (same rule and lines; -v prints all)."
+        yield from failure_kinds.rule_summary(self._others, self._columns)
+
+    def _write(self, lines: Iterator[str]) -> None:
+        for line in lines:
+            for part in wrapped_lines(line, self._columns):
+                self._reporter.write_line(part)
+
+
+def _asks_for_a_list(config: pytest.Config) -> bool:
+    """Whether the user has given pytest's option -r. Its default value cannot be told from a given one."""
+    words = *config.invocation_params.args, *config.getini("addopts"), *os.environ.get("PYTEST_ADDOPTS", "").split()
+    return config.option.reportchars != "fE" or any(str(word).startswith("-r") for word in words)

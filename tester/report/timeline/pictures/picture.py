@@ -1,0 +1,87 @@
+"""A picture, and the facts of a failed run that all kinds of pictures use."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from typing import NamedTuple
+
+from rich.text import Text
+
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.verdict import RULES
+from labrpc.virtual.untrusted_child import harmless
+from tester.base.text import seconds, shortened
+from tester.judge.trace.run_elements import Band, RoleSpan
+from tester.report.causes.event_rows import rows_of
+from tester.report.causes.row_selection import rows_of_events
+from tester.report.clues.clue import JudgedRun
+
+__all__ = ["WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
+
+WIDTH = 80
+WRONG = "bold red"
+"""The style of what the verdict blames."""
+
+_ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
+_MOST_CAPTIONS, _LONGEST_CAPTION = 3, 130
+
+
+class Picture(NamedTuple):
+    """`is_of_messages` says that the picture is an excerpt of the timeline, which a report need not show again."""
+
+    title: str
+    lines: Sequence[Text]
+    is_of_messages: bool = False
+
+
+def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
+    """Wraps `text` between words. Its first line begins with `first`, and the others are indented as far."""
+    wrapper = textwrap.TextWrapper(WIDTH, first, " " * len(first), break_on_hyphens=False)
+    return [Text(line, style) for line in wrapper.wrap(harmless(text, 1000))]
+
+
+class Scene(JudgedRun):
+    @cached_property
+    def cast(self) -> list[str]:
+        """The servers of the group that the verdict is about."""
+        named = [host for host in self.verdict.hosts if not is_clerk(host)] or self.servers[-1:]
+        group = str(self.facts.get("group") or "".join(map(group_of, named[:1])))
+        return [server for server in self.servers if group_of(server) == group]
+
+    @property
+    def is_about_safety(self) -> bool:
+        return self.verdict.rule in RULES and RULES[self.verdict.rule].kind == "safety"
+
+    def role_at(self, server: str, at: int) -> RoleSpan | None:
+        return next((span for span in reversed(self.trace.roles) if span.lane == server and span.start <= at), None)
+
+    def standing(self, server: str, at: int) -> str:
+        """Describes a server at a time, as in "leader, term 3, cut off". Returns "" if there is nothing to say."""
+        span = self.role_at(server, at)
+        if span is not None and span.role == "-":
+            return "down"
+        words = [_ROLES[span.role] + (f", term {span.term}" if span.term else "")] if span and span.role else []
+        words += {self.fault_name(band, server): None for band in self.trace.bands if band.start <= at <= band.end}
+        return ", ".join(filter(None, words))
+
+    def fault_name(self, band: Band, server: str) -> str:
+        """Returns "cut off", "paused" or "link cut" if that is what the fault does to `server`, and otherwise ""."""
+        if band.kind == "partition":
+            peers = {peer for peer in self.servers if group_of(peer) == group_of(server)}
+            sides = (side.split() for side in band.detail.split("|"))
+            is_apart = any(server in side and 2 * len(peers.intersection(side)) <= len(peers) for side in sides)
+            return "cut off" if is_apart else ""
+        names = {"disconnected": "cut off", "paused": "paused", "cut": "link cut"}
+        return names.get(band.kind, "") if server in band.hosts[:1] else ""
+
+    def captions(self, events: Iterable[int] | None = None) -> Iterator[Text]:
+        """Describes `events`, by default the verdict's, in the words of the timeline."""
+        rows, blamed = rows_of(self.trace), self.verdict.blamed_event
+        if events is None:
+            reports = [note.order for note in self.trace.notes[-1:] if note.kind == "report"]
+            events = sorted(self.verdict.events or reports, key=lambda event: (event != blamed, -event))
+        for row in sorted(rows_of_events(rows, [*events])[:_MOST_CAPTIONS], key=lambda row: row.order):
+            text = f"{host_title(row.actor) if row.actor else 'fault:'} {shortened(row.phrase, _LONGEST_CAPTION)}"
+            yield from wrapped(text, WRONG if row.order == blamed else "", first=f"{seconds(row.at)}  ")
