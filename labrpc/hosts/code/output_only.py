@@ -65,6 +65,8 @@ _LIBRARY_METHODS = _ACTIONS | _words(
 )
 """A call of such a method may go to a library, even if the program has a method of the same name."""
 _FOR_DISPLAY = _words("__repr__ __str__ __format__")
+_ASKED_BY_TESTS = _words("get_state persist_bytes done")
+"""The results of these methods matter even if the program itself only prints them."""
 
 
 class OutputOnly(NamedTuple):
@@ -156,8 +158,10 @@ class _Program:
         for variable in {variable for file in files for each in file.statements for variable in each.reads}:
             if (name := last_name(variable)) in self._functions:
                 self.implies[variable].append((RETURNS, name))
-                unnamed.discard(name)
-        self.implies[ACTS] += ((RETURNS, name) for name in unnamed.union(*(file.handlers for file in files)))
+                if not is_local(variable) or (CLASS,) in self._values.get(variable, ()):  # else only the name is equal
+                    unnamed.discard(name)
+        from_outside = unnamed.union(_ASKED_BY_TESTS, *(file.handlers for file in files))
+        self.implies[ACTS] += ((RETURNS, name) for name in from_outside)
 
     def _add(self, number: int, effects: Effects) -> None:
         implies = self.implies

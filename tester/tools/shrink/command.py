@@ -77,7 +77,8 @@ def shrink(
     number = parse_seed(seed)
     parse_budget(budget)
     test = find_test(test)
-    spec = RunSpec(test, number, Options(solution=solution, schedule=schedule, races="fail" if race else "off"))
+    options = Options(solution=solution, schedule=schedule, races="fail" if race else "off", keeps_last_output=True)
+    spec = RunSpec(test, number, options)
     command = [*spec.arguments(), "--shrink", "--shrink-budget", budget, "-q"]
     name = file_name_of(test)
     file = Path(".raftlab") / "shrunk" / f"{name}-{number}.json"

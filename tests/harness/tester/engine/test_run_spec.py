@@ -30,7 +30,7 @@ def test_parsing_a_command_gives_its_spec_back(spec, pytester, monkeypatch):
     pytester.makepyfile(**{"my tests/test_it": "", "my code/raft/__init__": ""})
     pytester.makeini("[pytest]")
     SHRUNK.save(Path("it's shrunk.json"))
-    spec = replace(spec, options=replace(spec.options, solution=Path("my code")))
+    spec = replace(spec, options=replace(spec.options, solution=Path("my code"), keeps_last_output=True))
 
     program, *arguments = shlex.split(spec.command())
     config = pytester.parseconfig("-pno:hypothesispytest", *arguments)

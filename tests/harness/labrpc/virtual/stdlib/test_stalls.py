@@ -29,7 +29,7 @@ MEASURES = """
 
     def use(lock):
         with lock:
-            pass
+            assert lock
 
     def acquire(lock):
         lock.acquire()
