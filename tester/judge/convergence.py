@@ -55,7 +55,8 @@ class Convergence(Check):
             return None  # its heartbeats may be among those messages
         if not appends:
             who = f"group {group}" if group else "the cluster"
-            text = f"{who} has no leader in its newest term, {term}, after {waited:g} s without any fault"
+            when = f" in its newest term, {term}," if term > 0 else ""  # the leader of an older term may still act
+            text = f"{who} has no leader{when} after {waited:g} s without any fault"
             return LEADER_IN_TIME.broken(text, *(prefix + name for name in names), group=group)
         leader = appends[0].message.source
         index = max(self._applied.last_command(leader), *(append.commit for append in appends))

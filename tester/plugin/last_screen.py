@@ -21,8 +21,8 @@ from tester.report.failures.failure_kinds import FailedRun
 
 __all__ = ["LastScreen"]
 
-_OF_PYTEST = 4
-"""pytest ends with its totals and up to two lines about stopping early, and then the shell prints its prompt."""
+_OF_PYTEST = 5
+"""pytest ends with its totals and up to three lines about stopping early, and then the shell prints its prompt."""
 
 
 class LastScreen:

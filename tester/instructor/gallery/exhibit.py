@@ -23,6 +23,8 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms
 from tester.report.timeline import terminal
 from tester.report.timeline.decisions_in_words import Sentence, describe, remaining_text
+from tester.report.timeline.pictures.choice import picture_of
+from tester.report.timeline.pictures.picture import Picture
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
@@ -54,6 +56,7 @@ class Exhibit:
         left: a phrase that says how much of the original run remains after shrinking.
         story: a sentence for each fault or decision that remains after shrinking.
         picture: the lines of the timeline.
+        overview: the picture in the run's report.
     """
 
     entry: GalleryEntry
@@ -67,6 +70,7 @@ class Exhibit:
     left: str
     story: Sequence[Sentence]
     picture: Sequence[Text]
+    overview: Picture | None = None
 
 
 def catch(entry: GalleryEntry, solution: Path, progress: Progress) -> ShrunkRun:
@@ -120,4 +124,5 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             left=remaining_text(range(kept.of or len(left)), left),
             story=describe(left, [cluster.journal for cluster in run.clusters]),
             picture=list(rows),
+            overview=evidence.verdict and picture_of(evidence.trace, evidence.verdict),
         )

@@ -84,6 +84,8 @@ class Decisions:
             found = [installed, sent and _last_write(sent, _SNAPSHOT, _is_a_number)]
             if verdict.breaks(SNAPSHOT_STATE):  # wrong contents come from the leader, but a wrong moment does not
                 found.reverse()
+            calls = [step.frame.steps for step in found[:1] if step]
+            found += (step for steps in calls for step in steps if any(map(_SNAPSHOT.search, step.code.changes)))
         return list(filter(None, found))
 
     def of_exception(self, failing: Step) -> list[Step]:
@@ -101,10 +103,15 @@ class Decisions:
 
     def of_wait(self, finding: Finding) -> list[Step]:
         """If `finding` names a thread that has missed its wake-up, returns what the other thread did, and the wait."""
-        if not finding.origins or (wait := self._graph.step_of(finding.origins[-1])) is None:
+        if not finding.origins:
             return []
-        missed = _handling_of(wait, finding.log_index) if finding.log_index else _unnoticed_write(wait)
-        return [*missed, wait] if missed else []
+        origin = finding.origins[-1]
+        wait = self._graph.incarnations[origin.trail].waiting_at(origin.step, "".join(origin.stack[:1]))
+        if wait is None:
+            return []
+        if not finding.log_index:
+            return [*write, wait] if (write := _unnoticed_write(wait)) else []
+        return [*_handling_of(wait, finding.log_index), *islice(_registration(wait), _MOST_WRITES), wait]
 
     def _commit(self, action: Step) -> Step | None:
         """Returns the write with which the commit index first reached the verdict's entry."""
@@ -163,8 +170,18 @@ def _handling_of(wait: Step, index: int) -> list[Step]:
             reader = steps.before(position + 1)
             if reader is not None and not reader.code.file.startswith("raft/"):
                 handling = [reader, *steps.rest_of_the_iteration(reader, _LONGEST_REACTION)]
-                return [step for step in handling if step.code.decides and step.code.file == reader.code.file]
+                conditions = [step for step in handling if step.code.decides and step.code.file == reader.code.file]
+                return [step for step in conditions if step is not reader] or conditions  # it tests the message's kind
     return []
+
+
+def _registration(wait: Step) -> Iterator[Step]:
+    """Yields the call of `Raft.start` that preceded `wait` in its thread, and the service's writes since that call."""
+    steps = wait.of.of_thread(wait.frame.thread)
+    own = [step for step in steps if step.code.file == wait.code.file and step.position < wait.position]
+    for first in [number for number, step in enumerate(own) if "start" in step.code.calls][-1:]:
+        yield own[first]
+        yield from (step for step in own[first:] if step.code.changes and not step.code.function.endswith("__init__"))
 
 
 def _unnoticed_write(wait: Step) -> list[Step]:

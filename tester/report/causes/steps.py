@@ -140,6 +140,15 @@ class Steps:
         last = self._owners.get(position - 1, steps[number - 1])
         return next((step for step in steps[number - 1].callers() if site in step.code.sites), last)
 
+    def waiting_at(self, position: int, site: str) -> Step | None:
+        """Is like `before`, for a thread that waits at `site`. If it polls, it has run again after the trail's end."""
+        step = self.before(position, site)
+        if step is None or site in step.code.sites or position < len(self.trail):
+            return step
+        threads = dict.fromkeys(turn.thread for turn in reversed(self.trail.turns))
+        ends = (step for thread in threads for last in self.of_thread(thread)[-1:] for step in last.callers())
+        return next((step for step in ends if site in step.code.sites), None)
+
     def last_write(self, owner: int, key: object, position: int) -> int:
         """Returns the trail position of the last write to a field before `position`, or -1 if there is none.
 

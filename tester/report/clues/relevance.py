@@ -98,7 +98,8 @@ class Relevance:
         return {server for server in self._trace.servers if group_of(server) in groups}
 
     def _is_during_a_named_call(self, clue: Clue) -> bool:
-        calls, end = self._run.named_calls, self._trace.events
+        """A lock can be broken by anybody's call, but the result of a get or put only by its own attempts."""
+        calls, end = [call for call in self._run.named_calls if call.name in ("get", "put")], self._trace.events
         own = (call for call in calls if call.host in clue.hosts)
         return not calls or any(call.order <= clue.orders[0] <= (call.end_order or end) for call in own)
 

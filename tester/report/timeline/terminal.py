@@ -244,7 +244,7 @@ class _Drawing:
         for number, text in enumerate(_wrapped(self._phrase(row), self._room)):
             if number:
                 brackets = self._states.brackets(self._brackets, row.order).replace("┏", "┃").replace("┗", " ")
-                line = Text(brackets, style="magenta", end="")
+                line = Text.assemble((brackets, "magenta"), end="")
                 line.append(" " * (self._beside - self._brackets))
             line.append_text(text)
             line.rstrip()

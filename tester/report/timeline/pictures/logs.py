@@ -166,7 +166,8 @@ def _consequence(scene: Scene, server: str) -> str:
     counts = (
         call for call in reversed(scene.trace.calls) if (call.host, call.name) == (server, "counter") and call.end
     )
-    return next((f"; its counter is {words(call.result)}" for call in counts), "")
+    expected = f", after {scene.facts['increments']} increments" if "increments" in scene.facts else ""
+    return next((f"; its counter is {words(call.result)}{expected}" for call in counts), "")
 
 
 def _command(scene: Scene, server: str) -> Iterator[str]:

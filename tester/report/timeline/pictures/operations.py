@@ -64,7 +64,8 @@ def operations_picture(scene: Scene) -> Picture | None:
     elif not scene.verdict.events:
         lines += scene.captions()
     lines += wrapped("► the disputed operation  ├─┤ call and return  • an attempt  ✕ a lost message", "dim")
-    if not is_clerk(blamed.host) and scene.trace.has_raft:  # a submit has no attempts; its fate is its server's
+    # A submit has no attempts, and the attempts of an endless call do not show whether there was a leader.
+    if scene.trace.has_raft and (not is_clerk(blamed.host) or (blamed.end is None and scene.cast == scene.servers)):
         lines += strip_lines(scene, max(blamed.start - _LONG_NS, scene.trace.begin), blamed.end or scene.trace.end)
     return Picture("the operations, in the order of their events", lines)
 
@@ -95,9 +96,9 @@ def _earlier(scene: Scene, named: Sequence[Call]) -> list[Call]:
 def _bar(scene: Scene, call: Call, *, is_blamed: bool) -> _Bar:
     text, took = call_text(call.name, call.args, 40), (call.end or scene.trace.end) - call.start
     if call.end is None:
-        text += f" has not returned after {took / 1e9:.1f} s"
+        text += f" has not returned after {took / 1e9:.1f} s" if took > _LONG_NS else " is still running"
         return _Bar(call.host, call.order, scene.trace.events + 1, "├─►", text, is_blamed)
-    text += f"{'' if call.result is None else f' → {words(call.result, 40)}'} at {seconds(call.end)}"
+    text += f"{' returns' if call.result is None else f' → {words(call.result, 40)}'} at {seconds(call.end)}"
     text += f", after {took / 1e9:.1f} s" if took > _LONG_NS else ""
     return _Bar(call.host, call.order, call.end_order, "├─┤", text, is_blamed)
 
@@ -153,7 +154,8 @@ def _fate(scene: Scene, request: Message, reply: Message | None, end: int) -> tu
         server += f" ({standing})"
     if reply is None or reply.order > end:
         return "•", f"reaches {server}, no answer"
-    if any(order < end for order in reply.arrival_orders):
+    is_in_flight = not reply.arrivals and reply.dropped is None and end > scene.trace.events
+    if is_in_flight or any(order < end for order in reply.arrival_orders):
         return "•", f"{server} answers {answer}"
     return "✕", f"{server} answers {answer}, but the answer is {'late' if reply.dropped is None else 'lost'}"
 

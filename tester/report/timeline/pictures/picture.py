@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
@@ -25,6 +26,7 @@ WRONG = "bold red"
 """The style of what the verdict blames."""
 
 _ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
+_BEFORE_A_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
 _MOST_CAPTIONS, _LONGEST_CAPTION = 3, 130
 
 
@@ -39,7 +41,8 @@ class Picture(NamedTuple):
 def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
     """Wraps `text` between words. Its first line begins with `first`, and the others are indented as far."""
     wrapper = textwrap.TextWrapper(WIDTH, first, " " * len(first), break_on_hyphens=False)
-    return [Text(line, style) for line in wrapper.wrap(harmless(text, 1000))]
+    lines = wrapper.wrap(_BEFORE_A_UNIT.sub("\N{NBSP}", harmless(text, 1000)))
+    return [Text(line.replace("\N{NBSP}", " "), style) for line in lines]
 
 
 class Scene(JudgedRun):

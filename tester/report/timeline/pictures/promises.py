@@ -37,11 +37,11 @@ def _broken_promise(scene: Scene) -> tuple[str, str, str] | None:
         return "term", f"to act in term {term} or later", "acts in an older term"
     if verdict.breaks(ENTRIES_SAVED):
         return "log", f"holds the entries up to index {index}", f"lacks index {index}"
-    if index and scene.facts.get("lost") == "entries":
-        return "log", f"index {index} is committed", f"no majority of the disks has index {index}"
-    if lost := scene.facts.get("lost"):
-        return str(lost), "had saved it before", "has lost it"
-    return None
+    return {
+        "term": ("term", "to act in its latest term or later", "acts in an older term"),
+        "vote": ("vote", "for one server in its latest term", "would vote for another server in that term"),
+        "entries": ("log", f"holds the entries up to index {index}", "lacks one of them"),
+    }.get(str(scene.facts.get("lost")))
 
 
 def _last_save(scene: Scene) -> str:
@@ -50,5 +50,5 @@ def _last_save(scene: Scene) -> str:
     if not saves:
         return "It had not saved anything." if scene.trace.is_whole else ""
     is_durable = notes[-1].kind == "saved" and notes[-1].value >= saves[-1].value
-    ending = "" if is_durable else ", and had not reached the disk yet"
+    ending = ", and was complete" if is_durable else ", and had not reached the disk yet"
     return f"Its last save ({saves[-1].state_size} bytes) began at {seconds(saves[-1].at)}{ending}."

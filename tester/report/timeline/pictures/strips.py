@@ -25,8 +25,14 @@ __all__ = ["strip_lines", "strips_picture"]
 _SECOND = 1_000_000_000
 _LONGEST_NS = 12 * _SECOND
 _FILLS = {"L": ("█", "green"), "C": ("?", "yellow"), "F": ("─", "cyan"), "": ("─", ""), "-": ("·", "dim")}
-_SIGNS = {"█": "L3█ leader of term 3", "?": "? candidate", "─": "─ follower", "┴": "┴ hears a leader", "·": "· down"}
-_SIGNS["^"] = "^ restart"
+_SIGNS = {
+    "█": "█ leader (L and its term)",
+    "?": "? candidate",
+    "─": "─ follower",
+    "┴": "┴ hears a leader",
+    "·": "· down",
+    "^": "^ restart",
+}
 _OF_THE_NETWORK = {"unreliable": "net loss", "blocking": "net cuts"}
 
 

@@ -125,4 +125,4 @@ class Raft:"""
     text = session(*BUG, *edits, "self.tally > 0", "list(counted(self.tally))", options=["-v"]).stdout.str()
     assert "in Raft.send_request_vote(" in text
     assert "in if_alive.wrapper" not in text
-    assert re.search(r"if list\(counted\(self.tally\)\): +→ true", text)
+    assert re.search(r"if list\(counted\(self.tally\)\):\s+→ true", text), text

@@ -104,7 +104,7 @@ def test_a_session_that_keeps_nothing_remembers_nothing(piped, tmp_path):
 def test_a_log_gets_plain_lines_with_an_estimate_unless_failures_may_end_the_session(monkeypatch, maxfail, estimates):
     monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 30).__next__)
     lines: list[str] = []
-    reporter = SimpleNamespace(write_line=lines.append, flush=lambda: None, showfspath=None)
+    reporter = SimpleNamespace(write_line=lines.append, flush=lambda: None, showfspath=None, isatty=lambda: False)
     config: Any = SimpleNamespace(pluginmanager=SimpleNamespace(getplugin=lambda _: reporter))
     config.option = SimpleNamespace(maxfail=maxfail)
     plugin = RunsUnderPytest(config, None, 1, is_summed_up=True)

@@ -82,10 +82,10 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
 
 @pytest.mark.slow
 def test_a_verdict_about_logs_has_them_side_by_side(failed):
-    evidence = failed("log-not-restored", "test_persist_basic")
-    rows = report_text(Report.of(evidence), place="").partition("\nthe logs ")[2].splitlines()[1:5]
-    assert rows[0].split() == ["index", "1*"]
-    assert ["server", evidence.verdict.hosts[0], "1"] in [row.split() for row in rows]
+    evidence = failed("no-consistency-check", "test_rejoin")
+    rows = report_text(Report.of(evidence), place="").partition("\nthe logs: ")[2].splitlines()[1:9]
+    assert f"{evidence.verdict.index}*" in rows[0].split()
+    assert all(any(row.startswith(f"server {server}") for row in rows) for server in range(3))
 
 
 @pytest.mark.slow

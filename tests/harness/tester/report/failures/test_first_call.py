@@ -53,8 +53,9 @@ def test_the_call_behind_the_verdicts_event_is_first_and_in_the_timeline(failure
 @pytest.mark.slow
 def test_a_message_of_a_deposed_leader_leads_to_the_call_that_made_it(failure):
     report = failure("request-made-after-the-lock").report
-    first = report.causes.chain[0]
-    assert (first.host, first.event) == (report.verdict.hosts[0], report.verdict.blamed_event)
+    stepping_down, *others = report.causes.chain
+    assert any(line.text.strip().startswith("self.role = ") for line in stepping_down.lines)
+    assert (report.verdict.hosts[0], report.verdict.blamed_event) in [(call.host, call.event) for call in others]
 
 
 @pytest.mark.slow

@@ -42,15 +42,16 @@ def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
 
 
 @pytest.mark.slow
-def test_the_commit_that_allowed_an_apply_is_the_second_call(report):
-    second = report("older-term-committed").causes.brief_chain[1]
-    assert (second.function, rows(second)[-1]) == ("Raft._advance_commit_locked", "self.commit_index = index")
+def test_the_commit_that_allowed_an_apply_is_the_first_call(report):
+    first = report("older-term-committed").causes.brief_chain[0]
+    assert first.function == "Raft._advance_commit_locked"
+    assert {"if index > self.commit_index:", "self.commit_index = index"} <= set(rows(first))
 
 
 @pytest.mark.slow
 def test_an_unsaved_own_vote_leads_to_the_election_and_not_to_the_first_start(report):
     found = report(change=("        self.voted_for = self.me\n", ""), run=("test_persist_more", 1))
-    assert "self.current_term += 1" in rows(found.causes.brief_chain[1])
+    assert "self.current_term += 1" in rows(found.causes.brief_chain[0])
     assert all(link.at for link in found.causes.chain)
 
 

@@ -82,23 +82,34 @@ def test_a_verdict_without_events_still_has_a_timeline(report):
     assert "0.8712" in times(short)
 
 
-@pytest.mark.parametrize(("line", "writes", "is_shown"), [(7, False, True), (8, False, False), (8, True, True)])
-def test_an_unlocked_read_is_a_clue_only_if_its_line_is_shown(report, line, writes, is_shown):
+@pytest.mark.parametrize(
+    ("line", "writes", "used", "is_shown"),
+    [(7, False, "log", True), (8, False, "role", False), (8, True, "role", True), (8, True, "log", False)],
+)
+def test_a_race_is_a_clue_only_if_its_line_is_shown_or_writes_what_is_shown(report, line, writes, used, is_shown):
     unlocked, locked = (
         Access("raft/raft.py", line, "Raft.g", writes),
         Access("raft/raft.py", 7, "Raft.f", True, ("Raft.mu",)),
     )
-    short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[LINK])
+    short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[LINK], variables={used})
     assert ("data race" in short, "data race" in whole) == (is_shown, True)
 
 
-@pytest.mark.parametrize(("variables", "shown"), [({"voted_for"}, "of the field"), ((), "of the server")])
-def test_one_warning_is_shown_about_a_field_in_the_rows_or_else_about_the_verdicts_server(report, variables, shown):
+@pytest.mark.parametrize(
+    ("field", "variables", "shown"),
+    [
+        ("last_applied", {"last_applied"}, "of the field"),
+        ("voted_for", (), "of the field"),
+        ("last_applied", (), "of the server"),
+    ],
+    ids=["in the rows", "explains the verdict", "neither"],
+)
+def test_one_warning_is_shown_about_a_relevant_field_or_else_about_the_verdicts_server(report, field, variables, shown):
     warnings = [
         Verdict("", "of a safe habit"),
         FIGURE_2.broken("of another server", "5", variable="commit_index"),
         FIGURE_2.broken("of the server", "2", variable="commit_index"),
-        FIGURE_2.broken("of the field", "5", variable="voted_for"),
+        FIGURE_2.broken("of the field", "5", variable=field),
     ]
     report = replace(report, warnings=[*map(str, warnings)], last_warnings=warnings)
     short, whole = texts(report, chain=[LINK], variables=variables)
@@ -171,4 +182,4 @@ def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it
     short, whole = texts(replace(report, verdict=verdict))
     assert f"*{late.end / 1e9:8.4f}" in short
     assert len(re.findall(r"c\d+ (?:get|put)\(", short)) == 6
-    assert ("the logs" in short, "the logs" in whole) == (False, True)
+    assert "the logs" not in short + whole

@@ -114,6 +114,7 @@ def test_a_kept_double_vote_opens_on_both_votes_and_so_do_its_later_pages(open_i
 
     for path in (folder / "timeline.html", tmp_path / "later.html"):
         page = open_in_browser(path)
+        page.keyboard.press("o")
         page.locator("#code .here").first.wait_for()
         for width in WIDTHS:
             page.set_viewport_size({"width": width, "height": 800})
@@ -150,6 +151,7 @@ def test_findings_and_races_lead_to_their_lines(show):
     assert "has lost its vote" in page.locator(".finding").inner_text()
     assert label(page, "2 → 0: vote?")
     assert page.locator("#clues p").is_visible()
+    page.locator("#races summary").click()
     page.locator(".race").get_by_role("button", name="Raft.vote:6").click()
     assert highlighted(page) == [6]
     assert page.locator("#code-of").inner_text() == "server 2 writes Raft.log"

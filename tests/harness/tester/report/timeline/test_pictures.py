@@ -1,0 +1,66 @@
+"""Each kind of failure has its picture, in the terminal and in the first view of the page."""
+
+from __future__ import annotations
+
+import pytest
+
+from tester.engine.graded import graded_test
+from tester.report.failures.folder import keep
+from tester.report.failures.report import Report
+from tester.report.failures.short_report import short_report
+from tester.report.timeline.pictures.picture import wrapped
+from tests.harness.audit.failures import CATCHES, failed_run, sample
+from tests.harness.solutions import plant_mutant
+from tests.harness.verdicts import golden
+
+
+def failed(mutant, folder):
+    test, seed = CATCHES[mutant]
+    return failed_run(graded_test(test), seed, plant_mutant(mutant, folder / "code"))
+
+
+def drawn(report):
+    return "\n".join(line.plain.rstrip() for line in report.picture.lines)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "mutant",
+    ["older-term-committed", "cut-by-every-append", "back-by-one", "heartbeats-do-not-count", "vote-not-saved",
+     "get-from-own-state", "never-maybe"],
+)  # fmt: skip
+def test_the_default_report_has_the_picture(mutant, tmp_path):
+    with failed(mutant, tmp_path) as evidence:
+        report = Report.of(evidence)
+    golden(drawn(report))
+    assert drawn(report) in "\n".join(map(str.rstrip, short_report(report, place="").splitlines()))
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("mutant", sample(20))
+def test_a_picture_fits_into_80_columns(mutant, tmp_path):
+    with failed(mutant, tmp_path) as evidence:
+        assert max(line.cell_len for line in Report.of(evidence).picture.lines) <= 80
+
+
+def test_a_time_is_not_separated_from_its_unit():
+    assert [line.plain for line in wrapped(f"{'x' * 76} 0.7 s")] == ["x" * 76, "0.7 s"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mutant", ["double-vote", "get-from-own-state"])
+def test_the_first_view_on_a_laptop_has_the_chart_and_the_whole_picture(mutant, open_in_browser, tmp_path):
+    with failed(mutant, tmp_path) as evidence:
+        report = Report.of(evidence)
+        folder = keep(tmp_path, evidence, "", report=report).folder
+    page = open_in_browser(folder / "timeline.html")
+    page.set_viewport_size({"width": 1366, "height": 680})
+    picture = page.locator("#picture")
+
+    assert picture.locator("pre").inner_text().split() == drawn(report).split()
+    assert picture.evaluate("(it) => it.scrollHeight <= it.clientHeight && it.scrollWidth <= it.clientWidth")
+    assert page.locator("#stage").bounding_box()["height"] > 340
+    assert page.locator("a[href='history.html']").count() == (folder / "history.html").exists()
+    assert not page.locator("#events").is_visible()
+    page.get_by_role("button", name="Show the details").click()
+    assert (picture.is_visible(), page.locator("#events").is_visible()) == (False, True)
