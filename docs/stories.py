@@ -197,7 +197,7 @@ def told(story: Story) -> dict[str, str]:
 
 
 def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: Block) -> str:
-    """What `pytest -v` prints of the run, from the verdict to the end of the timeline."""
+    """What `pytest -v` prints of the run, from the verdict to the timeline and the picture."""
     folder = f"docs/handouts/programs/{story.name}" if story.is_program else ""
     solution = f" --solution {folder}" if folder else ""
     command = f"pytest {test.file}::{story.test}{solution} --seed {story.seed} -v"
@@ -206,11 +206,13 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     replay = f"pytest {test.file}::{story.test} --seed {story.seed}{solution}"
     code = [("code", f"in {folder}")] if folder else []
     place = f"{test.file}:{line}"
+    report = Report.of(Evidence(run, error, story.test, replay), checks_history=False)
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
-        text = report_text(
-            Report.of(Evidence(run, error, story.test, replay), checks_history=False), place=place, notes=code
-        )
-    lines = text.partition("\nthe logs ")[0].rstrip().splitlines()
+        lines = report_text(report, place=place, notes=code).rstrip().splitlines()
+    picture: list[str] = []
+    if report.picture is not None and not report.picture.is_of_messages:
+        title = next(number for number, each in enumerate(lines) if each.startswith(report.picture.title))
+        lines, picture = lines[: title - 1], lines[title - 1 : title + 1 + len(report.picture.lines)]
     # Findings and later symptoms come from a second run, and pytest adds to the test's own assertion.
     lines.insert(1 + lines[1].startswith("in "), "…")  # after the line that names the round, if there is one
     begins = next(number for number, each in enumerate(lines) if each.startswith("timeline: "))
@@ -219,16 +221,16 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     kept = rows[-block.rows :] if block.rows else []
     if not block.rows:
         head, left = lines[: begins - 1], ["…"]
-    return _console(command, ["…", *(line if block.shows(line) else "…" for line in (*head, *left, *kept)), "…"])
+    shown = (line if block.shows(line) else "…" for line in (*head, *left, *kept))
+    return _console(command, ["…", *shown, *(() if story.is_program else picture), "…"])
 
 
 def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str:
     """What pytest prints with --shrink, from the decisions that remain on."""
     shrunk = shrink_run(ended, budget=parse_budget("300runs"))
+    report = Report.of(Evidence(ended.run, shrunk.error, story.test), shrunk_from=shrunk.before)
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
-        lines = report_text(
-            Report.of(Evidence(ended.run, shrunk.error, story.test), shrunk_from=shrunk.before), place=""
-        ).splitlines()
+        lines = report_text(replace(report, picture=None), place="").splitlines()
     begins = next(number for number, each in enumerate(lines) if " remain" in each)
     shown = [line if block.shows(line) else "…" for line in lines[begins:]]
     return _console(f"pytest {test.file}::{story.test} --seed {story.seed} --shrink -v", ["…", *shown, "…"])
@@ -316,14 +318,25 @@ def _functions(node: ast.AST, prefix: str) -> Iterator[tuple[str, ast.FunctionDe
 
 
 def readme() -> dict[Path, str]:
-    """The README -> its text, with the whole report of the demo's failure."""
+    """The README -> its text, with the whole report of the demo's failure, and a picture of logs."""
     solution = mutants.find(ROOT / mutants.FOLDER, "double-vote").solution(ROOT)
     test = graded_test("test_many_elections")
     report = printed_report(solution, test, "--seed=2", planted_in=".raftlab/demo/double-vote")
     if not report:
         raise UsageError(f"the demo's mutant passes {test.name} under seed 2")
     made, page = {"report": f"```text\n{report}\n```\n"}, ROOT / "README.md"
+    made["logs"] = _picture(next(story for story in load_stories() if story.name == "no-consistency-check"))
     return {page: _PLACE.sub(lambda place: _filled(place, made), page.read_text(encoding="utf-8"))}
+
+
+def _picture(story: Story) -> str:
+    with TemporaryDirectory() as folder:
+        run = Run(story.seed, Options(solution=plant(story, Path(folder))))
+        with attempt(test_of(story), run) as ended:
+            picture = ended.error and Report.of(Evidence(run, ended.error, story.test)).picture
+    if picture is None:
+        raise UsageError(f"story {story.name}: {story.test} under seed {story.seed} has no picture")
+    return "\n".join(["```text", picture.title, *(line.plain.rstrip() for line in picture.lines), "```", ""])
 
 
 def made_files() -> dict[Path, str]:

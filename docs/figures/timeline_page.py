@@ -26,7 +26,7 @@ __all__ = ["photograph", "write_page"]
 FOLDER = Path(__file__).parent
 ROOT = FOLDER.parents[1]
 TEST, SEED, MISTAKE = "test_many_elections", 2, "double-vote"
-SIZE = {"width": 1180, "height": 960}
+SIZE = {"width": 1366, "height": 680}
 
 
 def write_page(folder: Path) -> Path:
