@@ -124,5 +124,5 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             left=remaining_text(range(kept.of or len(left)), left),
             story=describe(left, [cluster.journal for cluster in run.clusters]),
             picture=list(rows),
-            overview=evidence.verdict and picture_of(evidence.trace, evidence.verdict),
+            overview=picture_of(evidence.trace, evidence.verdict or Verdict.of(error)),
         )
