@@ -192,7 +192,8 @@ class AioChannel:
 
     def __init__(self, target: bytes, options: GivenOptions, credentials: object, loop: Any) -> None:
         self._channel, self.loop, self._events = Channel(target, options), loop, LoopEvents(loop)
-        self._is_closing = False
+        self._is_closing = self._is_dropped = False
+        self._open_calls = 0
         self.check_connectivity_state = self._channel.check_connectivity_state
         self.get_registered_call_handle = self._channel.get_registered_call_handle
 
@@ -201,7 +202,15 @@ class AioChannel:
     ) -> AioCall:
         if self._is_closing:
             raise UsageError("Channel is closed.")
-        return AioCall(self, method, deadline, wait_for_ready)
+        call = AioCall(self, method, deadline, wait_for_ready)
+        self._open_calls += 1
+        call.add_done_callback(self._on_call_done)
+        return call
+
+    def _on_call_done(self) -> None:
+        self._open_calls -= 1
+        if self._is_dropped and not self._open_calls:
+            self.close()
 
     def start_call(
         self, method: bytes, deadline: float | None, operations: Sequence[ops.Operation], tag: object
@@ -227,5 +236,7 @@ class AioChannel:
         return self._channel.state is ConnectivityState.shutdown
 
     def close(self) -> None:
-        self._is_closing = True
-        self._channel.close(Code.CANCELLED, "Channel closed!")
+        """Only the finalizer of a dropped channel calls this without `closing`. Open calls then continue."""
+        self._is_dropped, self._is_closing = not self._is_closing, True
+        if not (self._is_dropped and self._open_calls):
+            self._channel.close(Code.CANCELLED, "Channel closed!")

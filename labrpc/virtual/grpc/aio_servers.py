@@ -11,7 +11,7 @@ from labrpc.virtual.grpc import operations as ops
 from labrpc.virtual.grpc.aio_channels import AbortError, LoopEvents, UsageError, host_asyncio, perform, refuse_stream
 from labrpc.virtual.grpc.calls import ServerCall
 from labrpc.virtual.grpc.core import current_core
-from labrpc.virtual.grpc.python_layer import deserialized, serialized, warn_of
+from labrpc.virtual.grpc.python_layer import deserialized, reply_serializer, serialized, warn_of
 from labrpc.virtual.grpc.servers import Listener
 from labrpc.virtual.grpc.settings import GivenOptions, Options
 from labrpc.virtual.kernel import current_host
@@ -265,7 +265,8 @@ class AioServer:
         if reply.number is not Code.OK:
             reply.finish(reply.number, reply.details)
             return
-        data = handler.response_serializer(result) if handler.response_serializer else result
+        serializer = handler.response_serializer
+        data = reply_serializer(serializer, call.method, handler.unary_unary)(result) if serializer else result
         reply.finish(Code.OK, reply.details, ops.SendMessageOperation(serialized(data, result)))
 
     async def _find(self, interceptors: Sequence[Any], details: _HandlerCallDetails) -> Any:

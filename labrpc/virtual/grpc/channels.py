@@ -153,6 +153,8 @@ class Channel:
         batches: Batches, *newer: object,
     ) -> ClientCall:  # fmt: skip
         """Starts a call whose events the calling thread waits for."""
+        if self.state is ConnectivityState.shutdown:
+            raise ValueError("Cannot invoke RPC on closed channel!")
         phrase = f"waits for the reply of {self._target} to the gRPC call {ops.text_of(method).rpartition('/')[2]}"
         return self.start_call(ops.CompletionQueue(phrase), method, deadline, batches)
 

@@ -10,11 +10,11 @@ from labrpc.virtual.grpc import aio_channels, operations
 from labrpc.virtual.grpc.aio_servers import AioServer
 from labrpc.virtual.grpc.channels import Channel, ConnectivityState
 from labrpc.virtual.grpc.core import refuse
-from labrpc.virtual.grpc.python_layer import adapt
+from labrpc.virtual.grpc.python_layer import adapt, import_generated
 from labrpc.virtual.grpc.servers import Server
 from labrpc.wire.grpc_frames import Code
 
-__all__ = ["adapt", "module_for"]
+__all__ = ["adapt", "import_generated", "module_for"]
 
 _DO_NOTHING = """
     auth_context block_if_fork_in_progress build_census_context channel_credentials_insecure

@@ -44,7 +44,15 @@ class Listener:
             return 0
         port = StreamSocket(stack, Endpoint(stack.host))
         try:
-            port.bind((stack.resolve(address[0] or ANY), address[1]))
+            ip, number = stack.resolve(address[0] or ANY), address[1]
+            # Programs often bind one port for both IPv4 and IPv6, which are the same on a host.
+            for earlier in [each for each in self._ports if each.address[1] == number]:
+                if earlier.address[0] in (ip, ANY) and stack.host_at(ip) in ("", stack.host.name):
+                    return number
+                if ip == ANY:
+                    self._ports.remove(earlier)
+                    earlier.release()
+            port.bind((ip, number))
         except OSError as error:
             self._core.note(f"cannot listen at {ops.text_of(target)}: {error.strerror}")  # grpcio gives no reason
             return 0

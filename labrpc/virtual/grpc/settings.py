@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ipaddress
+import re
 from collections.abc import Iterable
 
 from labrpc.virtual.grpc.core import refuse
@@ -32,8 +34,10 @@ _WITHOUT_EFFECT = (
 )
 """These options need no warning, because a host has no proxy and no retry policy, and each name has one address."""
 
-_OTHER_SCHEMES = "google-c2p:", "ipv6:", "unix:", "unix-abstract:", "vsock:", "xds:"
-_IPV6 = {"[::]": "0.0.0.0", "[::1]": "127.0.0.1"}
+_OTHER_SCHEMES = "google-c2p:", "unix:", "unix-abstract:", "vsock:", "xds:"
+_SCHEME = re.compile(r"^(dns://.*/|(dns|ipv4|ipv6):(?=.*[:.]))?/*", re.IGNORECASE)
+_PORT = re.compile(r"\s*\+?\d+\s*", re.ASCII)
+_IPV6 = {"::": "0.0.0.0", "::1": "127.0.0.1"}
 
 
 class Options:
@@ -42,7 +46,10 @@ class Options:
     def __init__(self, given: GivenOptions) -> None:
         self._given: dict[str, object] = {}
         for key, value in given or ():
-            self._given.setdefault(text_of(key), value)
+            name = text_of(key)
+            if name in _USER_AGENTS and isinstance(first := self._given.get(name), str | bytes):
+                self._given[name] = f"{text_of(first)} {text_of(value)}" if isinstance(value, str | bytes) else first
+            self._given.setdefault(name, value)
         if "grpc.service_config" in self._given:
             refuse("the gRPC option grpc.service_config", "leave it out in the test, and retry calls in your own code")
         if ignored := [key for key in self._given if key not in (*_NUMBERS, *_USER_AGENTS, *_WITHOUT_EFFECT)]:
@@ -70,10 +77,17 @@ def address_of(target: str) -> Address | None:
     """Returns the host's name and the port in a target such as `dns:///store:5000`, or None if the port is invalid."""
     if target.startswith(_OTHER_SCHEMES) or "," in target:
         refuse(f"the gRPC address {target}", "use a single address of the form host:port in the test")
-    rest = target.rpartition("/")[2] if target.startswith("dns://") else target.removeprefix("ipv4:").lstrip("/")
-    if rest.startswith("dns:") and rest.count(":") > 1:
-        rest = rest.removeprefix("dns:")
+    rest = _SCHEME.sub("", target)
     name, _, port = rest.rpartition(":") if ":" in rest and not rest.endswith("]") else (rest, "", "443")
-    if not (port.isascii() and port.isdigit() and int(port) <= 65535):
+    if not (_PORT.fullmatch(port) and int(port) <= 65535):
         return None
-    return _IPV6.get(name, name), int(port)
+    return _as_ipv4(name) if name.startswith("[") else name, int(port)
+
+
+def _as_ipv4(name: str) -> str:
+    """Translates an IPv6 address in brackets, if it has an equivalent. A host has only IPv4."""
+    try:
+        address = ipaddress.IPv6Address(name[1:-1])
+    except ValueError:
+        return name
+    return str(address.ipv4_mapped or _IPV6.get(str(address), name))

@@ -3,7 +3,7 @@
 These details of a host's environment are not in the manual:
 
 - Each host has its own `sys.path`, which begins with the folder of its script.
-- A package is first imported without its native extensions. uvloop, httptools and greenlet count as not installed.
+- A package is first imported without its native extensions. httptools and greenlet count as not installed.
 - The reloaders of Flask and uvicorn are off. A traceback shows only a library's innermost three frames.
 - Calling a function that is not simulated fails the run, even if the exception is caught. Two kinds of call only raise
   `OSError`, so that the code can fall back: a call during an import, and a library's call to `subprocess`, `ctypes`,

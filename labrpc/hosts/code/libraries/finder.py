@@ -14,7 +14,7 @@ from typing import Any
 
 from labrpc.hosts.code.allowed_modules import ALLOWED, OVERLAYS
 from labrpc.hosts.code.host_modules import adapt_package
-from labrpc.hosts.code.libraries import adapted, grpcio, real_machine, refused
+from labrpc.hosts.code.libraries import adapted, grpcio, protobuf_fields, real_machine, refused
 from labrpc.hosts.code.libraries.quiet_refusals import QuietRefusals
 from labrpc.hosts.code.project import Project, is_generated, is_within
 
@@ -179,6 +179,7 @@ class Libraries:
     def complete(self, full: str, module: ModuleType) -> None:
         adapted.complete(self._host, full, module)
         grpcio.complete(self._host, full, module)
+        protobuf_fields.complete(full, module)
 
 
 class _Source(SourceFileLoader):

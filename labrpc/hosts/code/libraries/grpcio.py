@@ -46,9 +46,11 @@ def replacement(host: Any, full: str) -> ModuleType | None:
 
 
 def complete(host: Any, full: str, module: ModuleType) -> None:
-    """Patches the host's own copy of module `full` after its import, if it is one of those that reports need."""
+    """Patches the host's own copy of module `full` after its import, if the simulator needs to."""
     if full in _PATCHED and "_LOGGER" in vars(module):  # a stub of a refused version has no globals
         host.loader.simulated_grpc().adapt(module)
+    elif full == "grpc._runtime_protos" and "_call_with_lazy_import" in vars(module):
+        vars(module)["_call_with_lazy_import"] = host.loader.simulated_grpc().import_generated
 
 
 @functools.cache

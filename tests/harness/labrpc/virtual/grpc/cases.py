@@ -105,6 +105,33 @@ def until_it_starts(call, has_started):
     return "it never starts"
 
 
+# ------------------------------------------------------------------ addresses and options
+
+
+@case
+def addresses_as_people_write_them():
+    forms = "127.0.0.1:{}\n", "127.0.0.1: {}", "localhost:{}\r\n", "LOCALHOST:{}", "[::ffff:127.0.0.1]:{}"
+    with Served(service(go=echo)) as served:
+        channels = [grpc.insecure_channel(form.format(served.port)) for form in forms]
+        return [outcome(channel.unary_unary("/S/go"), b"a", timeout=LONG) for channel in channels]
+
+
+@case
+def one_server_binds_a_port_twice():
+    server = grpc.server(futures.ThreadPoolExecutor(1), [service(go=echo)])
+    port = server.add_insecure_port("127.0.0.1:0")
+    again = server.add_insecure_port(f"localhost:{port}")
+    server.start()
+    return again == port, channel_to(port).unary_unary("/S/go")(b"a"), server.stop(None).wait()
+
+
+@case
+def own_user_agent_comes_first():
+    handler = service(go=lambda request, context: dict(context.invocation_metadata())["user-agent"].encode())
+    with Served(handler, channel_options=[("grpc.primary_user_agent", "mine")]) as served:
+        return served.go(b"").split()[:2]
+
+
 # ------------------------------------------------------------------ calls and their statuses
 
 
@@ -589,6 +616,13 @@ async def aio_connections(serve):
     seen += [await server.wait_for_termination(0.01), await server.stop(LONG), await server.wait_for_termination()]
     seen += [await awaited(channel.unary_unary("/S/go")(b"")), await channel.close(), channel.get_state().name]
     return [*seen, outcome(channel.unary_unary("/S/go"), b"")]
+
+
+@aio_case
+async def aio_call_outlives_its_channel(serve):
+    await serve(echo)  # with old versions of grpcio, a call hangs if the last channel or server is dropped
+    with Served(service(go=echo)) as served:
+        return await awaited(grpc.aio.insecure_channel(f"127.0.0.1:{served.port}").unary_unary("/S/go")(b"a"))
 
 
 if __name__ == "__main__":

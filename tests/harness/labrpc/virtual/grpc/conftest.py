@@ -16,7 +16,7 @@ def shop_project(tmp_path_factory) -> Path:
     """A copy of the folder `project`, with the modules that protoc generates."""
     folder = Path(shutil.copytree(Path(__file__).with_name("project"), tmp_path_factory.mktemp("grpc") / "project"))
     protoc = sys.executable, "-m", "grpc_tools.protoc", "-I.", "--python_out=.", "--grpc_python_out=.", "shop.proto"
-    subprocess.run(protoc, cwd=folder, check=True)
+    subprocess.run([*protoc, "fields.proto"], cwd=folder, check=True)
     return folder
 
 

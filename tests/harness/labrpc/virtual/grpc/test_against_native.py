@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import json
 import re
 import subprocess
 import sys
@@ -11,6 +13,9 @@ from pathlib import Path
 import pytest
 
 from labrpc.hosts.code.libraries.grpcio import NEWEST_TESTED, OLDEST_TESTED
+from tester.clusters.own.find_project import ProjectSettings
+from tester.clusters.own_cluster import OwnCluster, Script
+from tester.clusters.run import Options, Run
 from tests.harness.conftest import ROOT
 from tests.harness.raftlab.test_lowest_versions import run, uv
 from tests.harness.skips import NotApplicable
@@ -31,6 +36,29 @@ def compare(python: str | Path, unused_port: Callable[[], int]) -> None:
 @pytest.mark.slow
 def test_a_host_prints_what_native_grpcio_prints(unused_port):
     compare(sys.executable, unused_port)
+
+
+@pytest.mark.slow
+def test_repeated_fields_and_maps_behave_like_the_native_ones(shop_project):
+    def results(lines):
+        return {(code, field): result for code, each in map(json.loads, lines) for field, result in each.items()}
+
+    script, settings = Script("field_operations.py"), ProjectSettings(shop_project)
+    native = results(
+        subprocess.check_output([sys.executable, shop_project / "field_operations.py"], env={}).splitlines()
+    )
+    with contextlib.closing(Run(1, Options())) as simulation:
+        cluster = OwnCluster(simulation, script, settings=settings)
+        while cluster.server(0).is_up:
+            cluster.sleep(1)
+        simulated = results(cluster.output(0))
+
+    assert native["f == []", "no entries"].startswith("[True")
+    assert {
+        case: (result, simulated[case]) for case, result in native.items() if result not in (None, simulated[case])
+    } == {}
+    only_on_a_host = {re.match(r"f \S+|[^(]*", case[0])[0] for case in native if simulated[case] and not native[case]}
+    assert only_on_a_host == {"f +=", "f.index", "f.count", "f.get", "copy.copy", "copy.deepcopy"}
 
 
 @pytest.mark.exhaustive

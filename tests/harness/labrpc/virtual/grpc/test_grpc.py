@@ -134,6 +134,7 @@ REFUSED = {
     "grpc.service_config": "grpc.insecure_channel('0:5000', [('grpc.service_config', '{}')])",
     "unix:/tmp/s": "grpc.insecure_channel('unix:/tmp/s')",
     "xDS": "grpc.server(None, xds=True)",
+    "grpc.protos_and_services": "grpc.protos_and_services('other.proto')",
     "a_later_function": "grpc._cython.cygrpc.a_later_function()",
 }
 
@@ -179,6 +180,32 @@ def test_an_exception_in_a_handler_gives_one_warning_with_its_line(shop, server,
     [warning] = cluster.run.warnings
     assert "ZeroDivisionError" in warning
     assert warning.endswith(f"at shops.py:{line}")
+
+
+@pytest.mark.parametrize("server", ["SilentShop", "SilentAioShop"])
+def test_a_handler_that_returns_none_is_named_with_its_line(shop, shop_project, server):
+    cluster, customer = shop(server)
+    assert customer.attempt(1) in ("INTERNAL", "UNKNOWN")
+
+    [warning] = cluster.run.warnings
+    assert "/shop.Shop/Buy fails because its handler returned None" in warning
+    line = int(warning.partition(f"{server}.Buy at shops.py:")[2])
+    assert "def Buy(" in (shop_project / "shops.py").read_text().splitlines()[line - 1]
+
+
+def test_a_handler_that_returns_none_instead_of_a_stream_is_named(shop):
+    cluster, customer = shop("SilentShop")
+    customer.evaluate("grpc.insecure_channel('0:5000').unary_stream('/shop.Shop/Watch')(b'').code().name")
+    assert "SilentShop.Watch at shops.py:" in cluster.run.warnings[0]
+
+
+def test_protos_and_services_returns_the_generated_modules(shop):
+    assert shop()[1].value_of("grpc.protos_and_services('shop.proto') == (shop_pb2, shop_pb2_grpc)")
+
+
+def test_one_server_binds_a_port_for_ipv4_and_ipv6(shop):
+    addresses = "127.0.0.1:7", "[::1]: 7", "0.0.0.0:7\n", "[::0]:7"
+    assert shop()[1].value_of(f"list(map(grpc.server(None).add_insecure_port, {addresses}))") == [7] * 4
 
 
 def test_an_abort_gives_no_warning_but_a_method_without_a_handler_does(shop):

@@ -127,3 +127,19 @@ class Customer:
 
     def evaluate(self, expression):
         eval(expression)
+
+    def value_of(self, expression):
+        return eval(expression)
+
+
+class SilentShop(Shop):
+    def Buy(self, request, context):
+        shop_pb2.Bill(price=1)
+
+    def Watch(self, request, context):
+        pass
+
+
+class SilentAioShop(AioShop):
+    async def Buy(self, request, context):
+        shop_pb2.Bill(price=1)
