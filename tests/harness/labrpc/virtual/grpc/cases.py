@@ -618,13 +618,6 @@ async def aio_connections(serve):
     return [*seen, outcome(channel.unary_unary("/S/go"), b"")]
 
 
-@aio_case
-async def aio_call_outlives_its_channel(serve):
-    await serve(echo)  # with old versions of grpcio, a call hangs if the last channel or server is dropped
-    with Served(service(go=echo)) as served:
-        return await awaited(grpc.aio.insecure_channel(f"127.0.0.1:{served.port}").unary_unary("/S/go")(b"a"))
-
-
 if __name__ == "__main__":
     logging.disable(logging.CRITICAL)
     for each in CASES:

@@ -199,6 +199,11 @@ def test_a_handler_that_returns_none_instead_of_a_stream_is_named(shop):
     assert "SilentShop.Watch at shops.py:" in cluster.run.warnings[0]
 
 
+def test_an_aio_call_outlives_its_channel(shop):
+    """This is not among the compared cases, because native grpcio 1.49.1 hangs in it."""
+    assert shop()[1].buy_on_a_dropped_channel() == 103
+
+
 def test_protos_and_services_returns_the_generated_modules(shop):
     assert shop()[1].value_of("grpc.protos_and_services('shop.proto') == (shop_pb2, shop_pb2_grpc)")
 

@@ -128,6 +128,15 @@ class Customer:
     def evaluate(self, expression):
         eval(expression)
 
+    def buy_on_a_dropped_channel(self):
+        def stub():
+            return shop_pb2_grpc.ShopStub(grpc.aio.insecure_channel("0:5000"))
+
+        async def buy():
+            return await stub().Buy(shop_pb2.Order(count=1))
+
+        return asyncio.run(buy()).price
+
     def value_of(self, expression):
         return eval(expression)
 
