@@ -11,7 +11,6 @@ administration.py    membership changes, backup, restore
 backup_file.py       the format of backups
 route.py             which node to ask, with timeouts and backoff
 stream.py            the stream of operations to that node
-scout.py             tells a distant node from a dead one
 connections.py       gRPC connections and TLS credentials
 forks.py             what works after a fork, and what is refused
 green_threads.py     refuses gevent and eventlet

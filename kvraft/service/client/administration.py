@@ -21,7 +21,6 @@ from kvraft.service.client.calls import Refused, Unavailable
 from kvraft.service.client.connections import Connections, raise_if_final, unary
 from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import Route
-from kvraft.service.client.scout import Scout
 from kvraft.service.node.service_store import parts_of
 
 __all__ = ["Administration", "Member", "members_in"]
@@ -45,8 +44,8 @@ class Administration:
     Each `timeout` limits a single wait, so a whole backup or restore may take longer.
     """
 
-    def __init__(self, route: Route, connections: Connections, metadata: Any, scout: Scout) -> None:
-        self._route, self._connections, self._metadata, self._scout = route, connections, metadata, scout
+    def __init__(self, route: Route, connections: Connections, metadata: Any) -> None:
+        self._route, self._connections, self._metadata = route, connections, metadata
 
     async def change_members(self, remove: int | None, add: str, timeout: float) -> Any:
         """Asks the leader to remove or add a node, and returns the resulting `Members` message."""
@@ -134,19 +133,19 @@ class Administration:
                 async with self._connections.open(node) as channel:
                     stub = rpc.KVStub(channel)
                     # The call itself may take long, so detect a hung node first with a quick status request.
-                    patience = min(route.seconds_to_connect(node), seconds)
+                    patience = min(route.patience_with(node), seconds)
                     status = await self._unary("Status", pb.StatusRequest(), stub, patience)
                     route.learn(status.members)  # a leader that removes itself cannot name its successor
                     answer = await call(stub, max(deadline - time.monotonic(), 0.0))
             except (grpc.aio.AioRpcError, TimeoutError) as error:
                 if isinstance(error, grpc.aio.AioRpcError):
                     raise_if_final(error)
-                if isinstance(error, TimeoutError) or error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
-                    self._scout.measure(node)
+                    if error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
+                        route.be_more_patient(node)
                 detail = f"{node}: {self._connections.explain(node, error)}"
             else:
                 if answer.err == pb.OK:
-                    route.answered(node)
+                    route.answered()
                     return answer
                 if answer.err != pb.WRONG_LEADER:
                     raise Refused(answer.detail)

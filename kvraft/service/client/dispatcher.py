@@ -29,7 +29,6 @@ from kvraft.service.client.connections import Connections, is_final, is_over_lim
 from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.neighbours import neighbours
 from kvraft.service.client.route import PROBE_SECONDS, Route
-from kvraft.service.client.scout import Scout
 from kvraft.service.client.stream import Stream
 from kvraft.service.client.tasks import Tasks
 from kvraft.service.node.settings import CLIENT_MESSAGE_BYTES
@@ -64,11 +63,10 @@ class Dispatcher:
         connections: Connections,
         metadata: tuple[tuple[str, str], ...],
         tasks: Tasks,
-        scout: Scout,
         metrics: ClientMetrics | None,
     ) -> None:
         self._route, self._connections, self._metadata = route, connections, metadata
-        self._tasks, self._scout, self._metrics = tasks, scout, metrics
+        self._tasks, self._metrics = tasks, metrics
         self._loop = asyncio.get_running_loop()
         self.is_stopped = self._was_over_limit = False
         self._stream: Stream | None = None
@@ -163,7 +161,7 @@ class Dispatcher:
     async def _connect(self, node: str) -> Stream:
         stream = Stream(node, self._connections, self._metadata, self.on_results, self.on_lost, self._route.observe)
         try:
-            async with asyncio.timeout(self._route.seconds_to_connect(node)):
+            async with asyncio.timeout(self._route.patience_with(node)):
                 await stream.open()
         except BaseException:
             await stream.close()
@@ -172,7 +170,7 @@ class Dispatcher:
 
     async def _not_opened(self, node: str, error: BaseException) -> None:
         if isinstance(error, TimeoutError):
-            self._scout.measure(node, keeps_connection=True)
+            self._route.be_more_patient(node)
         detail = f"{node}: {self._connections.explain(node, error)}"
         for call in self._queue:
             call.detail = detail
@@ -196,9 +194,8 @@ class Dispatcher:
     def on_results(self, stream: Stream, batch: Any) -> None:
         """Handles a batch of results from `stream`: completes the answered operations, and retries the others."""
         calls = stream.calls
-        # With large values under way, a quick reply would not prove a fast link.
-        if self._route.is_patient(stream.node) and stream.is_light:
-            self._route.be_impatient(stream.node)
+        if self._route.is_patient and stream.is_light:
+            self._route.be_impatient()  # with large values under way, a quick reply would not prove a fast link
         if batch.HasField("members"):
             self._route.learn(batch.members)
         has_answers, ok = False, Err.OK
@@ -234,7 +231,7 @@ class Dispatcher:
                     err = Err.MAYBE
                 call.done.set_result(Answer(err, result.value, result.version))
         if has_answers:
-            self._answered(stream.node)
+            self._answered()
         if is_refused:
             self._route.turn_away(stream.node)
             for call in stream.abandon(is_sound=True):
@@ -256,8 +253,8 @@ class Dispatcher:
         if self._has_been_answered and self._waits_since is None and calls:
             self._waits_since = min(call.sent_at or call.began for call in calls)
 
-    def _answered(self, node: str) -> None:
-        self._route.answered(node)
+    def _answered(self) -> None:
+        self._route.answered()
         self._has_been_answered = True
         if self._waits_since is not None:
             if self._metrics is not None:

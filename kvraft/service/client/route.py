@@ -20,7 +20,7 @@ RESPONSE_TIMES = 3
 """A node may be silent for this multiple of its recent response time, if that is longer than `ATTEMPT_SECONDS`."""
 
 MOST_PATIENCE_SECONDS = 4.0
-"""The longest time for which a node may be silent, however slow its link or its machine is."""
+"""The timeout doubles up to this limit while no node answers: the machine may be busy, or the link slow."""
 
 PAUSE_SECONDS = (0.01, 0.2)
 """The shortest and the longest pause before an operation is sent again when no node leads."""
@@ -37,24 +37,21 @@ class Route:
         self.nodes = list(nodes)
         self._learnt_at = 0
         self.target = nodes[0]
-        # For each node, in seconds: the timeout that has grown because it did not answer, and its response time.
-        self._grown: dict[str, float] = {}
+        # The timeout that has grown because nodes did not answer, and each node's recent response time, in seconds.
+        self._grown = 0.0
         self._response_seconds: dict[str, float] = {}
         self._turn = itertools.cycle(nodes)
         self._refusals = 0
 
-    def is_patient(self, node: str) -> bool:
-        """Whether the timeout of `node` has grown because it did not answer an operation."""
-        return node in self._grown
-
-    def seconds_to_connect(self, node: str) -> float:
-        """Returns how long `node` may take for its first response on a connection. See also `Scout`."""
-        usual = min(RESPONSE_TIMES * self._response_seconds.get(node, 0.0), MOST_PATIENCE_SECONDS)
-        return max(ATTEMPT_SECONDS, usual)
+    @property
+    def is_patient(self) -> bool:
+        """Whether the timeout has grown because a node did not answer."""
+        return self._grown > 0
 
     def patience_with(self, node: str) -> float:
-        """Returns how many seconds `node` may take to answer an operation, or to show a sign of life."""
-        return max(self.seconds_to_connect(node), self._grown.get(node, 0.0))
+        """Returns how many seconds `node` may take to open a stream, or to show a sign of life."""
+        usual = min(RESPONSE_TIMES * self._response_seconds.get(node, 0.0), MOST_PATIENCE_SECONDS)
+        return max(ATTEMPT_SECONDS, usual, self._grown)
 
     def observe(self, node: str, seconds: float) -> None:
         """Records that `node` took `seconds` to respond.
@@ -82,17 +79,17 @@ class Route:
             if len(self.nodes) == 1:
                 break
 
-    def answered(self, node: str) -> None:
-        """Resets the backoff and the grown timeout of `node`, which has answered as the leader."""
+    def answered(self) -> None:
+        """Resets the grown timeout and the backoff, because the leader has answered."""
         self._refusals = 0
-        self.be_impatient(node)
+        self._grown = 0.0
 
-    def be_impatient(self, node: str) -> None:
-        self._grown.pop(node, None)
+    def be_impatient(self) -> None:
+        self._grown = 0.0
 
     def be_more_patient(self, node: str) -> None:
-        """Doubles the timeout of `node`, which has accepted an operation and has not answered it."""
-        self._grown[node] = min(2 * self.patience_with(node), MOST_PATIENCE_SECONDS)
+        """Doubles the timeout, because `node` has not answered."""
+        self._grown = min(2 * self.patience_with(node), MOST_PATIENCE_SECONDS)
 
     async def pause(self, longest: float = PAUSE_SECONDS[1]) -> None:
         """Counts a refusal. Once all nodes have refused, sleeps with exponential backoff while they elect a leader."""

@@ -16,7 +16,6 @@ from kvraft.service.client.calls import Refused, Unavailable, Watched
 from kvraft.service.client.connections import Connections, is_over_limit, raise_if_final
 from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import PAUSE_SECONDS, Route
-from kvraft.service.client.scout import Scout
 
 __all__ = ["watch"]
 
@@ -38,7 +37,7 @@ class _Client(Protocol):
 
 
 async def watch(
-    request: Any, client: _Client, route: Route, scout: Scout, timeout: float | None
+    request: Any, client: _Client, route: Route, timeout: float | None
 ) -> AsyncGenerator[list[Watched], None]:
     """Yields one list for each message from a node, with the values not yielded before. See `AsyncClient.watch`."""
     seen = _Seen()
@@ -52,8 +51,6 @@ async def watch(
             async with client.connections.open(node) as channel:
                 call = rpc.KVStub(channel).Watch(request, metadata=client.metadata)
                 async with asyncio.timeout(None if timeout is None else lost_at + timeout - time.monotonic()):
-                    async with asyncio.timeout(route.seconds_to_connect(node)):
-                        await call.initial_metadata()  # a node sends it at once, even if it must catch up first
                     first = await call.read()
                 seen.expect_again()
                 while first is not grpc.aio.EOF:
@@ -75,7 +72,6 @@ async def watch(
             reason = client.connections.explain(node, error)
             no_room = reason if is_over_limit(error) else no_room
         except TimeoutError:
-            scout.measure(node)
             reason = reasons.get(node, "it does not answer")
         failures += 1
         if is_served:

@@ -42,20 +42,10 @@ def test_the_limit_follows_the_response_times_of_each_node():
 
     found.observe("near:1", 0.001)
     found.observe("far:1", 0.4)
-    found.answered("far:1")
+    found.answered()
 
     assert found.patience_with("near:1") == ATTEMPT_SECONDS
     assert found.patience_with("far:1") == pytest.approx(1.2)
-
-
-def test_a_grown_limit_belongs_to_one_node_and_does_not_delay_connecting():
-    found = Route(["a:1", "b:1"])
-
-    found.be_more_patient("a:1")
-    assert found.patience_with("b:1") == found.seconds_to_connect("a:1") == ATTEMPT_SECONDS
-
-    found.answered("b:1")
-    assert found.patience_with("a:1") == 2 * ATTEMPT_SECONDS
 
 
 def test_one_stall_raises_the_limit_for_only_a_few_answers():
