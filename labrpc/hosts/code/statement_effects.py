@@ -225,7 +225,7 @@ class _ScopeReader:
                 effects.calls.append(self._call(f"=.{name}", value, value, hidden))
             case ast.Subscript(value, _, ast.Store() | ast.Del()):
                 effects.calls.append(self._call("=", value, value, hidden))
-            case ast.Call(ast.Name("getattr" | "hasattr"), [_, ast.Constant(str(name)), *_]):
+            case ast.Call(ast.Name("getattr" | "hasattr"), [_, ast.Constant(str(name)), *_]) if node not in discarded:
                 effects.reads.add(f".{name}")
             case ast.MatchClass(kwd_attrs=names):
                 effects.reads.update(f".{name}" for name in names)
