@@ -163,7 +163,7 @@ def test_a_mistake_in_another_design_names_that_design(tmp_path):
         ("lock-held-across-a-call", "test_re_election", 2, "where it waits for the reply of"),
         ("lock-held-while-applying", "test_snapshot_basic", 1, "where it waits for a free place in a Queue"),
         ("lock-held-while-applying", "test_snapshot_install", 1, "where it waits for a free place in a Queue"),
-        ("cut-by-every-append", "test_reliable_churn", 2, "a log is cut only where an entry conflicts"),
+        ("cut-by-every-append", "test_reliable_churn", 2, "dropped that entry or never stored it"),
         ("match-is-the-log-of-now", "test_concurrent_starts", 1, "committed once a majority has it"),
     ],
 )
