@@ -44,7 +44,7 @@ def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
 @pytest.mark.slow
 def test_the_commit_that_allowed_an_apply_is_the_first_call(report):
     first = report("older-term-committed").causes.brief_chain[0]
-    assert first.function == "Raft._advance_commit_locked"
+    assert first.function == "Raft._handle_reply_locked(peer=0)"
     assert {"if index > self.commit_index:", "self.commit_index = index"} <= set(rows(first))
 
 
