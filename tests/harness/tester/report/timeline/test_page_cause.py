@@ -114,6 +114,7 @@ def test_a_kept_double_vote_opens_on_both_votes_and_so_do_its_later_pages(open_i
 
     for path in (folder / "timeline.html", tmp_path / "later.html"):
         page = open_in_browser(path)
+        page.locator("html[data-ready]").wait_for()  # until then, the page ignores keys
         page.keyboard.press("o")
         page.locator("#code .here").first.wait_for()
         for width in WIDTHS:
