@@ -127,21 +127,23 @@ class Administration:
     async def _ask_leader(self, call: Callable[[Any, float], Awaitable[Any]], timeout: float) -> Any:
         """Retries `call(stub, seconds_left)` on the presumed leader until it answers OK, and returns that answer."""
         route, deadline, detail = self._route, time.monotonic() + timeout, "no node has answered"
+        expired: dict[str, float] = {}
         while (seconds := deadline - time.monotonic()) > 0:
             node = route.target
+            patience = min(route.patience_with(node, expired=expired.get(node, 0.0)), seconds)
             try:
                 async with self._connections.open(node) as channel:
                     stub = rpc.KVStub(channel)
                     # The call itself may take long, so detect a hung node first with a quick status request.
-                    patience = min(route.patience_with(node), seconds)
                     status = await self._unary("Status", pb.StatusRequest(), stub, patience)
                     route.learn(status.members)  # a leader that removes itself cannot name its successor
                     answer = await call(stub, max(deadline - time.monotonic(), 0.0))
             except (grpc.aio.AioRpcError, TimeoutError) as error:
                 if isinstance(error, grpc.aio.AioRpcError):
                     raise_if_final(error)
-                    if error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
-                        route.be_more_patient(node)
+                if isinstance(error, TimeoutError) or error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
+                    expired[node] = patience
+                    route.be_more_patient(node)
                 detail = f"{node}: {self._connections.explain(node, error)}"
             else:
                 if answer.err == pb.OK:

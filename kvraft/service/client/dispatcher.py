@@ -194,8 +194,9 @@ class Dispatcher:
     def on_results(self, stream: Stream, batch: Any) -> None:
         """Handles a batch of results from `stream`: completes the answered operations, and retries the others."""
         calls = stream.calls
+        # With large values under way, a quick reply would not prove a fast link.
         if self._route.is_patient and stream.is_light:
-            self._route.be_impatient()  # with large values under way, a quick reply would not prove a fast link
+            self._route.be_impatient(stream.node)
         if batch.HasField("members"):
             self._route.learn(batch.members)
         has_answers, ok = False, Err.OK

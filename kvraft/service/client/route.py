@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import random
+import time
 from collections.abc import Sequence
 from typing import Any
 
@@ -20,7 +21,10 @@ RESPONSE_TIMES = 3
 """A node may be silent for this multiple of its recent response time, if that is longer than `ATTEMPT_SECONDS`."""
 
 MOST_PATIENCE_SECONDS = 4.0
-"""The timeout doubles up to this limit while no node answers: the machine may be busy, or the link slow."""
+"""The timeout of a node that does not answer doubles up to this limit: its machine may be busy, or its link slow."""
+
+ELECTION_SECONDS = 2.0
+"""How long followers may go on naming a dead leader. With the default timing, this is enough for several elections."""
 
 PAUSE_SECONDS = (0.01, 0.2)
 """The shortest and the longest pause before an operation is sent again when no node leads."""
@@ -37,21 +41,31 @@ class Route:
         self.nodes = list(nodes)
         self._learnt_at = 0
         self.target = nodes[0]
-        # The timeout that has grown because nodes did not answer, and each node's recent response time, in seconds.
-        self._grown = 0.0
+        # Each node's recent response time.
         self._response_seconds: dict[str, float] = {}
+        # For each node that has not answered in time: its doubled timeout, and when its timeout first expired.
+        self._grown: dict[str, float] = {}
+        self._silent_since: dict[str, float] = {}
         self._turn = itertools.cycle(nodes)
         self._refusals = 0
 
     @property
     def is_patient(self) -> bool:
-        """Whether the timeout has grown because a node did not answer."""
-        return self._grown > 0
+        """Whether the timeout of some node has expired since that node or the leader last answered."""
+        return bool(self._silent_since)
 
-    def patience_with(self, node: str) -> float:
-        """Returns how many seconds `node` may take to open a stream, or to show a sign of life."""
-        usual = min(RESPONSE_TIMES * self._response_seconds.get(node, 0.0), MOST_PATIENCE_SECONDS)
-        return max(ATTEMPT_SECONDS, usual, self._grown)
+    def patience_with(self, node: str, *, expired: float = 0.0) -> float:
+        """Returns how many seconds `node` may take to open a stream, or to show a sign of life.
+
+        Args:
+            expired: a timeout that was too short for the caller's own connection to `node`. A new connection needs
+                several round trips, so it may time out while the operations on an open one are answered in time.
+        """
+        # A node that has never responded may be as far away as any other.
+        alike = [node] if node in self._response_seconds else [node, *self.nodes]
+        usual = RESPONSE_TIMES * max(self._response_seconds.get(each, 0.0) for each in alike)
+        grown = max(self._grown.get(each, 0.0) for each in alike)
+        return max(ATTEMPT_SECONDS, min(max(usual, grown, 2 * expired), MOST_PATIENCE_SECONDS))
 
     def observe(self, node: str, seconds: float) -> None:
         """Records that `node` took `seconds` to respond.
@@ -80,16 +94,24 @@ class Route:
                 break
 
     def answered(self) -> None:
-        """Resets the grown timeout and the backoff, because the leader has answered."""
+        """Resets the grown timeouts and the backoff, because the leader has answered."""
         self._refusals = 0
-        self._grown = 0.0
+        self._grown.clear()
+        self._silent_since.clear()
 
-    def be_impatient(self) -> None:
-        self._grown = 0.0
+    def be_impatient(self, node: str) -> None:
+        """Resets the grown timeout of `node`, which has answered, and that of any node that has just fallen silent."""
+        self._grown.pop(node, None)
+        self._silent_since.pop(node, None)
+        for other, since in self._silent_since.items():
+            # It used to respond in time, so it is probably dead, and longer waits for it would delay the failover.
+            if other in self._response_seconds and time.monotonic() - since < ELECTION_SECONDS:
+                self._grown.pop(other, None)
 
     def be_more_patient(self, node: str) -> None:
-        """Doubles the timeout, because `node` has not answered."""
-        self._grown = min(2 * self.patience_with(node), MOST_PATIENCE_SECONDS)
+        """Doubles the timeout of `node`, which has not answered."""
+        self._grown[node] = 2 * self.patience_with(node)
+        self._silent_since.setdefault(node, time.monotonic())
 
     async def pause(self, longest: float = PAUSE_SECONDS[1]) -> None:
         """Counts a refusal. Once all nodes have refused, sleeps with exponential backoff while they elect a leader."""

@@ -44,6 +44,7 @@ async def watch(
     node, failures, lost_at = route.target, 0, time.monotonic()
     # Why each node has failed since the watch was last served.
     reasons: dict[str, str] = {}
+    expired: dict[str, float] = {}
     no_room, has_warned = "", False
     while not client.is_closed:
         is_served, reason = False, "it has ended the watch"
@@ -51,6 +52,7 @@ async def watch(
             async with client.connections.open(node) as channel:
                 call = rpc.KVStub(channel).Watch(request, metadata=client.metadata)
                 async with asyncio.timeout(None if timeout is None else lost_at + timeout - time.monotonic()):
+                    await _accepted(call, node, route, expired)
                     first = await call.read()
                 seen.expect_again()
                 while first is not grpc.aio.EOF:
@@ -88,6 +90,22 @@ async def watch(
             log.warning("the watch reaches no node that is up to date, and keeps trying; %s", detail)
         node = nodes[(nodes.index(node) + 1) % len(nodes) if node in nodes else 0]
         await asyncio.sleep(min(PAUSE_SECONDS[0] * 2 ** min(failures, 8), PAUSE_SECONDS[1]))
+
+
+async def _accepted(call: Any, node: str, route: Route, expired: dict[str, float]) -> None:
+    """Waits until `node` accepts the watch, which it does at once even if it must catch up first.
+
+    Raises:
+        TimeoutError: it is time to ask another node. `expired` then has the timeout that was too short for this one.
+    """
+    patience = route.patience_with(node, expired=expired.pop(node, 0.0))
+    try:
+        async with asyncio.timeout(patience if len(route.nodes) > 1 else None):
+            await call.initial_metadata()
+    except TimeoutError:
+        expired[node] = patience
+        route.be_more_patient(node)
+        raise
 
 
 class _Seen:

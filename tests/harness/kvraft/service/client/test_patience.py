@@ -48,6 +48,30 @@ def test_the_limit_follows_the_response_times_of_each_node():
     assert found.patience_with("far:1") == pytest.approx(1.2)
 
 
+def test_a_follower_does_not_reset_the_limit_of_a_node_that_has_never_responded():
+    found = Route(["near:1", "far:1"])
+    found.observe("near:1", 0.001)
+
+    found.be_more_patient("far:1")
+    assert found.patience_with("near:1") == ATTEMPT_SECONDS
+
+    found.be_impatient("near:1")
+    assert found.patience_with("far:1") == 2 * ATTEMPT_SECONDS
+
+
+def test_the_limit_of_a_leader_that_falls_silent_grows_only_if_no_election_follows(monkeypatch):
+    found, limits = Route(["follower:1", "leader:1"]), []
+    found.observe("leader:1", 0.001)
+
+    for now in (0.0, route.ELECTION_SECONDS / 2, route.ELECTION_SECONDS, 2 * route.ELECTION_SECONDS):
+        monkeypatch.setattr(route, "time", SimpleNamespace(monotonic=lambda now=now: now))
+        found.be_more_patient("leader:1")
+        found.be_impatient("follower:1")
+        limits.append(found.patience_with("leader:1") / ATTEMPT_SECONDS)
+
+    assert limits == [1, 1, 2, 4]
+
+
 def test_one_stall_raises_the_limit_for_only_a_few_answers():
     found = Route(["a:1"])
 
