@@ -47,7 +47,7 @@ def with_snippets(source, owner, field, names, random):
 
 def on_fewer_lines(source):
     """Moves each block that is one simple statement onto the line of its header, and adds a `print` to that line."""
-    block = r"(?m)^( +)((?:if|elif|else|for|while|with)\b.*:)\n\1    (.*[^:\n])\n(?!\1 )"
+    block = r"(?m)^( +)((?:if|elif|else|for|while|with)\b.*:)\n\1    (.*[^:\n])\n(?!\n*\1 )"
     return re.sub(block, r"\1\2 print('in'); \3\n", source)
 
 
