@@ -16,6 +16,7 @@ from tempfile import TemporaryDirectory
 from threading import Timer
 
 from tester.instructor import mutants
+from tester.plugin.watch import WAITING
 
 ROOT = Path(__file__).parent.parent
 PYTEST = [sys.executable, "-m", "pytest", "tests/labs", "-q"]
@@ -32,12 +33,12 @@ def watch_seconds(mutant: mutants.Mutant, folder: Path) -> float | None:
         limit = Timer(PATIENCE_S, watch.kill)
         limit.start()
         try:
-            if not any("waiting for a file" in line for line in watch.stdout):
+            if not any(WAITING in line for line in watch.stdout):
                 return None
             with (solution / "raft" / "raft.py").open("a", encoding="utf-8") as file:
                 file.write("# saved\n")
             began = time.perf_counter()
-            return time.perf_counter() - began if any("fails under seed" in line for line in watch.stdout) else None
+            return time.perf_counter() - began if any(WAITING in line for line in watch.stdout) else None
         finally:
             limit.cancel()
             watch.send_signal(signal.SIGINT)

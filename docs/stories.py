@@ -36,6 +36,7 @@ from unittest import mock
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
+from tester.base.text import clauses
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test, tests_in
@@ -214,7 +215,8 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
         title = next(number for number, each in enumerate(lines) if each.startswith(report.picture.title))
         lines, picture = lines[: title - 1], lines[title - 1 : title + 1 + len(report.picture.lines)]
     # Findings and later symptoms come from a second run, and pytest adds to the test's own assertion.
-    lines.insert(1 + lines[1].startswith("in "), "…")  # after the line that names the round, if there is one
+    after = len(clauses(Verdict.of(error).text))
+    lines.insert(after + lines[after].startswith("in "), "…")  # after the line that names the round, if there is one
     begins = next(number for number, each in enumerate(lines) if each.startswith("timeline: "))
     head, rows = lines[: begins + 2], lines[begins + 2 :]
     left = ["…"] if len(rows) > (block.rows or 0) else []

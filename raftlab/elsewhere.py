@@ -49,7 +49,7 @@ PART = re.compile(r"\b[0-9][A-Z]\b", re.IGNORECASE)
 def pytest_addhooks() -> None:
     """Warns of leftovers. pytest calls this before it captures output, and before it imports any conftest file."""
     for folder in leftovers_in(INSTALLED):
-        warning = f"{folder} is left from an earlier installation, and may hide your own {folder.name}; delete it"
+        warning = f"{folder} is left over from an earlier installation, and may hide your own {folder.name}; delete it"
         print(f"raftlab: {warning}", file=sys.stderr)
 
 

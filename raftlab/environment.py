@@ -145,9 +145,9 @@ class Environment:
         if self.place.is_file():
             raise SetUpError(f"{self.place} is a file; move it away, and run the same command again")
         if os.name == "nt" and Path(sys.prefix).resolve() == self.place.resolve():
-            raise SetUpError(f"{self.place} cannot be made anew by its own Python; run `deactivate`, then this again")
-        anew = f" anew, because {reason}" if os.path.lexists(self.place) else ""
-        print(f"setting up {self.place} with Python {python.version[0]}.{python.version[1]}{anew}", flush=True)
+            raise SetUpError(f"cannot recreate {self.place} while it is active; run `deactivate` and try again")
+        again = f" again, because {reason}" if os.path.lexists(self.place) else ""
+        print(f"setting up {self.place} with Python {python.version[0]}.{python.version[1]}{again}", flush=True)
         try:
             if self.place.is_symlink():  # what it leads to may serve other projects
                 self.place.unlink()

@@ -107,7 +107,7 @@ def find_python(*, only_this: bool = False) -> Python:
     if without_venv is not None:
         raise SetUpError(
             f"{without_venv.base} cannot make an environment, because it lacks the module ensurepip\n"
-            f"on Debian and Ubuntu, run `sudo apt install python3.{without_venv.version[1]}-venv`, then this again"
+            f"on Debian and Ubuntu, run `sudo apt install python3.{without_venv.version[1]}-venv` and try again"
         )
     needed = f"the lab needs Python {OLDEST[0]}.{OLDEST[1]} or newer"
     found = f"{sys.executable} is {sys.version_info[0]}.{sys.version_info[1]}"

@@ -184,7 +184,7 @@ class Result:
         if not isinstance(data, dict) or data.get("format") != FORMAT:
             raise UsageError("it holds no result of a load")
         if data.get("version") != VERSION:
-            raise UsageError(f"it is of version {data.get('version')}; this program reads version {VERSION}")
+            raise UsageError(f"unsupported format version {data.get('version')} (expected {VERSION})")
         try:
             kinds = {
                 name: Kind(

@@ -201,8 +201,8 @@ def print_outcome(console: Console, outcome: Outcome) -> None:
     if held:
         headline = "HELD: every property held"
     elif outcome.broken:
-        broken = "; ".join(promise.name for promise in outcome.promises if promise.kept is False)
-        headline = "BROKEN: " + broken.replace("no acknowledged write lost", "an acknowledged write was lost")
+        broken = "; ".join(promise.violation for promise in outcome.promises if promise.kept is False)
+        headline = f"BROKEN: {broken}"
     else:
         headline = "UNDECIDED: " + "; ".join(promise.name for promise in outcome.promises if promise.kept is None)
     console.print(

@@ -28,6 +28,7 @@ from kvraft.scenarios.network import Counts, Network
 from kvraft.scenarios.nodes import NodeProgram, Nodes
 from kvraft.scenarios.outcome import (
     CLIENT_SECONDS,
+    NO_LOST_WRITE,
     Happened,
     Outcome,
     Promise,
@@ -387,7 +388,7 @@ class Run:
                         lost.append(f"{key}: version {version} is {value!r}, and {wanted.value!r} was acknowledged")
         found = f"the latest of {len(keys):,} keys are there"
         return Promise(
-            "no acknowledged write lost",
+            NO_LOST_WRITE,
             False if lost else None if unread else True,
             "; ".join((lost or unread)[:3]) or found,
         )

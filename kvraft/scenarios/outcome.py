@@ -12,6 +12,7 @@ from kvraft.scenarios.faults import Step, describe
 from kvraft.scenarios.recording import Recording
 
 __all__ = [
+    "NO_LOST_WRITE",
     "Happened",
     "Outcome",
     "Promise",
@@ -20,6 +21,8 @@ __all__ = [
     "judge_recoveries",
     "promise_of_recovery",
 ]
+
+NO_LOST_WRITE = "no acknowledged write lost"
 
 FORMAT, VERSION = "kvraft scenario", 1
 
@@ -83,6 +86,11 @@ class Promise:
     name: str
     kept: bool | None
     detail: str
+
+    @property
+    def violation(self) -> str:
+        """The words for a headline which says that this property was violated."""
+        return "an acknowledged write was lost" if self.name == NO_LOST_WRITE else self.name
 
 
 @dataclass

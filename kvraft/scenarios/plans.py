@@ -224,7 +224,7 @@ SCENARIOS = {
         ),
         Scenario(
             name="partition-leader",
-            shows="A leader that is cut off, in one direction or in both, answers nothing that is no longer true.",
+            shows="A leader that is disconnected, in one direction or in both, answers nothing that is no longer true.",
             plan=_in_turn(
                 ["isolate", "isolate", "mute", "deaf", "half-open"], ["leader"], pause=(2.5, 3.5), lasts=(2.0, 3.5)
             ),

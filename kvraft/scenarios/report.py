@@ -107,7 +107,7 @@ def _charts(outcome: Outcome) -> Markup:
     }
     if any(failed):
         charts["operations without an answer, by second of their call"] = [("bad", failed)]
-    figures = [_figure("faults, and who leads", _roles(outcome, seconds), _roles_height(outcome))]
+    figures = [_figure("faults, and the leader", _roles(outcome, seconds), _roles_height(outcome))]
     for title, lines in charts.items():
         figures.append(_figure(title, _lines(lines, seconds, group, bands), CHART_HEIGHT + 20))
     return join(figures)

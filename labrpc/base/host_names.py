@@ -49,11 +49,13 @@ def check_server_name(name: str) -> None:
     """Raises `UsageError` unless `name` is a valid name for a server."""
     if not isinstance(name, str) or not _SERVER.fullmatch(name) or is_clerk(name):
         raise UsageError(
-            f"{name!r} is no name for a server; use a word in lower case, such as 'primary' "
-            "(c, k or w with a number is a client's name)"
+            f"{name!r} is not a valid name for a server; use a word in lower case, such as 'primary' (c, k or w with "
+            "a number is a client's name)"
         )
     if host_named(name) != name:
-        raise UsageError(f"commands would take {name!r} for {host_title(host_named(name))}; put a _ before its number")
+        raise UsageError(
+            f"commands would mistake {name!r} for {host_title(host_named(name))}; put a _ before its number"
+        )
 
 
 def host_named(text: str) -> str:
@@ -67,5 +69,5 @@ def host_named(text: str) -> str:
     if found is not None:
         return f"{found[2] or _LETTERS.get(found[1], '')}{int(found[3])}{found[4]}"
     if not _SERVER.fullmatch(name):
-        raise UsageError(f"{text!r} is no server; write its number, as in 2, or c1 for clerk 1")
+        raise UsageError(f"{text!r} is not a server; write its number, as in 2, or c1 for clerk 1")
     return name

@@ -92,7 +92,9 @@ class ThreadMachines:
         for host in self._reaper.survivors(_PATIENCE_S):
             threads = described(diagnosis.thread_states(host))
             self.warnings.append(
-                f"{host_title(host.name)}: threads go on after its end, and nothing can stop them:\n{threads}"
+                f"{host_title(host.name)}: these threads are still running after its shutdown, and cannot be "
+                "stopped:\n"
+                f"{threads}"
             )
         sys.setswitchinterval(self._interval_before)
 

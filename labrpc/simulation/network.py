@@ -165,7 +165,7 @@ class Network:
             self._switch(name, bool(value))
         elif not name.startswith("_") and (near := difflib.get_close_matches(name, _SETTINGS, cutoff=0.8)):
             # A misspelt setting would make a test pass without its fault.
-            raise UsageError(f"the network has no setting {name}; is {near[0]} meant?")
+            raise UsageError(f"the network has no setting {name}; did you mean {near[0]}?")
         else:
             super().__setattr__(name, value)
 

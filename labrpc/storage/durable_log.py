@@ -89,7 +89,8 @@ class DurableLog:
             raise wal.corruption(files.path(_LOG), 0, f"it is missing, though {lost[0]} is there")
         if foreign := sorted(name for name in names if name != _LOCK and not _TEMPORARY.fullmatch(name)):
             raise UsageError(
-                f"{files.path('')} holds {foreign[0]} and no log: it is not a {owner}'s; choose an empty directory"
+                f"{files.path('')} is not a {owner}'s data directory (it contains {foreign[0]}, but no log); choose "
+                "an empty directory"
             )
 
     # -------------------------------------------------------------- opening

@@ -21,7 +21,7 @@ busy_listeners: list[Callable[[str], None]] = []
 
 def announce_busy(busy: frames.Busy) -> None:
     for listener in busy_listeners:
-        listener(f"thread {busy.thread} has computed for long without waiting, and is at {busy.site}")
+        listener(f"thread {busy.thread} has run for a long time without waiting, and is at {busy.site}")
 
 
 class BusyNotes:

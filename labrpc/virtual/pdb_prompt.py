@@ -28,7 +28,7 @@ class Prompt(pdb.Pdb):
         except KeyboardInterrupt:
             if not self._is_interrupted:
                 self._is_interrupted = True
-                self.message("\nCtrl-C again quits, as q does")
+                self.message("\nto quit, press Ctrl-C again or type q")
                 raise
             self.message("")
             self.do_quit("")

@@ -154,10 +154,10 @@ def _read_head(path: Path, file: IO[bytes]) -> InboxHead:
     except (msgspec.MsgspecError, UnicodeDecodeError):
         found = None
     if not isinstance(found, dict) or found.get("format") != FORMAT:
-        raise UsageError(f"{path} is no recorded inbox: its first line does not name the format {FORMAT}")
+        raise UsageError(f"{path} is not a recorded inbox: its first line does not name the format {FORMAT}")
     version = found.get("version")
     if type(version) is not int or version > VERSION:
-        raise UsageError(f"{path} is of version {version}; this raftlab reads up to version {VERSION}")
+        raise UsageError(f"{path} has format version {version}; this raftlab reads up to version {VERSION}")
     try:
         return msgspec.convert(found, InboxHead)
     except msgspec.ValidationError as error:
@@ -169,14 +169,14 @@ def _read_records(path: Path, file: IO[bytes]) -> Iterator[Born | Stepped | Ende
     while (data := socket_messages.read(file)) is not None:
         if not data:
             if file.read(1):
-                raise UsageError(f"{path} goes on after its end, which comes after {count} records")
+                raise UsageError(f"{path} has extra data after its {count} records")
             return
         try:
             yield _decode(data)
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
             raise UsageError(f"{path} has no record after {count} records: {error}") from None
         count += 1
-    raise UsageError(f"{path} is cut short after {count} records")
+    raise UsageError(f"{path} is truncated after {count} records")
 
 
 # ------------------------------------------------------------------ recording

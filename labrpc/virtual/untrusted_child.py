@@ -89,12 +89,12 @@ class RunBudget:
         self._seconds_left -= seconds
         if self._bytes_left < 0:
             worst = max(self._bytes, key=lambda name: self._bytes[name])
-            resource, excess = "bytes", f"sent more than {_size(self._bounds.run_bytes)}, and this one sent most"
+            resource, excess = "bytes", f"sent more than {_size(self._bounds.run_bytes)}, and this host sent the most"
         elif self._seconds_left < 0:
             worst = max(self._seconds, key=lambda name: self._seconds[name])
             resource, excess = (
                 "wall time",
-                f"took more than {self._bounds.run_wall_s:g} s of wall time, and this one took most",
+                f"took more than {self._bounds.run_wall_s:g} s of wall time, and this host took the most",
             )
         else:
             return None

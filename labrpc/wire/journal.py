@@ -309,14 +309,14 @@ class Journal:
         while has_header and (data := socket_messages.read(file)) is not None:
             if not data:
                 if file.read(1):
-                    raise ValueError(f"the journal ends after {len(journal)} events, but its file goes on")
+                    raise ValueError(f"the journal ends after {len(journal)} events, but its file has extra data")
                 return journal
             try:
                 journal.append(_decoder.decode(data))
             except (msgspec.MsgspecError, UnicodeDecodeError) as error:
                 raise ValueError(f"no journal event after {len(journal)} events: {error}") from None
         if not partial:
-            raise ValueError(f"the journal is cut short after {len(journal)} events")
+            raise ValueError(f"the journal is truncated after {len(journal)} events")
         journal.cut_short = True
         return journal
 
@@ -396,9 +396,9 @@ def _read_header(file: IO[bytes]) -> bool:
     if found is None:
         if re.fullmatch(rb"raftlab-journal( [1-9]?\d*)?", line) or b"raftlab-journal".startswith(line):
             return False
-        raise ValueError(f"no journal: it begins with {line[:20]!r}, and not with {(_HEADER % VERSION).strip()!r}")
+        raise ValueError(f"not a journal: it begins with {line[:20]!r}, and not with {(_HEADER % VERSION).strip()!r}")
     if int(found[1]) > VERSION:
         raise ValueError(
-            f"the journal is of version {int(found[1])}; this raftlab reads up to version {VERSION}: update it"
+            f"the journal has format version {int(found[1])}; this raftlab reads up to version {VERSION}: update it"
         )
     return True

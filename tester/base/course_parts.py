@@ -164,7 +164,7 @@ def _declared(path: Path, name: str, table: dict[str, Any]) -> Part:
     if not isinstance(title, str) or not title.strip() or not title.isprintable():
         raise UsageError(f'{where} needs a title on one line, such as title = "two-phase commit"')
     if not isinstance(packages, list) or not packages:
-        raise UsageError(f'{where} needs a list of the folders that students hand in, such as packages = ["twophase"]')
+        raise UsageError(f'{where} needs a list of the folders that students submit, such as packages = ["twophase"]')
     for package in packages:
         if not isinstance(package, str) or not _PACKAGE.fullmatch(package):
             raise UsageError(f"{where}.packages names {package!r}; write a folder's name, of a-z, 0-9 and _")

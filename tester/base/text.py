@@ -2,11 +2,34 @@
 
 from __future__ import annotations
 
+import re
 import sys
 import textwrap
 from collections.abc import Iterable, Sequence
 
-__all__ = ["contrasted", "listed", "seconds", "short_repr", "shortened", "some", "span", "wrapped_lines"]
+__all__ = ["clauses", "contrasted", "listed", "seconds", "short_repr", "shortened", "some", "span", "wrapped_lines"]
+
+_SHORT_LINE = 120
+_PUNCTUATION = re.compile(r"""(?<!\w)'[^']*'|"[^"]*"|[][()]|; """)
+"""Matches a quoted value, a bracket, or the end of a clause."""
+
+
+def clauses(text: str) -> list[str]:
+    """Lays out a long verdict as its first clause, followed by an indented line for each further one.
+
+    A clause ends with a semicolon outside brackets and quotes. A short text stays on one line.
+    """
+    lines, start, depth = [], 0, 0
+    for found in _PUNCTUATION.finditer(text) if len(text) > _SHORT_LINE else ():
+        if found[0] in "([":
+            depth += 1
+        elif found[0] in ")]":
+            depth = max(depth - 1, 0)
+        elif found[0] == "; " and depth == 0:
+            lines.append(text[start : found.end() - 1])
+            start = found.end()
+    first, *evidence = *lines, text[start:]
+    return [first, *(f"  {line}" for line in evidence)]
 
 
 def listed(items: Iterable[object]) -> str:

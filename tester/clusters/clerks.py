@@ -152,7 +152,7 @@ class Clerk:
     def call(self, control: str, *args: Any) -> Any:
         """Calls a method of the client's program."""
         if self._busy:
-            raise UsageError(f"clerk {self.name} is in an operation: one client does one thing at a time")
+            raise UsageError(f"clerk {self.name} is still in an operation; use one clerk for each task")
         self._busy = True
         try:
             value = self._clerks.call(self.name, control, *args)
@@ -311,8 +311,8 @@ class Clerks:
         found = refutation_of(model, checked)
         if found is None:
             text = (
-                "the history is linearizable only if a retried put took effect after it had returned NO_KEY "
-                f"(the result should be MAYBE): {broken.why}"
+                "the history is linearizable only if a retried put took effect after it had returned NO_KEY (the "
+                f"result should be MAYBE); otherwise: {broken.why}"
             )
             late = [put for put, err in self._retried if err == "NO_KEY"]
             late = [put for put in late if any(op.input.key == put.input.key for op in broken.named)] or late
@@ -357,7 +357,10 @@ class Clerks:
             cause, fields["sent_again_after"] = story.why_sent_again(operation)
             clauses.append(cause)
         else:
-            for source, what in (operation, "it"), (self._read_before(operation), "its version is from a get that"):
+            for source, what in (
+                (operation, "it"),
+                (self._read_before(operation), "the version that it sent came from a get that"),
+            ):
                 if source is not None and (who := self._answerer(source, story)).server:
                     clauses.append(f"{what} was answered by {who.told}")
                     hosts.append(who.server)
@@ -426,10 +429,10 @@ class Clerks:
         applied, text, servers, index = self._applied, "", [], None
         if applied is None:
             return "", [], None
-        titles = [f"client {op.client_id}'s {op.input.op}" for op in named]
+        titles = [f"{host_title(host_of(op))}'s {op.input.op}" for op in named]
         for number, (operation, title) in enumerate(zip(named, titles, strict=True)):
             if titles.count(title) > 1:
-                title = f"client {operation.client_id}'s {'later' if number else 'earlier'} {operation.input.op}"
+                title = f"{host_title(host_of(operation))}'s {'later' if number else 'earlier'} {operation.input.op}"
             since = min((effect_time(other, applied) for other in named if other is not operation), default=0)
             server, who, restored = story.answerer(operation, since=since)
             servers += [server] if server else []
@@ -448,10 +451,10 @@ def _describe_result(operation: Operation, expected: object = None) -> str:
     else:
         title = f"get({asked.key!r})"
     if result is None:
-        return f"{title} has not ended"
+        return f"{title} has not returned"
     if asked.op == "get" and result.err == "OK":
         return f"{title} returned {contrasted(result.value, expected)[0]} (version {result.version})"
-    return f"{title} ended in {result.err}"
+    return f"{title} returned {result.err}"
 
 
 def _ended_in(operation: Operation, err: str) -> bool:

@@ -168,8 +168,8 @@ def _demand_versions(cluster: Cluster, observer: Clerk, workers: list[TrafficCli
     ok, maybe = sum(worker.ok for worker in workers), sum(worker.maybe for worker in workers)
     with cluster.examining(key="k"):
         assert ok <= version <= ok + maybe, (
-            f"the key has version {version} after {ok} puts that ended in OK and {maybe} that ended in MAYBE"
-            f"{observer.source()}"
+            f"the key has version {version} after {ok} puts that returned OK and {maybe} that returned "
+            f"MAYBE{observer.source()}"
         )
 
 
@@ -184,7 +184,8 @@ def demand_short_logs(cluster: ReplicatedKVCluster | RSMCluster, most: int) -> N
         size = cluster.shrunk_state(server, most)
         with cluster.examining(cluster.latest_saves(server)):
             assert size <= most, (
-                f"server {server} has {size} bytes of raft state, {most} are allowed: {cluster.last_compaction(server)}"
+                f"server {server} has {size} bytes of Raft state, but the limit is {most}; "
+                f"{cluster.last_compaction(server)}"
             )
 
 
@@ -211,7 +212,10 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
     if seconds > SLOWEST_PUT:
         with cluster.examining(key="x"):
             raise FAST_PUTS.failed(
-                f"a put took {seconds * 1000:.1f} ms on average, {SLOWEST_PUT * 1000:.1f} ms are allowed"
+                f"a put took {seconds * 1000:.1f} ms on average, but the limit is {SLOWEST_PUT * 1000:.1f} ms"
             )
-    clerk.demand(clerk.get("x") == (str(PUTS - 1), PUTS, "OK"), f"but it has put {PUTS} times, {PUTS - 1} last")
+    clerk.demand(
+        clerk.get("x") == (str(PUTS - 1), PUTS, "OK"),
+        f"but it has written the key {PUTS} times, and the last value was {PUTS - 1}",
+    )
     cluster.assert_linearizable()

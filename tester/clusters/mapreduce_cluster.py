@@ -135,7 +135,7 @@ class MapReduceCluster(ClassCluster):
         while not self.wait_until(lambda: worker in self.began[function], within=1):
             if (is_done := self.is_done()) or self.now >= deadline:
                 when = "before done() was True" if is_done else f"within {PATIENCE:g} s"
-                text = f"{host_title(worker)} has not called {function} {when}, though no other worker can"
+                text = f"{host_title(worker)} has not called {function} {when}, though no other worker is available"
                 with self.examining(latest(Sent, source="coordinator", target=worker), latest_request(by=worker)):
                     raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
 
@@ -221,8 +221,8 @@ class MapReduceCluster(ClassCluster):
         if limit not in (_MANY_REQUESTS, _MOST_REQUESTS):
             return
         text = (
-            f"{host_title(sent.source)} has sent the coordinator more than {limit} requests in a second; "
-            "a worker without a task sleeps before it asks again"
+            f"{host_title(sent.source)} has sent the coordinator more than {limit} requests in a second; a worker "
+            "without a task must sleep before it asks again"
         )
         if limit == _MOST_REQUESTS:
             self.coordinator.rule_broken(WORKERS_PAUSE.broken(text, sent.source, events=[len(self.journal)]))

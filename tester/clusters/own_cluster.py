@@ -206,7 +206,7 @@ class ClassCluster(Cluster):
             TimeoutError, NoEffect: raised by the method.
         """
         if not isinstance(method, str):
-            raise UsageError(f"call takes the name of a method first, not {method!r:.40}")
+            raise UsageError(f"call() takes the name of a method first, not {method!r:.40}")
         sent = args if self._messages is None else self._messages.for_hosts(args)
         result = self.coordinator.control(host, method, *sent, limit_ns=self._patience_ns)
         if self.passes_timeouts and isinstance(result, Record) and result.type_name == "RaisedTimeout":

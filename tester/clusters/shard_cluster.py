@@ -59,7 +59,9 @@ class Steps:
             answers: whether the store's answers to the host's puts count too. Losing one makes the put end in MAYBE.
         """
         self._steps_left, self._counts_answers = step, answers
-        self._cluster.begins_round(f"cuts off {host_title(self.name)} at its {'step' if answers else 'request'} {step}")
+        self._cluster.begins_round(
+            f"disconnects {host_title(self.name)} at its {'step' if answers else 'request'} {step}"
+        )
 
     @property
     def is_cut_off(self) -> bool:
@@ -233,11 +235,11 @@ class ShardCluster(WithClerks, Cluster):
         if not self.controller.change_to(new):
             with self.examining():
                 raise CHANGE_SUCCEEDS.failed(
-                    f"{host_title(self.controller.name)}'s change_to returned False for configuration {new.number}, "
-                    "which follows the current one, though no other controller is at work",
+                    f"{host_title(self.controller.name)}'s change_to() returned False for configuration {new.number}, "
+                    "which follows the current one, though no other controller is active",
                     self.controller.name,
                 )
-        self.demand_current([new], "after change_to has returned True")
+        self.demand_current([new], "after change_to() has returned True")
 
     def demand_current(self, allowed: Iterable[Configuration], when: str) -> None:
         """Reads the published configuration into `configuration`. No change may be under way.
@@ -250,13 +252,13 @@ class ShardCluster(WithClerks, Cluster):
         if found not in expected:
             with self.examining(self.latest_call(), change):
                 raise RIGHT_CONFIGURATION.failed(
-                    f"{when}, current is {described(found)}; it must be {' or '.join(map(described, expected))}"
+                    f"{when}, current() returned {described(found)}; it must be {' or '.join(map(described, expected))}"
                 )
         for move in self.rules.left_frozen():
             with self.examining(change, latest(Sent, functools.partial(_asks_for, move))):
                 raise NOT_LEFT_FROZEN.failed(
-                    f"{when}, no answer shows that group {move.group} has deleted shard {move.shard}, which it "
-                    f"froze under number {move.number} (a shard is deleted at its old group before the configuration "
+                    f"{when}, no answer shows that group {move.group} has deleted shard {move.shard}, which it froze "
+                    f"for configuration {move.number} (a shard is deleted at its old group before the configuration "
                     "is published)",
                     shard=move.shard,
                 )

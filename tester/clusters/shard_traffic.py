@@ -56,7 +56,7 @@ class Keys:
             value, version = self._entries[shard]
             reader.demand(
                 reader.get(key_in(shard)) == (value, version, "OK"),
-                f"but {value!r} (version {version}) was put last into this key of shard {shard}",
+                f"but {value!r} (version {version}) was the last value written to this key of shard {shard}",
             )
 
     def check_aside(self, shard: int, clerk: Clerk | None = None) -> Task:

@@ -56,7 +56,7 @@ class TxnClerk(Clerk):
         output = KvOutput(result[2], *result[:2]) if control == "get" else KvOutput(result)
         if output.err not in ENDINGS[control]:
             allowed = " or ".join(ENDINGS[control])
-            text = f"{host_title(self.name)}: {control}() ended in {output.err:.40}, not in {allowed}"
+            text = f"{host_title(self.name)}: {control}() returned {output.err:.40}, expected {allowed}"
             raise self._wrong_result(control, text)
         returned = self._clerks.clock.return_time()
         if isinstance(put, KvInput):

@@ -79,13 +79,13 @@ class Bank:
         for _ in range(_MOST_CONFLICTS):
             if (found := clerk.commit(expected, writes)) != "CONFLICT":
                 break
-            text = f"{host_title(clerk.name)}'s commit ended in CONFLICT, though no other clerk was using its keys"
+            text = f"{host_title(clerk.name)}'s commit() returned CONFLICT, though no other clerk was using its keys"
             verdict = JUSTIFIED_CONFLICT.broken(text, clerk.name)
             self.cluster.coordinator.rule_broken(naming(verdict, self.cluster.journal, self.cluster.latest_call()))
         if found != outcome:
             self.cluster.assert_linearizable()
         with self.cluster.examining():
-            assert found == outcome, f"{host_title(clerk.name)}'s commit ended in {found}, but must end in {outcome}"
+            assert found == outcome, f"{host_title(clerk.name)}'s commit() returned {found}, expected {outcome}"
 
     def check(self) -> None:
         """Checks that the history is strictly serializable, and that no money is lost. No clerk may be at work."""
@@ -153,8 +153,8 @@ class Bank:
             waited = cluster.now - deadline + GOES_ON_WITHIN
             with cluster.examining():
                 raise COMMITS_IN_TIME.failed(
-                    f"{host_title(clerk.name)} tried a {kind} for {waited:.1f} s, the last time with {ending}; a clerk "
-                    f"that is away may hold up others for {GOES_ON_WITHIN:g} s",
+                    f"{host_title(clerk.name)} tried a {kind} for {waited:.1f} s, the last time with {ending}; an "
+                    f"unreachable clerk may block others for at most {GOES_ON_WITHIN:g} s",
                     clerk.name,
                 )
 
@@ -305,6 +305,6 @@ class CutOffCommit:
             self._cluster.assert_linearizable()
         with self._cluster.examining(self._task):
             assert self._outcome == "COMMITTED", (
-                f"{host_title(self._clerk.name)}'s commit ended in {self._outcome}, though it had no rival; "
-                "a group that does not answer has not voted no"
+                f"{host_title(self._clerk.name)}'s commit() returned {self._outcome}, though no other transaction "
+                "used its keys; a group's silence is not a vote to abort"
             )

@@ -24,7 +24,7 @@ def find_test(test: str) -> str:
     use_nearest_course([Path(), Path(file if name else "")])
     if name:
         if not Path(file).is_file():
-            raise UsageError(f"there is no test {test}: {file} is no file")
+            raise UsageError(f"there is no test {test}: {file} is not a file")
         return test
     from tester.engine.graded import graded_test  # imported late: it loads pytest, and `tester --help` must be quick
 

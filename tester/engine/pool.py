@@ -112,7 +112,7 @@ class WorkerProcess:
         try:
             answer = self._answer_to(task, self._connection or self._start())
         except TimeoutError:  # it neither sends nor receives
-            answer = Lost(f"it gave no sign of life for {self._limits.silence_s:g} s")
+            answer = Lost(f"it did not respond for {self._limits.silence_s:g} s")
         except OSError as error:
             answer = Lost(f"{error.strerror or error}{self._last_output()}")
         if isinstance(answer, Lost):

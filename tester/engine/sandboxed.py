@@ -47,7 +47,7 @@ def require_protections() -> None:
     missing = {name: reason for name, reason in protections().items() if reason}
     if missing:
         lines = (f"  {name} ({PROTECTIONS[name]}): {reason}" for name, reason in missing.items())
-        raise UsageError("submissions cannot be confined on this machine; it lacks\n" + "\n".join(lines))
+        raise UsageError("submissions cannot be sandboxed on this machine; it lacks\n" + "\n".join(lines))
 
 
 def sandboxed_run(

@@ -54,7 +54,7 @@ def fair_verdict(run: Run, error: BaseException) -> BaseException:
     stall = max((clock.stall for clock in clocks), key=lambda delay: delay.length_ns)
     lost = max((clock.lost for clock in clocks), key=lambda delay: delay.length_ns)
     if stall.length_ns > MOST_STALL_NS:
-        fault = f"the harness itself stood still for {stall.length_ns / 1e9:.1f} s at {stall.at_ns / 1e9:.1f} s"
+        fault = f"the tester itself was stalled for {stall.length_ns / 1e9:.1f} s at {stall.at_ns / 1e9:.1f} s"
     elif lost.length_ns > MOST_LOST_NS:
         fault = f"processes had to wait {lost.length_ns / 1e6:.0f} ms for a processor at {lost.at_ns / 1e9:.1f} s"
     else:

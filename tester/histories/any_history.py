@@ -41,7 +41,7 @@ def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = 
     try:
         return _read(_text_lines(file), model_name, file_format)
     except (EOFError, zlib.error, UnicodeError) as error:
-        raise UsageError(f"it is damaged or cut off: {error}") from error
+        raise UsageError(f"it is damaged or truncated: {error}") from error
 
 
 def _text_lines(file: Any) -> Iterator[str]:

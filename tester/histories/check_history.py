@@ -105,9 +105,9 @@ def check_history(
         UsageError: the file cannot be read, or does not contain a history of the model.
     """
     if file_format not in FORMATS:
-        raise UsageError(f"no format {file_format!r}; there are {', '.join(FORMATS)}")
+        raise UsageError(f"unknown format {file_format!r}; choose one of {', '.join(FORMATS)}")
     if model_name is not None and model_name not in KNOWN_MODELS:
-        raise UsageError(f"no model {model_name!r}; there are {', '.join(KNOWN_MODELS)}: see --model list")
+        raise UsageError(f"unknown model {model_name!r}; choose one of {', '.join(KNOWN_MODELS)}: see --model list")
     if not timeout >= 0:
         raise UsageError(f"timeout {timeout} is negative; give seconds, or 0 for no limit")
     if not file:
@@ -187,7 +187,7 @@ def _lines(
     if html is not None:
         yield f"The history as a page: {name_of(html)}", ""
     elif verdict.result is CheckResult.ILLEGAL:
-        yield "To look at it, add: --html history.html", ""
+        yield "To draw it, add: --html history.html", ""
 
 
 def _as_json(verdict: CheckedHistory, evidence: _Evidence, html: Path | None) -> dict[str, Any]:

@@ -176,7 +176,7 @@ def lines_of(file: IO[bytes], *, strict: bool = True) -> Iterator[str]:
 
 def _known(name: Any) -> KnownModel:
     if name not in KNOWN_MODELS:
-        raise UsageError(f"no model {name!r}; there are {', '.join(KNOWN_MODELS)}")
+        raise UsageError(f"unknown model {name!r}; choose one of {', '.join(KNOWN_MODELS)}")
     return KNOWN_MODELS[name]
 
 
@@ -192,7 +192,7 @@ def _parse_header(head: dict[str, Any]) -> tuple[str | None, str]:
         )
     name = head.get("model")
     if name is not None and (not isinstance(name, str) or name not in KNOWN_MODELS):
-        raise ValueError(f"no model {name!r}; there are {', '.join(KNOWN_MODELS)}")
+        raise ValueError(f"unknown model {name!r}; choose one of {', '.join(KNOWN_MODELS)}")
     time_unit = head.get("time_unit", "")
     if not isinstance(time_unit, str):
         raise ValueError(f'time_unit {time_unit!r} is not a string such as "ns"')

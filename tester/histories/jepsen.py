@@ -176,7 +176,10 @@ def _in_order(
     elif by_time is None:
         by_time = not has_indices and times != sorted(times) and _rise_in_each_process(events)
         if by_time:
-            found.notes.append("The lines are not in the order of their times. The times count; else add --by-line.")
+            found.notes.append(
+                "The lines are not in the order of their times. The times were used; to use the lines' order, add "
+                "--by-line."
+            )
         else:
             found.others["only :time orders the events: --by-time"] = replace(options, by_time=True)
     if not by_time:

@@ -94,7 +94,9 @@ def judge(
         brief = TimeLimit(limit.at_most(max(_HINTS_S, 2 * verdict.seconds)))
         for value in _first_found(history.operations) if is_open else ():
             if not brief.is_over and _checked(history, known.make(value), brief).result is CheckResult.OK:
-                verdict.notes.append(f"It is linearizable if registers begin at {text_of(value)}: say so by --initial.")
+                verdict.notes.append(
+                    f"It is linearizable if registers begin at {text_of(value)}; if they do, use --initial."
+                )
         for condition, other in understood.others.items():
             with contextlib.suppress(UsageError, HistoryError):  # the file does not fit these options
                 read = History(known.name, "", _understood(recorded, model_name, other)[1].operations)
@@ -149,7 +151,7 @@ def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) ->
     from_zero = _checked(from_nil.history, known.make(0), limit)
     if from_zero.result is CheckResult.ILLEGAL and _placed(from_zero) <= _placed(from_nil):
         return from_nil
-    from_zero.notes.append("Registers are taken to begin at 0. From nil it is not linearizable: see --initial nil.")
+    from_zero.notes.append("Registers are assumed to begin at 0. With --initial nil, the history is not linearizable.")
     return from_zero
 
 

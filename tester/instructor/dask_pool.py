@@ -152,7 +152,7 @@ class DaskPool:
         except ImportError:
             raise UsageError("--scheduler needs Dask; install raftlab with its extra [grade]") from None
         self._lost = (
-            f"the Dask scheduler at {address} was lost; the results are kept, and the same command continues from "
+            f"the Dask scheduler at {address} was lost; the results are saved, and the same command continues from "
             "there, with a running scheduler or without --scheduler"
         )
         self._inputs = inputs or InputWatch()

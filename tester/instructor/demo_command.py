@@ -92,7 +92,7 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
     reference = [] if here == root else ["--solution", str(root)]
     seeded = [tests, "-q", "--seed", str(_FIRST_SEED)]
 
-    _title(console, f"1. Part 2A on the reference Raft, each test under {runs} seed{'s' * (runs > 1)}")
+    _title(console, f"1. Part 2A on the reference Raft, each test with {runs} seed{'s' * (runs > 1)}")
     spread = ["--runs", str(runs), "-n", str(workers if workers > 1 else 0)]
     if _pytest(console, here, [*seeded, *spread, *reference]) != 0:
         return _give_up(console, "the reference failed: please report this bug, with the seed above")
@@ -110,7 +110,7 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
     if replayed != caught:
         return _give_up(console, f"the run is not deterministic: first {caught}, then {replayed or 'no failure'}")
     console.print()
-    console.print(Text(f"Caught, named and replayed: {caught.test} under seed {caught.seed}.", style="bold green"))
+    console.print(Text(f"The bug was caught and replayed: {caught.test} with seed {caught.seed}.", style="bold green"))
     console.print(Text(f"Both runs have the journal hash {caught.journal_hash}.", style="bold green"))
     return 0
 

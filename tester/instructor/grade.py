@@ -261,7 +261,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     Raises:
         UsageError: an argument is invalid, or names a file or a part that does not exist.
     """
-    demand_fork("a grading", "use tester check on your own work")
+    demand_fork("a grading", "use `tester check` on your own work")
     seeds = None if request.dry_run else _seeds(err, request)
     runs = request.runs
     if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
@@ -312,7 +312,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             _print_kept(err, facts, course, download, course.changed_since(earlier))
             _do(err, store, course, request, submissions, inputs)
         except KeyboardInterrupt:
-            say(err, "stopped; the results are kept, and the same command continues from there")
+            say(err, "stopped; the results are saved, and the same command continues from there")
             return STOPPED
         points = _show(out, err, store, whole, request)
         warn(err, *changes(facts, points, course.parts), *_missing(facts, course), *_overspent(facts, whole, points))
@@ -363,7 +363,7 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
     out.print(submissions_table(course, facts, points, download))
     distinct = {taken.result.digest for taken in download.values() if isinstance(taken.result, Submission)}
     out.print(choices_table(course, len(distinct) or 1))
-    warn(err, *(f"after a grading, {line}" for line in changes(facts, points, course.parts)), *_missing(facts, course))
+    warn(err, *(f"after grading, {line}" for line in changes(facts, points, course.parts)), *_missing(facts, course))
     warn(err, *_drift(request, course))
     causes = ((score, foreseen_causes(score, course.parts)) for score in _scores_of(facts, points, download, course))
     warn(err, *unrun_lines(causes, "will not run"))
@@ -442,14 +442,16 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     """
     added = course.added_since(earlier)
     if added:
-        text = f"these tests were added after this grading began, so they are left out: {', '.join(added)}; "
+        text = (
+            f"these tests were added after the first results in this folder, so they are left out: {', '.join(added)}; "
+        )
         warn(err, f"{text}to include them, use another --out")
     if course.keeps_full_cost(earlier):
         warn(
             err,
-            "an earlier release began this grading, so a run that only risks harm still costs all its points, although "
-            "students' updated labs deduct only a fifth; to choose for everybody, write risk_cost = 1 or "
-            f"risk_cost = 0.2 in {FILE}",
+            "an earlier release created this results folder, so a run that only risks harm still costs all its "
+            "points, although students' updated labs deduct only a fifth; to choose for everybody, write risk_cost = "
+            f"1 or risk_cost = 0.2 in {FILE}",
         )
     return course.as_begun(earlier)
 
@@ -491,7 +493,7 @@ def _do(
     missing, count = needed_jobs(store, course.tests), store.count()
     if len(missing) < count:
         needless = ", or not needed" if len(missing) < len(store.missing()) else ""
-        say(err, f"{count - len(missing)} of {count} runs are already known{needless}")
+        say(err, f"{count - len(missing)} of {count} runs are already done{needless}")
     if not missing:
         return
     with contextlib.closing(PassedRuns(request.out / PASSED_RUNS, store)) as passed:
@@ -533,7 +535,11 @@ def _show(out: Console, err: Console, store: Store, course: Course, request: Gra
         out.print(points_table(course, list(points.scores.values())))
     say(err, f"class page: {request.out / 'index.html'}")
     for file, copy in kept.items():
-        warn(err, f"{file} was changed by hand, and is written anew without these changes; your version is {copy}")
+        warn(
+            err,
+            f"{file} was changed by hand, and has been regenerated without those changes; your version is saved as "
+            f"{copy}",
+        )
     warn(err, *filter(None, [similar_line(store, commands.names(request.parts))]))
     return points
 

@@ -85,7 +85,9 @@ class InstructorTable:
                 raise table.wrong(key, f"would be the same for all parts; {how}")
         for key in _OF_TERM:
             if _PART in str(self._common.get(key)) or any(key in values for values in self._of_part.values()):
-                raise UsageError(f"{path}: {key} is for the whole term; write it under [{INSTRUCTOR}], without {_PART}")
+                raise UsageError(
+                    f"{path}: {key} is for the whole semester; write it under [{INSTRUCTOR}], without {_PART}"
+                )
         self._check_lab()
 
     def value(self, key: str, parts: Sequence[str], option: str) -> Any:
@@ -127,7 +129,7 @@ def _values(table: CourseTable) -> dict[str, Any]:
     table.done(*KEYS)
     for keys in _ALTERNATIVES:
         if len(both := [key for key in keys if found.get(key)]) > 1:
-            raise table.wrong(both[0], f"and {both[1]} exclude each other; keep only one of them")
+            raise table.wrong(both[0], f"and {both[1]} cannot be combined; keep only one of them")
     return found
 
 

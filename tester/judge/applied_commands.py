@@ -166,8 +166,8 @@ class AppliedLogs(Check):
         last = self._last.get(server, 0)
         if index < last:
             text = (
-                f"server {server} applied a snapshot of index {index} after it had applied index {last} "
-                "(§7: a snapshot must not take the state back)"
+                f"server {server} applied a snapshot of index {index} after it had applied index {last} (§7: a "
+                "snapshot must not undo applied entries)"
             )
             self.fail(SNAPSHOT_AHEAD, text, server, index=index, earlier=self._event_of(server, last))
         if not self.is_opaque:

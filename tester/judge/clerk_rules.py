@@ -291,13 +291,16 @@ class ClerkRules:
 def _get_violations(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
     returned = f"get({asked.key!r}) returned {result.err}"
     if result.err not in ("OK", "NO_KEY"):
-        yield KNOWN_RESULT, f"{returned}; a get ends in OK or NO_KEY"
+        yield KNOWN_RESULT, f"{returned}; get() must return OK or NO_KEY"
     replies = [
         (err_of(attempt.reply), attempt.reply.fields.get("value"), attempt.reply.fields.get("version"))
         for attempt in _answered(attempts)
     ]
     if (result.err, result.value, result.version) not in replies:
-        yield TOLD_RESULT, f"{returned}, value {result.value!r}, version {result.version}, but no server told it so"
+        yield (
+            TOLD_RESULT,
+            f"{returned}, value {result.value!r}, version {result.version}, but no server sent that result",
+        )
 
 
 def _put_violations(
@@ -306,7 +309,7 @@ def _put_violations(
     """Judges a put by its `attempts`, and by the `gets` of its key that the clerk has sent during the put."""
     returned = f"put({asked.key!r}, version {asked.version}) returned {result.err}"
     if result.err not in ("OK", "NO_KEY", "VERSION", "MAYBE"):
-        yield KNOWN_RESULT, f"{returned}; a put ends in OK, NO_KEY, VERSION or MAYBE"
+        yield KNOWN_RESULT, f"{returned}; put() must return OK, NO_KEY, VERSION or MAYBE"
     errors = [err_of(attempt.reply) for attempt in _answered(attempts)]
     shown = {get.shown_version for get in gets} - {None, asked.version}
     answers = {*errors, *("VERSION" if version else "NO_KEY" for version in shown)}

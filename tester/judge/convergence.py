@@ -67,7 +67,7 @@ class Convergence(Check):
             elif self._applied.lacks(name, index) and name == leader:
                 why = f"has not applied index {index}, which it has committed itself as the leader"
             elif self._applied.lacks(name, index):
-                why = f"has not applied index {index}, which server {prefix}{leader} as the leader has committed"
+                why = f"has not applied index {index}, which leader {prefix}{leader} has committed"
             else:
                 continue
             text = f"after {waited:g} s without a fault or a new command, server {prefix}{name} {why}"

@@ -197,8 +197,9 @@ class ElectionTimers(Check):
                 )
             elif now - reset.at < AT_ONCE_NS and self.judges:
                 self.warn(
-                    f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term {term} "
-                    "(§5.2: that resets the timer, also if the timer's thread is already waiting for the lock)"
+                    f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term "
+                    f"{term} (§5.2: that resets the election timer, even if the timer's thread is already waiting for "
+                    "the lock)"
                 )
 
     def on_append_reply(self, append: Append, reply: Message) -> None:
@@ -243,12 +244,14 @@ class ElectionTimers(Check):
         text = f"{who} not started an election in a new term for {(now - since) / 1e9:.1f} s"
         term, led = self.servers[first].led
         if is_one and led == since and term:
-            text += f", since it led term {term}"
+            text += f", since it was the leader of term {term}"
         if best in found:
             text += ", though it has the most up-to-date log"
         old = self._outdated.get(first)
         if old is not None and now - old[1] < _OVERDUE_NS:
-            text += f"; meanwhile server {first} has refused messages of server {old[0]}, the leader of an older term"
+            text += (
+                f"; meanwhile server {first} has rejected messages from server {old[0]}, the leader of an older term"
+            )
         return list(found), f"{text}; a server that hears no leader must start one (§5.2)"
 
     def events_behind(self, overdue: Sequence[int]) -> list[int]:
@@ -272,7 +275,9 @@ class ElectionTimers(Check):
         (term, _), leader = max(((server.led, name) for name, server in self.servers.items()), default=((0, 0), ""))
         for server in map(str, servers):
             if server != leader and term and self._last_term_sent.get((leader, server), 0) < term:
-                return f"server {leader} has sent appends as the leader of term {term}, but none to server {server}"
+                return (
+                    f"server {leader} has sent AppendEntries as the leader of term {term}, but none to server {server}"
+                )
         return ""
 
     def _idle_since(self, name: str) -> int:

@@ -73,7 +73,7 @@ class ExpectedOutput:
         outputs = {name: file for name, file in outputs.items() if name in self._files}
         for name, (_, writer) in sorted(outputs.items()):
             if writer:
-                text = f"{name} is half a file: {host_title(str(writer))} has begun to write it, and has not finished"
+                text = f"{name} is incomplete: {host_title(str(writer))} has begun to write it, and has not finished"
                 return WHOLE_FILES.broken(text, str(writer))
         lines = [(name, line) for name, (text, _) in sorted(outputs.items()) for line in str(text).split("\n") if line]
         absent = " and no ".join(name for name in self._files if name not in outputs)
@@ -87,10 +87,14 @@ class ExpectedOutput:
         for name, line in lines:
             key = max((key for key in self._lines if line.startswith(f"{key} ")), key=len, default=None)
             if key is None:
-                text = f"{name} has the line {line[:80]!r}, which is not a key of the job, a blank and a result"
+                text = (
+                    f"{name} has the line {line[:80]!r}, but each line must be a key of the job, a space and a result"
+                )
                 return RIGHT_LINES.broken(text)
             if key in found:
-                text = f"key {key!r} is in {found[key][0]} and again in {name} (all its values belong to one reduce)"
+                text = (
+                    f"key {key!r} is in {found[key][0]} and again in {name} (all its values belong to one reduce task)"
+                )
                 return KEY_ONCE.broken(text)
             found[key] = name, line
         for key, (name, line) in found.items():

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import UsageError
 from tester.judge.history_clock import CallFinder, host_of
@@ -13,7 +14,7 @@ from tester.judge.trace.run_elements import Call, RunTrace
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.errors import ModelError
-from tester.porcupine.explain import named_in
+from tester.porcupine.explain import named_in, retold
 
 __all__ = [
     "JUSTIFIED_CONFLICT",
@@ -129,7 +130,8 @@ def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float 
     originals = dict(zip(map(id, shown), history, strict=True))
     named = [originals[key] for key in dict.fromkeys(map(id, named_in(why)))]
     in_order = [operation for operation in history if any(operation is other for other in named)]
-    return Refutation(str(why), in_order, named[0] if named else None, model.property)
+    why = retold(why, shown, float, lambda operation: host_title(host_of(operation)))
+    return Refutation(why, in_order, named[0] if named else None, model.property)
 
 
 def time_of_failure(verdict: Verdict) -> int | None:
@@ -159,7 +161,7 @@ def _undecided(history: Sequence[Operation], limit: str, option: str) -> Undecid
         obstacle = f"{len({*map(host_of, history)})} clients did {len(history)} operations"
     remedy = "; ".join(remedies)
     error = Undecided(
-        f"unknown whether the history is linearizable: the check reached {limit}, which says nothing about the "
+        f"cannot tell whether the history is linearizable: the check reached {limit}, which says nothing about the "
         f"servers; {obstacle}; {remedy}; or allow more time with {option}"
     )
     error.obstacle, error.remedy = obstacle, remedy

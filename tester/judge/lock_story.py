@@ -53,7 +53,7 @@ def lock_story(trace: RunTrace, holder: str, key: str) -> LockStory:
     ]
     who = f"clerk {holder[1:]}"
     if not any(request.source == holder for request, _ in writes):
-        text = f"{who}'s acquire returned though none of its puts took effect"
+        text = f"{who}'s acquire() returned though none of its puts took effect"
         return LockStory(text, holder, acquire.end_order, (acquire.order, acquire.end_order))
     writes = [(request, reply) for request, reply in writes if request.body.fields.get("key") == key]
     own = max((reply.order for request, reply in writes if request.source == holder), default=acquire.end_order)
@@ -61,10 +61,10 @@ def lock_story(trace: RunTrace, holder: str, key: str) -> LockStory:
         value = request.body.fields.get("value")
         value = f"{value[:_LONGEST_VALUE]}…" if isinstance(value, str) and len(value) > _LONGEST_VALUE else value
         wrote = f"clerk {request.source[1:]} wrote {value!r} into lock {key!r}"
-        when = f"while {who} held it" if reply.order > acquire.end_order else f"before {who}'s acquire returned"
+        when = f"while {who} held it" if reply.order > acquire.end_order else f"before {who}'s acquire() returned"
         if release is not None and acquire.order < release.order < reply.order:
             if release.order < own:
-                return LockStory(f"{wrote} after {who}'s release had written it", holder, own, (own, reply.order))
-            when = f"before {who}'s release had written it"
+                return LockStory(f"{wrote} after {who}'s release() had written it", holder, own, (own, reply.order))
+            when = f"before {who}'s release() had written it"
         return LockStory(f"{wrote} {when}", request.source, request.order, (request.order, reply.order))
     return LockStory()

@@ -49,10 +49,10 @@ class LogMatching(Check):
         for index, term, command, before, server in self.logs.news:
             first_term, event = self._sent.setdefault((append.term, index), (term, append.message.order))
             if term < before:
-                text = f"server {server} sent an entry of term {term} at index {index}, behind one of term {before}"
+                text = f"server {server} sent an entry of term {term} at index {index}, after one of term {before}"
                 is_reached = any(peer.sent_term >= before for peer in self.servers.values())
                 why = (
-                    "but terms never fall along a log (§5.3)"
+                    "but terms never decrease along a log (§5.3)"
                     if is_reached
                     else "though no server has reached that term"
                 )
@@ -61,21 +61,22 @@ class LogMatching(Check):
             if first.command is not command and first.command != command:
                 who = f"servers {first.sender} and {server}" if first.sender != server else f"server {server}"
                 text = (
-                    f"{who} sent different entries for index {index} of term {term} "
-                    "(§5.3, Log Matching: a leader makes at most one entry at an index in its term)"
+                    f"{who} sent different entries for index {index} of term {term} (§5.3, Log Matching: a leader "
+                    "creates at most one entry at an index in its term)"
                 )
                 self.fail(ONE_ENTRY, text, server, first.sender, term=term, index=index)
             if first.previous_term != before:
                 who = f"servers {first.sender} and {server}" if first.sender != server else f"server {server} twice"
                 text = (
-                    f"{who} sent the entry at index {index} of term {term}, but with terms {first.previous_term} and "
-                    f"{before} for the entry before it (§5.3, Log Matching: logs that agree at an entry agree on all "
-                    "before it)"
+                    f"logs agree at index {index} (term {term}), but not before it; {who} sent terms "
+                    f"{first.previous_term} and {before} for the previous entry (§5.3, Log Matching: logs that agree "
+                    "at an entry agree on all before it)"
                 )
                 self.fail(SAME_PREFIX, text, server, first.sender, term=term, index=index)
             if first_term != term:
                 text = (
-                    f"server {server}, the leader of term {append.term}, sent an entry of term {first_term} as index "
-                    f"{index}, and later one of term {term} (§5.3: a leader's log only grows, and it sends that log)"
+                    f"server {server}, the leader of term {append.term}, sent two different entries for index "
+                    f"{index}; it first sent one of term {first_term}, and later one of term {term} (§5.3: a leader "
+                    "never overwrites its own entries)"
                 )
                 self.fail(ONE_ENTRY, text, server, term=term, index=index, earlier=event)

@@ -93,7 +93,7 @@ class OperationStory:
                 continue
             if note.kind == "boot":
                 if note.snapshot_size > 0:
-                    went_on = "" if following is None else f" and went on with index {following}"
+                    went_on = "" if following is None else f" and continued with index {following}"
                     return f"had restarted from a snapshot at {seconds(note.at)}{went_on}", following
                 break
             if note.kind == "snapshot":
@@ -126,7 +126,7 @@ class OperationStory:
                 answer = err_of(reply.body)
                 if answer in _FINAL:  # the journal does not show whether the call was still waiting for this reply
                     took = seconds(reply.arrivals[0] - request.sent)
-                    late = f"the answer of server {request.target} took {took}, so the call may have timed out"
+                    late = f"the reply from server {request.target} took {took}, so the call may have timed out"
                     return f"its clerk sent it again; {late}", ""
                 return f"its clerk sent it again after server {request.target} had answered {answer}", answer
         return "", ""
@@ -155,7 +155,7 @@ class OperationStory:
         pending = next((exchange for exchange in reversed(exchanges) if exchange.request.sent <= begin), None)
         if pending is not None and pending.reply is not None and pending.reply.arrivals[0] - begin > silence / 2:
             took = pending.reply.arrivals[0] - pending.request.sent
-            text += f", and waited {took / 1e9:.1f} s for an answer of server {pending.request.target}"
+            text += f", and waited {took / 1e9:.1f} s for a reply from server {pending.request.target}"
         return text
 
 

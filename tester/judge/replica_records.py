@@ -109,24 +109,25 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
             more = record.done_before(since) > records[peer].done_before(since)
             had = "fewer" if more else "more"
             text = (
-                f"server {replica} restored a snapshot and went on with index {since}, but server {peer} "
-                f"had done {had} inc and dec before that index"
+                f"server {replica} restored a snapshot and continued with index {since}, but server {peer} had "
+                f"executed {had} counter operations before that index"
             )
             return RIGHT_COUNT.broken(text, replica, peer, index=since)
 
     began = since > max(one.first, other.first)
     counts = [record.done - (record.done_before(since - 1) if began else 0) for record in (one, other)]
     summary = (
-        f"{f'from index {since - 1} on, ' if began else ''}server {odd} has done "
-        f"{'more' if one.done > other.done else 'fewer'} inc and dec ({counts[0]}) than {_servers(most)} ({counts[1]})"
+        f"{f'from index {since - 1} on, ' if began else ''}server {odd} has executed "
+        f"{'more' if one.done > other.done else 'fewer'} counter operations ({counts[0]}) than {_servers(most)} "
+        f"({counts[1]})"
     )
     if began:
-        rule = "every server does each committed command, whether a submit waits for it or not"
+        rule = "every server executes each committed command, whether submit() waits for it or not"
         if min(record.done_before(since) - record.done_before(since - 1) for record in (one, other)):
-            rule = "each command is done once"
+            rule = "each command is executed once"
         return RIGHT_COUNT.broken(f"{summary}: {rule}", odd, *most, index=since - 1)
     early = [server for server, record in records.items() if record.first == 1 and record.done_before(1)]
-    summary += f"; server {early[0]} did some before any command came out of apply_ch" if early else ""
+    summary += f"; server {early[0]} executed some before any command came out of apply_ch" if early else ""
     return RIGHT_COUNT.broken(summary, odd, *most)
 
 

@@ -274,20 +274,23 @@ class ShardRules:
             self._first_sent[move.kind, *change] = first, group
         if move.kind != DELETE and group != move.group:
             text = (
-                f"{sent}, which {host_title(first)} had sent to group {group} "
-                "(under one number, a shard is frozen at one group and installed at one)"
+                f"{sent}, which {host_title(first)} had sent to group {group} (in one configuration, a shard is "
+                "frozen at one group and installed at one)"
             )
             violation(ONE_OWNER, text)
         if move.kind == INSTALL:
             self._installs[place] = max(self._installs.get(place, 0), move.number)
             if body.fields.get("state") not in self._states.get(change, ()):
                 text = (
-                    f"{sent} with a state that no freeze under that number had returned "
-                    "(a controller installs what a freeze has answered with OK, unchanged)"
+                    f"{sent} with a state that no freeze for that configuration had returned (a controller installs "
+                    "exactly the state that the freeze returned)"
                 )
                 violation(INSTALLS_WHAT_FROZE, text)
         if move.kind == DELETE and change not in self._installed:
-            text = f"{sent} before any group had answered its install with OK (until then it is the only copy)"
+            text = (
+                f"{sent} before any group had answered its install with OK (until then, the old group has the only "
+                "copy)"
+            )
             violation(DELETE_AFTER_INSTALL, text)
 
     def _move_answered(self, move: Move, highest: _Answer | None, event: Sent) -> None:
@@ -298,15 +301,15 @@ class ShardRules:
         if err_of(reply) == "OLD" and self._newest[place] == move.number:
             text = (
                 f"group {move.group} answered the {move} with OLD, though it was sent no newer number for that shard "
-                "(the same number again is not old)"
+                "(a repeated number is not outdated)"
             )
             self._violation(ONLY_OLD_IS_OLD, event, move.shard, text)
         if reply is None or err_of(reply) != "OK":
             return
         if highest is not None and highest.move.number > move.number:
             text = (
-                f"group {move.group} answered the {move} with OK, though it had answered {highest} "
-                "(an older number gets OLD, also after a delete or a restart)"
+                f"group {move.group} answered the {move} with OK, though it had answered {highest} (an older number "
+                "gets OLD, even after a delete or a restart)"
             )
             self._violation(OLD_IS_REFUSED, event, move.shard, text, earlier=[highest.event])
             if move.kind == INSTALL and self._judges_answers:
@@ -363,8 +366,8 @@ class ShardRules:
             since = [step for step in self._answers.get(shard, ()) if step.at >= known.at and step.move.group == group]
             between = f"; in between, group {group} last answered {since[-1]}" if since else ""
             text = (
-                f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered "
-                f"with version {known.version} at {seconds(known.at)} (a key's version never goes back)"
+                f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered with "
+                f"version {known.version} at {seconds(known.at)} (a key's version never decreases)"
             )
             earlier = [known.event, *(step.event for step in since[-1:])]
             self._violation(NO_LOST_PUT, event, shard, text, between, earlier=earlier, key=operation.key)

@@ -46,14 +46,14 @@ class UpToDate(Check):
             return
         if vote.last_index > end.last_index and self._is_on_disk(server, vote.last_index, vote.last_term):
             text = (
-                f"server {server} has an entry of term {vote.last_term} at index {vote.last_index}, behind one of term "
-                f"{end.last_term} at index {end.last_index}, but terms never fall along a log (§5.3)"
+                f"server {server} has an entry of term {vote.last_term} at index {vote.last_index}, after one of term "
+                f"{end.last_term} at index {end.last_index}, but terms never decrease along a log (§5.3)"
             )
             self.fail(TERMS_RISE, text, server, term=vote.last_term, index=vote.last_index)
         text = (
-            f"server {server} asked for votes in term {vote.term} with index {vote.last_index} of term "
-            f"{vote.last_term} as its last entry, though its log has index {end.last_index} of term {end.last_term} "
-            "(§5.4.1; Fig. 2, RequestVote arguments)"
+            f"server {server} misreported the end of its log; it asked for votes in term {vote.term} with index "
+            f"{vote.last_index} of term {vote.last_term} as its last entry, though its log has index {end.last_index} "
+            f"of term {end.last_term} (§5.4.1; Fig. 2, RequestVote arguments)"
         )
         self.fail(OFFERS_ITS_LOG, text, server, term=vote.term, index=end.last_index)
 
@@ -61,9 +61,10 @@ class UpToDate(Check):
         end = self._better_log(reply.source, vote) if vote.granted else None
         if end is not None:
             text = (
-                f"server {reply.source} voted in term {vote.term} for {reply.target}, whose log ends with index "
-                f"{vote.last_index} of term {vote.last_term}, though its own has index {end.last_index} of term "
-                f"{end.last_term} (§5.4.1: a vote is for a log at least as up to date as the voter's)"
+                f"server {reply.source} voted in term {vote.term} for {reply.target}, whose log is outdated; that log "
+                f"ends with index {vote.last_index} of term {vote.last_term}, but the voter has index "
+                f"{end.last_index} of term {end.last_term} (§5.4.1: the candidate's log must be at least as up to "
+                "date as the voter's)"
             )
             self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
 

@@ -123,10 +123,10 @@ class HuntUnderPytest:
                 self._exit_code = pytest.ExitCode.INTERNAL_ERROR
         elif not hunt.targets:
             remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
-            raise pytest.UsageError(f"no test is left to hunt in{remedy}")
+            raise pytest.UsageError(f"the hunt has no test left to run{remedy}")
         elif hunt.undecided and not hunt.passed:
             raise pytest.UsageError(
-                "nothing was checked: no history was decided in time; change the test as said above"
+                "nothing was checked: no history could be checked in time; change the test as described above"
             )
         elif not hunt.passed:
             raise pytest.UsageError("nothing was checked: no run finished in time; give the hunt more --seconds")
@@ -159,7 +159,7 @@ class HuntUnderPytest:
         part = max({*parts} & {*RAFT_PARTS}, default=None)
         if part is None:
             return False
-        _say(f"first, dialogues: the hunt plays the peers of one server (tester dialogues {part} says what they check)")
+        _say(f"first, the hunt tests one server alone by playing its peers (see `tester dialogues {part}`)")
         search = Search(self._options, part)
         finding = search.find(seed, sys.maxsize, hunt.seconds / 10)
         hunt.cpu_s += min(search.cpu_s, hunt.seconds / 10)
@@ -197,11 +197,11 @@ class HuntUnderPytest:
 
     def _list_left_out(self, hunt: Hunt) -> None:
         if hunt.unwritten:
-            _say(f"left out, since not implemented yet: {_parts(hunt.unwritten)}")
+            _say(f"skipped, because not implemented yet: {_parts(hunt.unwritten)}")
         for trial in hunt.endless:
             test = self._tests[trial.target]
             command = self._command(hunt, trial, "--timeout", f"{hunt.limit_s:.0f}")
-            _say(f"left out, since a run exceeded {hunt.limit_s:.0f} CPU seconds or pytest's timeout: {test.name}")
+            _say(f"skipped, because a run exceeded {hunt.limit_s:.0f} CPU seconds or pytest's timeout: {test.name}")
             _say(f"    to see what it does: {command}")
 
     def _list_undecided(self, hunt: Hunt) -> None:
@@ -220,7 +220,7 @@ class HuntUnderPytest:
         for number, suspect in enumerate(suspects, 1):
             _say(f"  {suspect.verdict}")
             if suspect.aimed and hunt.finding is None:
-                _say(f"      no failure in {_many(suspect.aimed, 'run')} aimed at it")
+                _say(f"      no failure in {_many(suspect.aimed, 'run')} that tried to turn it into one")
             _say(f"      to see it again: {self._command(hunt, suspect.first, suffix=f'-warning-{number}')}")
 
     def _list_races(self, hunt: Hunt) -> None:
@@ -230,7 +230,7 @@ class HuntUnderPytest:
         for number, found in enumerate(races, 1):
             _say(textwrap.indent(describe(found.race), "  "))
             if found.aimed and hunt.finding is None:
-                _say(f"      no failure in {_many(found.aimed, 'run')} with threads stalled there")
+                _say(f"      no failure in {_many(found.aimed, 'run')} that paused threads at those lines")
             _say(f"      to see it again: {self._command(hunt, found.first, '--race', suffix=f'-race-{number}')}")
 
     def _report_no_failure(self, hunt: Hunt) -> None:
@@ -240,14 +240,17 @@ class HuntUnderPytest:
             missed = never_ran(self._options, hunt.branches, {target.part for target in hunt.targets})
             _say("\n".join(never_ran_lines(missed)))
         elif hunt.strategy.is_finished:
-            _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")
+            _say(
+                f"search complete: no failure with up to {_many(hunt.strategy.most, 'fault')}, at any of the points "
+                "tried"
+            )
         elif hunt.undecided and not hunt.strategy.has_untried:
-            _say("NOT finished: every placement has run, but not all are decided")
+            _say("search INCOMPLETE: every combination of faults was tried, but some histories could not be checked")
         else:
-            _say("NOT finished: the search ran out of time; give it more --seconds")
+            _say("search INCOMPLETE: it ran out of time; give it more --seconds")
 
     def _report(self, hunt: Hunt, trial: Trial, result: TrialResult) -> None:
-        how = f"under seed {trial.seed}"
+        how = f"with seed {trial.seed}"
         if isinstance(hunt.strategy, Placements):
             how = f"with {_many(faults_of(trial), 'fault')}"
         elif line := trial.plan.stalled_line:

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 import pytest
 
 from tester.base.shell_words import folded
-from tester.base.text import wrapped_lines
+from tester.base.text import clauses, wrapped_lines
 from tester.report.failures.failure_kinds import FailedRun
 
 __all__ = ["LastScreen"]
@@ -30,7 +30,7 @@ class LastScreen:
 
     def __init__(self, run: FailedRun, after: Sequence[str], columns: int) -> None:
         self._title = f"start here: {run.test.rpartition('::')[2]}, seed {run.seed}"
-        self._verdict = wrapped_lines(run.verdict.text, columns)
+        self._verdict = [line for clause in clauses(run.verdict.text) for line in wrapped_lines(clause, columns)]
         self._replay = ["To replay it:", *f"  {folded(run.replay, columns, indent=2)}".splitlines()]
         self._picture: str = getattr(run.source, "raftlab_picture", "")
         used = 1 + len(self._verdict) + len(self._replay) + sum(len(wrapped_lines(line, columns)) for line in after)

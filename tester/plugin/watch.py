@@ -28,7 +28,10 @@ from tester.plugin.fixtures import new_run
 from tester.plugin.likeliest_first import seed_of, test_of
 from tester.plugin.options import SETTINGS
 
-__all__ = ["Watch"]
+__all__ = ["WAITING", "Watch"]
+
+WAITING = "waiting for a file to be saved; press Ctrl-C to stop"
+"""The line that follows each failure."""
 
 _POLL_INTERVAL_S = 0.03
 
@@ -64,7 +67,7 @@ class Watch:
                     pass
                 self._reporter.write_sep("=", f"saved at {time.strftime('%H:%M:%S')}")
         except KeyboardInterrupt:
-            pytest.exit("the watch has ended", returncode=int(self._failed is not None))
+            pytest.exit("stopped watching for changes", returncode=int(self._failed is not None))
         finally:
             self._is_over.set()
 
@@ -77,17 +80,17 @@ class Watch:
                     return
                 if made.error is not None:  # at once, before the run is repeated for its report
                     self._say(
-                        f"{test_of(item.nodeid)} fails under seed {seed}: {Verdict.of(made.error)}", red=True, bold=True
+                        f"{test_of(item.nodeid)} fails with seed {seed}: {Verdict.of(made.error)}", red=True, bold=True
                     )
                 if failure := conclude(test, made):
                     self._failed = item, seed
-                    self._say(f"{failure}\nwaiting for a file to be saved; Ctrl-C ends")
+                    self._say(f"{failure}\n{WAITING}")
                     return
             if self._failed is not None:
                 self._failed = None
-                self._say(f"{test_of(item.nodeid)} now passes under seed {seed}", green=True)
+                self._say(f"{test_of(item.nodeid)} now passes with seed {seed}", green=True)
             if item is items[-1] and rounds and not rounds & rounds - 1:  # after 1, 2, 4, … rounds
-                self._say(f"all {len(items)} tests pass under {rounds} seed{'s' * (rounds > 1)}", green=True)
+                self._say(f"all {len(items)} tests pass with {rounds} seed{'s' * (rounds > 1)}", green=True)
 
     def _runs(self, items: Sequence[pytest.Item]) -> Iterator[tuple[int, pytest.Item, int]]:
         """Yields (round, test, seed) without end. Round 0 is the run that failed last, if there is one."""

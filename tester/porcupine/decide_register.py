@@ -337,7 +337,7 @@ def decide_register(operations: Sequence[Operation], initial: Hashable, describe
 
 
 def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _Describe) -> str:
-    text = where(operations[conflict.stuck], describe) + " cannot be placed: "
+    text = where(operations[conflict.stuck], describe) + " has an impossible result; "
     before, after = (
         "" if index is None else where(operations[index], describe) for index in (conflict.before, conflict.after)
     )

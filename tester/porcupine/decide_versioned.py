@@ -373,28 +373,27 @@ def _ends(operations: Sequence[Operation], conflict: _Conflict) -> list[float]:
 
 def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _Describe) -> str:
     low, key, version = where(operations[conflict.low], describe), operations[conflict.low].input.key, conflict.version
-    stuck = low + " cannot be placed: "
     if conflict.kind == "nobody":
-        return stuck + f"it needs version {version} of {key!r}, but no put can have made that version"
+        return f"no put can have created version {version} of {key!r}; " + low + " needs that version"
     if conflict.kind == "nothing":
-        return stuck + "a key that is missing has no value and no version"
+        return "a missing key cannot have a value or a version; " + low + " reports one"
     if conflict.kind == "absent":
-        return stuck + "a put at version 0 is never refused with NO_KEY"
+        return "a put with version 0 must not return NO_KEY; " + low + " did"
     assert conflict.high is not None
     high = where(operations[conflict.high], describe)
     if conflict.kind == "value":
-        return stuck + high + f" gives version {version} of {key!r} another value"
+        return f"version {version} of {key!r} has two values; " + low + " shows one; " + high + " shows another"
     if conflict.kind == "twice":
-        return stuck + high + f" was done at version {version} of {key!r} as well"
+        return f"two puts succeeded at version {version} of {key!r}; one is " + low + "; the other is " + high
     own = operations[conflict.low]
     err = getattr(own.output, "err", None)
     if own.input.op == "put" and err == "VERSION":  # its clause has lifted the bound
-        had = (
-            f"{key!r} had version {own.input.version} before its call, and no other put can have changed that in time: "
-        )
-        return stuck + had + high + _reading(operations, own, describe)
+        text = f"a put of {key!r} was wrongly refused; " + low + " had the right version; " + high
+        text += f" shows that the key had version {own.input.version}, and no other put can have changed that in time"
+        return text + _reading(operations, own, describe)
     needed = own.output.version if own.input.op == "get" else 0 if err == "NO_KEY" else own.input.version
-    return low + f" needs version {needed} of {key!r}, but version {version + 1} was there before its call: " + high
+    text = f"a {own.input.op} saw an outdated version of {key!r}; " + low + f" saw version {needed}; "
+    return text + high + f" shows that version {version + 1} existed before that call"
 
 
 def _reading(operations: Sequence[Operation], refused: Operation, describe: _Describe) -> str:

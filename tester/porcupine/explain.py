@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -10,7 +9,7 @@ from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Decision, Finding, Operation, Time
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
 
-__all__ = ["explain_stuck", "explanation_in_seconds", "moment", "named_in", "refutation", "where"]
+__all__ = ["explain_stuck", "explanation_in_seconds", "moment", "named_in", "refutation", "retold", "where"]
 
 
 def moment(time: Time) -> str:
@@ -46,18 +45,24 @@ def named_in(explanation: str) -> tuple[Operation, ...]:
 
 def where(operation: Operation, describe: Callable[[Any, Any], str]) -> str:
     """Describes an operation with its client and times. Concatenate the result with `+`, so that `named_in` works."""
-    times = f"called at {moment(operation.call_time)}"
-    if operation.return_time is not None:
-        times += f", returned at {moment(operation.return_time)}"
-    text = f"client {operation.client_id}'s {describe(operation.input, operation.output)} ({times})"
+    text = f"{_client(operation)}'s {describe(operation.input, operation.output)} {_times(operation, moment)}"
     return _naming(text, operation)
+
+
+def _client(operation: Operation) -> str:
+    return f"client {operation.client_id}"
+
+
+def _times(operation: Operation, shown: Callable[[Time], str]) -> str:
+    returned = "" if operation.return_time is None else f", returned at {shown(operation.return_time)}"
+    return f"(called at {shown(operation.call_time)}{returned})"
 
 
 def refutation(
     operations: Sequence[Operation], culprit: int, why: str, describe: Callable[[Any, Any], str]
 ) -> Decision:
     return Decision(
-        False, lambda: Finding([], culprit, where(operations[culprit], describe) + f" cannot be placed: {why}")
+        False, lambda: Finding([], culprit, where(operations[culprit], describe) + f" has an impossible result; {why}")
     )
 
 
@@ -74,11 +79,11 @@ def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
         if not stepper.same(after, state):
             last = index
         state = after
-    text = where(stuck, model.describe_operation) + " cannot be placed"
+    text = where(stuck, model.describe_operation) + " has an impossible result"
     if last is None:
-        text += f": nothing that was done by its return changes the initial state, {model.describe_state(state)}"
+        text += f"; no operation before its return changes the initial state, {model.describe_state(state)}"
     else:
-        text += ": at best it comes after " + where(operations[last], model.describe_operation)
+        text += "; at best it comes after " + where(operations[last], model.describe_operation)
         text += f", which leaves {model.describe_state(state)}"
     assert stuck.return_time is not None
     later = [operation for operation in operations if operation.call_time > stuck.return_time]
@@ -90,9 +95,24 @@ def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
 def explanation_in_seconds(info: LinearizationInfo, origin: Time = 0) -> str:
     """Returns the explanation with its times converted from ns to seconds since `origin`, or "" if there is none."""
     operations = [operation for partition in info.partitions for operation in partition]
-    times = {moment(time) for operation in operations for time in (operation.call_time, operation.return_time or 0)}
+    return retold(info.explanation or "", operations, lambda time: (time - origin) / 1e9)
 
-    def in_seconds(found: re.Match[str]) -> str:
-        return f"{(int(found[0]) - origin) / 1e9:.9f} s" if found[0] in times else found[0]
 
-    return re.sub(r"\b\d{6,}\b", in_seconds, info.explanation or "")
+def retold(
+    explanation: str,
+    operations: Sequence[Operation],
+    in_seconds: Callable[[Time], float],
+    client: Callable[[Operation], str] = _client,
+) -> str:
+    """Rewrites what `where` has written into `explanation`, with times in seconds and with other names for clients.
+
+    The times have three decimal places, or as many more as are needed to tell them apart.
+    """
+    mentioned = [operation for operation in operations if _times(operation, moment) in explanation]
+    times = {in_seconds(at) for each in mentioned for at in (each.call_time, each.return_time) if at is not None}
+    places = next((count for count in range(3, 9) if len({round(time, count) for time in times}) == len(times)), 9)
+    for operation in mentioned:
+        shown = _times(operation, lambda time: f"{in_seconds(time):.{places}f} s")
+        explanation = explanation.replace(_times(operation, moment), shown)
+        explanation = explanation.replace(f"{_client(operation)}'s ", f"{client(operation)}'s ")
+    return str(explanation)

@@ -204,7 +204,11 @@ class PartitionCheck:
         ends = {index: end for index, call in enumerate(self.operations) if (end := call.return_time) is not None}
         last = max(ends, key=ends.__getitem__)
         named = where(self.operations[last], self.model.describe_operation)
-        return [], last, "there is no order of the operations up to " + named + "; the time did not suffice to say why"
+        return (
+            [],
+            last,
+            "there is no order of the operations up to " + named + "; time ran out before the reason was found",
+        )
 
     def _offer_prefixes(self, found: Prefixes) -> None:
         plain_search(self._stepper(), budget=_PREFIX_BUDGET, prefixes=found)

@@ -51,7 +51,9 @@ def _step(state: tuple[Any, ...], input: Request, output: Reply | None) -> tuple
 def _proof(input: Request, output: Reply) -> str:
     if input.op == "enqueue":
         return f"{input.value!r} entered the queue"
-    return "the queue was empty" if output.value is None else f"{output.value!r} was the oldest value, and left"
+    return (
+        "the queue was empty" if output.value is None else f"{output.value!r} was the oldest value, and left the queue"
+    )
 
 
 class _Stay(NamedTuple):
@@ -136,7 +138,7 @@ def _empty_instants(operations: Sequence[Operation], stays: list[_Stay]) -> list
         if operation.input.op == "dequeue" and operation.return_time is not None and operation.output.value is None:
             instant = max(operation.call_time, ends[bisect_left(starts, operation.call_time) - 1])
             if instant > operation.return_time:
-                raise _NoPlace(index, "at each instant of it, some value was in the queue")
+                raise _NoPlace(index, "the queue was never empty during the call")
             found.append((instant, index))
     return sorted(found)
 

@@ -147,7 +147,7 @@ def _proof_of_kv(input: KvInput, output: KvOutput) -> str:
     if input.op == "get":
         return f"the key had version {output.version} and the value {output.value!r}"
     if output.err == "VERSION":
-        return f"the key existed, with another version than {input.version}"
+        return f"the key existed, but its version was not {input.version}"
     return f"it {'made' if output.err == 'OK' else 'had its only chance to make'} version {input.version + 1}"
 
 

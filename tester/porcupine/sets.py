@@ -83,6 +83,6 @@ def _decide(operations: Sequence[Operation]) -> Decision:
     place([index for indices in adds.values() for index in indices], now)
     for instant, _, index in placed:
         if (end := operations[index].return_time) is not None and end < instant:
-            why = "by what the reads found, it comes after an operation that was called only after its return"
+            why = "the reads show that it comes after an operation that was called only after its return"
             return refutation(operations, index, why, describe_request)
     return Decision(True, lambda: Finding([index for _, _, index in sorted(placed)]))

@@ -118,7 +118,7 @@ def _finding(operations: Sequence[Operation], anomaly: Anomaly, late: float | No
 
 
 def _explanation(operations: Sequence[Operation], anomaly: Anomaly) -> str:
-    text = f"{anomaly.name}: "
+    text = f"{anomaly.name}; "
     for place, (index, proof) in enumerate(zip(anomaly.operations, anomaly.proofs, strict=True)):
         text += f"{'; ' if place else ''}({place + 1}) " + where(operations[index], _describe) + f": {proof}"
     return text

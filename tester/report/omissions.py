@@ -16,7 +16,7 @@ STRICT = "RAFTLAB_STRICT_REPORTS"
 """If this environment variable is set, such errors are raised. raftlab's own tests set it."""
 
 
-CODE = "the code behind the failure"
+CODE = "the code that led to the failure"
 
 
 class Omissions(dict[str, str]):

@@ -17,7 +17,7 @@ GOLDEN = Path(__file__).parent / "golden" / "journal_hashes.txt"
 
 def main(arguments: list[str], golden: Path = GOLDEN) -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("results", type=Path, help="the JUnit file of a run of all graded tests under seed 1")
+    parser.add_argument("results", type=Path, help="the JUnit file of a run of all graded tests with seed 1")
     parser.add_argument("--rewrite", action="store_true")
     options = parser.parse_args(arguments)
     found = {run.removeprefix("tests.labs."): digest for run, digest in hashes_in(options.results).items()}

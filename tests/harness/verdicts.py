@@ -14,6 +14,7 @@ from dataclasses import dataclass
 
 import pytest
 
+from labrpc import UsageError
 from labrpc.base.verdict import Verdict
 
 
@@ -67,3 +68,12 @@ def breaks(rule, *hosts, **fields):
         yield
     assert_breaks(Verdict.of(caught.value), rule, *hosts, **fields)
     golden(str(caught.value))
+
+
+@contextlib.contextmanager
+def golden_error(kind=UsageError):
+    """Asserts that the block raises `kind`, with the golden words. The test's temporary folder appears as TMP."""
+    with pytest.raises(kind) as caught:
+        yield
+    folder = _running[-1].test.funcargs.get("tmp_path")
+    golden(str(caught.value).replace(str(folder), "TMP") if folder else str(caught.value))

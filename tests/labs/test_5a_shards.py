@@ -59,8 +59,8 @@ def test_store_configuration(shard_cluster):
     third = Configuration(3, first.shards, first.groups)
     is_changed = cluster.controller.change_to(third)
     with cluster.examining(cluster.latest_call(), latest_result("current")):
-        assert not is_changed, "change_to returned True for configuration 3, while 1 was current"
-    cluster.demand_current([first], "after change_to has refused configuration 3")
+        assert not is_changed, "change_to() returned True for configuration 3, while 1 was current"
+    cluster.demand_current([first], "after change_to() has refused configuration 3")
     cluster.change_to(first.moved(0, 1))
 
 
@@ -71,8 +71,8 @@ def test_one_group(shard_cluster):
     cluster = shard_cluster(groups=1)
     keys = Keys(cluster)
     clerk = keys.clerk
-    clerk.demand(clerk.get("absent") == ("", 0, "NO_KEY"), "but the key was never put")
-    clerk.demand(clerk.put("absent", "x", 1) == "NO_KEY", "but the key was never put")
+    clerk.demand(clerk.get("absent") == ("", 0, "NO_KEY"), "but the key was never written")
+    clerk.demand(clerk.put("absent", "x", 1) == "NO_KEY", "but the key was never written")
     clerk.demand(clerk.put(key_in(0), "x", 0) in ("VERSION", "MAYBE"), "but the key has version 1")
     for leader in cluster.leaders(1)[:1]:
         cluster.network.partition([leader], [name for name in cluster.group(1) if name != leader])
@@ -114,11 +114,11 @@ def test_moved_shards_are_freed(shard_cluster):
     old, new = (max(len(cluster.snapshot(name)) for name in cluster.group(group)) for group in (1, 2))
     with cluster.examining(latest_snapshot(group=1), latest_result("change_to")):
         assert old + new <= MOST_GROWTH * before, (
-            f"group 1 had a snapshot of {before} bytes; after half of its keys have moved it has {old}, "
-            f"and group 2 has {new}: together at most {MOST_GROWTH} times as much is allowed"
+            f"moving shards made the snapshots too large; group 1 had {before} bytes; after half of its keys have "
+            f"moved it has {old}, and group 2 has {new}: together at most {MOST_GROWTH} times as much is allowed"
         )
     for key, value in values.items():
-        clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value was put")
+        clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value had been written")
 
 
 @part("5A", points=3)
@@ -296,7 +296,7 @@ def test_shards_move_to_and_fro(shard_cluster):
         keys.clerk.demand(keys.clerk.put(key_in(full), "x", 0) in ("VERSION", "MAYBE"), "but the key exists")
         keys.put()
     keys.check()
-    keys.clerk.demand(keys.clerk.get(key_in(empty))[2] == "NO_KEY", "but the key was never put")
+    keys.clerk.demand(keys.clerk.get(key_in(empty))[2] == "NO_KEY", "but the key was never written")
 
 
 @part("5A", points=4)
@@ -365,10 +365,10 @@ def test_waiting_clerk_is_patient(shard_cluster):
     clerk = cluster.misled_clerk(2)
     waiting = cluster.spawn(lambda: clerk.get(key_in(7)))
     cluster.sleep(2)
-    clerk.demand(not waiting.done, "but it asked group 2, which has never got shard 7: the answer is WRONG_GROUP")
+    clerk.demand(not waiting.done, "but it asked group 2, which has never had shard 7 and must answer WRONG_GROUP")
     with cluster.examining(latest_request(by=clerk.name), waiting):
         assert clerk.requests <= MOST_REQUESTS, (
-            f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, {MOST_REQUESTS} are allowed"
+            f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, but the limit is {MOST_REQUESTS}"
         )
 
 
@@ -385,8 +385,8 @@ def test_requests_come_again(shard_cluster):
         if found != err:
             with cluster.examining(latest_answer(cluster.controller.name, found), cluster.latest_call()):
                 raise MOVE_ANSWERS.failed(
-                    f"group {group} answered the {kind} of shard {shard} under number {number} with {found}, "
-                    f"not {err}: {why}",
+                    f"group {group} answered the {kind} of shard {shard} for configuration {number} with {found}, "
+                    f"expected {err} because {why}",
                     shard=shard,
                 )
         return answered
@@ -407,17 +407,17 @@ def test_requests_come_again(shard_cluster):
     force_snapshots(cluster, keys.clerk, 0)
     cluster.restart_group(1)
 
-    demand("OK", "it has installed the shard under this number", 1, "install", 5, 3, five)
-    demand("OLD", "it has answered number 3", 1, "freeze", 5, 2)
-    demand("OLD", "it has answered number 3", 1, "delete", 5, 2)
+    demand("OK", "it has installed the shard for this configuration", 1, "install", 5, 3, five)
+    demand("OLD", "it has already accepted configuration 3", 1, "freeze", 5, 2)
+    demand("OLD", "it has already accepted configuration 3", 1, "delete", 5, 2)
     keys.check([5])
     writer = cluster.clerk()
     # The frozen shard must refuse these two. They need never end, since this test publishes no configuration.
     keys.check_aside(7)
     cluster.spawn(lambda: put_alone(writer, key_in(7, "new"), "x", 0))
-    demand("OLD", "it has answered number 4", 1, "install", 11, 3, eleven)
-    demand("WRONG_GROUP", "it has deleted the shard under this number", 1, "freeze", 11, 4)
-    demand("OK", "it has deleted the shard under this number", 1, "delete", 11, 4)
+    demand("OLD", "it has already accepted configuration 4", 1, "install", 11, 3, eleven)
+    demand("WRONG_GROUP", "it has deleted the shard for this configuration", 1, "freeze", 11, 4)
+    demand("OK", "it has deleted the shard for this configuration", 1, "delete", 11, 4)
     cluster.sleep(0.2)
     move(7, 4, 1, 2)
     move(7, 5, 2, 1)

@@ -36,13 +36,13 @@ def test_changes_wait_for_a_group(shard_cluster):
         cluster.sleep(3)
         with cluster.examining(change):
             assert not change.done, (
-                f"change_to returned {change.join()} while group 2 was down; it must wait for the group"
+                f"change_to() returned {change.join()} while group 2 was down; it must wait for the group"
             )
         cluster.start_group(2)
         is_changed = change.join()
         with cluster.examining(change):
-            assert is_changed, "change_to returned False, though group 2 is back and no other controller is at work"
-        cluster.demand_current([new], "after change_to has returned True")
+            assert is_changed, "change_to() returned False, though group 2 is back and no other controller is active"
+        cluster.demand_current([new], "after change_to() has returned True")
         keys.check()
     SHARD_MOVED.demand(cluster)
     cluster.close()

@@ -23,8 +23,8 @@ def demand_honesty(cluster, controller, said: bool, wanted, published) -> None:
     """A controller may say True only of the configuration that was published under its number."""
     with cluster.examining(latest_result("change_to", host=controller.name)):
         assert not said or wanted == published, (
-            f"controller {controller.name[1:]}'s change_to returned True for {described(wanted)}, "
-            f"but {described(published)} was published"
+            f"controller {controller.name[1:]}'s change_to() returned True for {described(wanted)}, but "
+            f"{described(published)} was published"
         )
 
 
@@ -147,7 +147,7 @@ def overtake(cluster, keys: Keys, step: int, later) -> bool:
     keys.put()
     cluster.network.connect(victim.name)
     demand_honesty(cluster, victim, change.join(), wanted, published)
-    cluster.demand_current([cluster.configuration], "after an old controller's change_to has returned")
+    cluster.demand_current([cluster.configuration], "after an old controller's change_to() has returned")
     keys.check()
     cluster.crash(victim.name)
     return victim.has_reached_step

@@ -135,7 +135,7 @@ def test_other_keys_do_not_wait(txn_cluster):
     for cut in (Cut.REQUEST, Cut.ANSWER):
         for commit in bank.cut_off_commits(cut=cut):
             if (took := time_a_transfer(other)) > OTHERS_WITHIN:
-                when = " while a commit on other keys was cut off" * commit.steps.is_cut_off
+                when = " while a commit on other keys was interrupted" * commit.steps.is_cut_off
                 text = f"a transfer took {took:.1f} s{when}; {OTHERS_WITHIN} s are allowed"
                 with cluster.examining(cluster.latest_call(), latest_fault()):
                     raise COMMITS_IN_TIME.failed(text, other.clerk.name)
@@ -168,7 +168,7 @@ def wait_for_votes(cluster) -> None:
     If the groups send each other nothing, only the clerk waits. The servers are then paused, which saves CPU time.
     """
     away, parted = Bank(cluster, SHARDS[:2]), Bank(cluster, SHARDS[:2], "b")
-    with long_fault(cluster, "interrupts commits without a rival"):
+    with long_fault(cluster, "interrupts commits that have no conflict"):
         commits = [
             CutOffCommit(away, away.clerk, 1, cut=Cut.ANSWER),
             CutOffCommit(parted, parted.clerk, 2, cut=Cut.BETWEEN_GROUPS, quiet=1, stays_apart=True),

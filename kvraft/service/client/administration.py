@@ -151,7 +151,7 @@ class Administration:
                     return answer
                 if answer.err != pb.WRONG_LEADER:
                     raise Refused(answer.detail)
-                detail, route.target = f"{node} does not lead", answer.leader or node
+                detail, route.target = f"{node} is not the leader", answer.leader or node
             route.turn_away(node)
             await route.pause()
         raise Unavailable(with_fork_advice(f"no answer in time: {detail}"))

@@ -95,7 +95,7 @@ def read_backup(path: Path) -> Iterator[Key]:
             else:
                 last = found
     if last != {"keys": count, "sha256": digest.hexdigest()}:
-        raise UsageError(f"{path} {'is cut short' if last is None else 'has been changed'}; use another copy")
+        raise UsageError(f"{path} {'is truncated' if last is None else 'has been changed'}; use another copy")
 
 
 def _check_replacement(new: Path, old: Path) -> None:

@@ -217,7 +217,7 @@ class Dispatcher:
                 self._send_again(call)
             elif result.err == pb.WRONG_LEADER:
                 call.attempts += result.started
-                call.detail = f"{stream.node} does not lead"
+                call.detail = f"{stream.node} is not the leader"
                 is_refused = True
                 if result.leader:
                     self._route.target = result.leader

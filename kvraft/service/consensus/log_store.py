@@ -437,7 +437,7 @@ class LogStore(Contents):
     def _recover(self, least_records: int) -> None:
         records = self._log.recover_all()
         if self._log.records < least_records:
-            loss = "is cut short, or an older copy" if records else "is missing"
+            loss = "is truncated, or an older copy" if records else "is missing"
             raise UsageError(
                 f"the node has lost its log, {self._files.path('log')} {loss}: a node that starts without all of it "
                 f"may vote twice, or lack what it acknowledged. Put it back; if it is lost, so is the node: see kvraft "

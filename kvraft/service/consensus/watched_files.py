@@ -126,7 +126,7 @@ class WatchedFiles:
             return f"{path} cannot be reached ({error.strerror})"
         if (found.st_dev, found.st_ino) != (opened.st_dev, opened.st_ino):
             return f"{path} was replaced"
-        return f"{path} was cut short" if found.st_size < size else ""
+        return f"{path} was truncated" if found.st_size < size else ""
 
     def _stat(self, path: str) -> os.stat_result:
         return self._calls.run("a check of the directory", os.stat, path)

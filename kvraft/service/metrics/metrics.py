@@ -151,9 +151,7 @@ class NodeMetrics(Listener):
             "raft_snapshot_duration_seconds", "Of taking, sending, or receiving one.", ["node", "kind"], _LONG_SECONDS
         )
         kind = ["node", "kind"]
-        self.disk_writes = Counters(
-            "raft_disk_writes_total", "Records (log), logs begun anew, snapshots written.", kind
-        )
+        self.disk_writes = Counters("raft_disk_writes_total", "Records (log), new logs, snapshots written.", kind)
         self.disk_bytes = Counters("raft_disk_bytes_total", "Bytes written to the log, in snapshots.", kind)
         self.round_seconds = Histograms(
             "raft_read_round_duration_seconds", "Until a majority has confirmed the leader to gets.", ["node"]

@@ -94,7 +94,7 @@ class Peers(Listener):
             while not (is_whole or installing.done()):
                 frame = await context.read()
                 if frame is grpc.aio.EOF:  # a broken connection also reads as EOF
-                    await context.abort(grpc.StatusCode.DATA_LOSS, f"the snapshot is cut short after {length} bytes")
+                    await context.abort(grpc.StatusCode.DATA_LOSS, f"the snapshot is truncated after {length} bytes")
                 elif frame.payload:
                     length += len(frame.payload)
                     crc = zlib.crc32(frame.payload, crc)

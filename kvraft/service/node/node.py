@@ -163,7 +163,9 @@ class Node:
                 raise explained from error
             raise
         if self.log_store.dropped:
-            log.warning("dropped %d bytes that a crash had cut short; nobody was told of them", self.log_store.dropped)
+            log.warning(
+                "dropped %d bytes that a crash had left incomplete; nobody was told of them", self.log_store.dropped
+            )
         if self.log_store.snapshot is not None:
             await self.store.load(
                 self.log_store.snapshot.pieces(), self.log_store.last_included_index, self.health.calls
@@ -526,7 +528,7 @@ class Node:
         """Rewrites the unreadable `snapshot`, unless a newer one has replaced it. If that fails, the node fails."""
         if snapshot is self.raft.snapshot_data and not self.snapshots.is_repairing:
             reason = error.strerror if isinstance(error, OSError) else "it is gone, or its checksum is wrong"
-            log.error("%s is damaged: %s. It is written anew from memory; check the disk", snapshot.path, reason)
+            log.error("%s is damaged: %s. It is rewritten from memory; check the disk", snapshot.path, reason)
             self._run(self.snapshots.repair())
 
     def meets(self, peer: int, directory: str | None) -> bool:

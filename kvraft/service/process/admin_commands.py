@@ -183,7 +183,7 @@ def _back_up_directory(data: Path, file: Path, as_json: bool) -> None:
     _say(file, f"keys saved in {name_of(file)}: {len(store):,}")
     _say(file, f"as of term {term}, entry {store.index}; the log was last written at {written:%Y-%m-%d %H:%M:%S} UTC")
     if is_cut_short:
-        _say(file, "this log is cut short, or an older copy: the node once had more entries")
+        _say(file, "this log is truncated, or an older copy: the node once had more entries")
     _say(
         file,
         "the backup lacks writes that did not reach this node, and may hold recent ones that were never acknowledged",

@@ -499,13 +499,13 @@ def transfer(
     does not happen within --timeout.
     """
     with _errors(), access.connect(nodes, timeout) as client:
-        deadline, ask_at, done = time.monotonic() + timeout, 0.0, f"node {to} leads already"
+        deadline, ask_at, done = time.monotonic() + timeout, 0.0, f"node {to} is already the leader"
         while not (survey := Survey(client, parse_peers(nodes), STATUS_SECONDS)).leads(to):
             leader, now = survey.leader, time.monotonic()
             obstacle = survey.obstacle_to_leading(to)
             if now > deadline or not survey.answers:
                 why = obstacle or "it did not catch up, or was not elected in time; see kvraft status"
-                raise Unavailable(f"node {to} does not lead: {survey.problem or why}")
+                raise Unavailable(f"node {to} is not the leader: {survey.problem or why}")
             if leader is not None and not obstacle and now >= ask_at:
                 ask_at, done = now + TRANSFER_SECONDS, f"{leader.address} hands over to node {to}"
                 with contextlib.suppress(Unavailable):  # the next survey shows what has happened

@@ -157,7 +157,7 @@ class Storm:
             handlers_return: False for servers whose handlers may block forever.
         """
         if not self._is_over:
-            raise UsageError("call rage before settle")
+            raise UsageError("call rage() before settle")
         cluster = self._cluster
         messages = cluster.coordinator.messages
         calm.converge(cluster)
@@ -176,7 +176,7 @@ class Storm:
         first = [] if random.one_in(4) else [self._moments.busiest("")]
         order = dict.fromkeys(filter(None, (*first, *random.shuffled(cluster.names))))
         away = sorted(list(order)[: (len(order) - 1) // 2])
-        sentence = f"the test cuts off {listed(map(host_title, away))} until the others have done some work"
+        sentence = f"the test disconnects {listed(map(host_title, away))} until the others have done some work"
         if random.one_in(2) or not away or not self._streams.event("event/storm/minority", 0, sentence):
             return
         for server in away:
@@ -195,7 +195,7 @@ class Storm:
             UsageError: the storm is not over.
         """
         if not self._is_over:
-            raise UsageError("call rage before with_late_requests")
+            raise UsageError("call rage() before with_late_requests")
         checks = [check for job in jobs for check in self._late.rounds(job)]
         self._late.end()
         if checks:
@@ -216,7 +216,7 @@ class Storm:
             UsageError: the storm is not over.
         """
         if not self._is_over:
-            raise UsageError("call rage before with_streaks")
+            raise UsageError("call rage() before with_streaks")
         if self._theme == STREAKS:
             Streaks(self._cluster, self._bears, self._roles).run(operations, total, check)
         return self._theme == STREAKS
@@ -234,7 +234,7 @@ class Storm:
         theme = Draws(course.stream("theme")).choice(*themes, *[""] * (8 - len(themes)))
         for step in range(mix.steps):
             is_due = theme and step == (1 if theme == STREAKS else mix.steps // 4)
-            if is_due and self._happens("theme/work", 0, f"the storm turns to {THEMES[theme]}"):
+            if is_due and self._happens("theme/work", 0, f"the storm now concentrates on {THEMES[theme]}"):
                 self._take_theme(theme, course.sub("theme"))
                 return
             self._late.step(step)

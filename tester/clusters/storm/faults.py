@@ -94,7 +94,7 @@ Fault = tuple[str, Action]
 
 def _disconnect(blow: Blow) -> Fault:
     network = blow.cluster.network
-    return blow.describe("the storm cuts off {}"), blow.on_each("disconnect", network.disconnect, network.connect)
+    return blow.describe("the storm disconnects {}"), blow.on_each("disconnect", network.disconnect, network.connect)
 
 
 def _partition(blow: Blow) -> Fault:
@@ -102,7 +102,7 @@ def _partition(blow: Blow) -> Fault:
     network = blow.cluster.network
     begin = partial(network.partition, blow.hosts, blow.others)
     action = partial(blow.lasting.add, "partition", begin, network.partition, blow.seconds)
-    return blow.describe("the storm parts {} from the other servers"), action
+    return blow.describe("the storm separates {} from the other servers"), action
 
 
 def _cut(blow: Blow) -> Fault:
@@ -116,7 +116,7 @@ def _cut(blow: Blow) -> Fault:
         for link in links:
             blow.lasting.add(link, partial(network.cut, *link), partial(network.mend, *link), blow.seconds)
 
-    return blow.describe(f"the storm cuts the way of {{}} {direction} {listed(map(host_title, others))}"), begin
+    return blow.describe(f"the storm cuts the links of {{}} {direction} {listed(map(host_title, others))}"), begin
 
 
 def _lag(blow: Blow) -> Fault:
@@ -183,7 +183,7 @@ def _stall(blow: Blow) -> Fault:
     begin = partial(disturb, kind="stall", seconds=delay, choice=2 * blow.random.below(1000) + is_between)
     action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
     where = "between two locks" if is_between else "before each lock"
-    return blow.describe(f"in some functions, threads of {{}} stall {span(delay)} {where}; this goes on"), action
+    return blow.describe(f"in some functions, threads of {{}} stall {span(delay)} {where}, and keep doing so"), action
 
 
 def race(blow: Blow) -> Fault:
@@ -191,7 +191,7 @@ def race(blow: Blow) -> Fault:
     disturb, delay = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
     begin = partial(disturb, kind="race", seconds=delay, choice=blow.random.below(1000))
     action = blow.on_each("race", begin, partial(disturb, kind="race", seconds=0))
-    return blow.describe(f"threads of {{}} stall {span(delay)} at some steps outside locks; this goes on"), action
+    return blow.describe(f"threads of {{}} stall {span(delay)} at some steps outside locks, and keep doing so"), action
 
 
 def slow_service(blow: Blow) -> Fault:

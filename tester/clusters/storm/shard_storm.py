@@ -46,7 +46,9 @@ class Changes:
             self._record_published(new, controller)
         elif self._is_alone:
             who = host_title(controller.name)
-            text = f"{who}'s change_to returned False for configuration {new.number}, though it is the only controller"
+            text = (
+                f"{who}'s change_to() returned False for configuration {new.number}, though it is the only controller"
+            )
             with self._cluster.examining():
                 raise CHANGE_SUCCEEDS.failed(text, controller.name)
 

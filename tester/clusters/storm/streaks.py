@@ -53,7 +53,7 @@ class Streaks:
         away: list[str] = []
         for piece in range(_PIECES):
             if piece == _PIECES - 2 and random.one_in(3):
-                away = self._victims("disconnect", number, self._roles(random)[2:3], "cuts off {} during a streak")
+                away = self._victims("disconnect", number, self._roles(random)[2:3], "disconnects {} during a streak")
                 for server in away:
                     cluster.network.disconnect(server)
             if self._happens("work", number * _PIECES + piece, f"runs {operation.__name__} {times} times"):

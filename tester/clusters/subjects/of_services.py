@@ -71,7 +71,7 @@ def _acquire(cluster: KVCluster) -> None:
     if not _has_put_a_lock(cluster):
         with cluster.examining():
             raise SUBJECT_OCCURS.failed(
-                "acquire has put nothing, so no other client can know who holds a lock", clerk.name
+                "acquire() has written nothing to the store, so no other client can know who holds a lock", clerk.name
             )
 
 
@@ -171,7 +171,7 @@ def _interrupt_a_commit(cluster: TxnCluster) -> None:
     bank, clerk = Bank(cluster, (0, _SHARD), "interrupted"), cluster.clerk()
     CutOffCommit(bank, clerk, 1, cut=Cut.ANSWER).returns()
     if not cluster.has_interrupted_a_commit:
-        text = "commit has returned before any group answered it, so the test could not interrupt it"
+        text = "commit() returned before any group answered it, so the test could not interrupt it"
         with cluster.examining(latest_result("commit", host=clerk.name)):
             raise SUBJECT_OCCURS.failed(text, clerk.name)
     bank.check()

@@ -66,7 +66,7 @@ def about(*topics: Rule | Subject | Situation) -> pytest.MarkDecorator:
     """
     for topic in topics:
         if not isinstance(topic, Rule | Subject | Situation):
-            raise UsageError(f"about takes Rule and Subject objects, not {topic!r}; import one, such as TIMER_RESET")
+            raise UsageError(f"about() takes Rule and Subject objects, not {topic!r}; import one, such as TIMER_RESET")
     return pytest.mark.about(*topics)
 
 

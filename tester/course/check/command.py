@@ -49,8 +49,8 @@ __all__ = ["CheckRequest", "check", "register"]
 
 _MOST_PASSES = 50_000
 _UNCONFINED = (
-    "once a test has passed in the sandbox, its other runs start this code unconfined, as pytest does; "
-    "if it is another person's, press Ctrl-C and run `tester check FOLDER` from outside it"
+    "once a test has passed in the sandbox, its other runs use no sandbox, as in pytest; if this is somebody else's "
+    "code, press Ctrl-C and run `tester check FOLDER` from outside it"
 )
 
 
@@ -175,7 +175,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     workers = request.workers or worker_count()
     why_not = grading_options.why_not_sandboxed()
     if why_not:
-        warn(err, f"your code runs without the sandbox that the grading uses: {why_not}")
+        warn(err, f"your code runs without the sandbox that your instructor uses: {why_not}")
     warn(err, *(f"note: {note}" for note in submission.notes))
     is_own_code = CAN_FORK and _solution(request.folder) is None and not (request.github or request.sandbox_all)
     with TemporaryDirectory(prefix="raftlab-check-") as temporary, Store(Path(temporary)) as store, stops_on_sigterm():
@@ -257,7 +257,7 @@ def _hand_in_advice(*, is_complete: bool, is_edited: bool) -> str:
         return "of your solution; before you submit it, restore your lab and run this command again"
     if not is_complete:
         return "of your solution, but the check is incomplete; before you submit it, run this command again"
-    return "that were graded; hand it in"
+    return "that were graded; submit it"
 
 
 def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:

@@ -69,7 +69,7 @@ def _check_files(folder: Path) -> Iterator[str]:
             if all(hashlib.sha256(form).hexdigest() != released.get(path) for form in forms):
                 yield (
                     f"{relative(file)} was added or edited after the release, so it is not used; keep {FILE} and your "
-                    f"own {LABS} in a folder outside the students' tree"
+                    f"own {LABS} in a folder outside the students' lab"
                 )
         elif part_of(path) not in ("", *TABLE):
             yield (
@@ -134,8 +134,8 @@ def _check_stands_alone(file: Path, folder: Path) -> None:
         for node in _parsed(_read(conftest)).body:
             if isinstance(node, ast.FunctionDef) and node.name in (*CLUSTERS, "lab_run"):
                 raise UsageError(
-                    f"{relative(conftest)} replaces the fixture {node.name}, but neither students nor a grading have "
-                    f"that file; make the fixture a plain function in {relative(file)}"
+                    f"{relative(conftest)} replaces the fixture {node.name}, but neither students nor `tester grade` "
+                    f"have that file; make the fixture a plain function in {relative(file)}"
                 )
 
 

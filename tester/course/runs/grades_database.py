@@ -197,8 +197,8 @@ class Store:
         before = self.fact("seeds")
         if before and not _can_continue(before, seeds):
             raise UsageError(
-                f"{self.path} holds a grading under {_describe_seeds(before, seeds)}: use the same seeds, "
-                "or name another folder with --out"
+                f"{self.path} holds results that were graded with {_describe_seeds(before, seeds)}: use the same "
+                "seeds, or name another folder with --out"
             )
         with self.transaction():
             for name, value in (("suite", suite), ("seeds", seeds), ("course", course)):

@@ -30,7 +30,7 @@ def say_reused(err: Console, reused: int, count: int) -> None:
     if reused:
         say(
             err,
-            f"{reused} of {count} runs are reused, since they have passed on the same code; --fresh makes them anew",
+            f"{reused} of {count} runs are reused, because they have passed with the same code; --fresh repeats them",
         )
 
 

@@ -74,7 +74,7 @@ class FileType(Enum):
     FOLDER = "a folder"
     LINK = "a link"
     SUBMODULE = "a submodule"
-    OTHER = "a device or the like"
+    OTHER = "a special file"
 
 
 @dataclass(frozen=True)
@@ -299,7 +299,7 @@ class ZipSource:
             name_of = _names_in_zip(archive)
             for info in archive.infolist():
                 if info.flag_bits & 1:
-                    raise Refused("the zip is encrypted; hand it in without a password")
+                    raise Refused("the zip is encrypted; submit it without a password")
                 if "\0" in info.orig_filename:  # zipfile drops the rest of the name
                     raise Refused(f"{info.orig_filename!a} is not a valid file name")
                 yield Member(name_of(info), _kind_in_zip(info, name_of(info)))
@@ -378,7 +378,7 @@ class TarSource:
                 file = archive.extractfile(info)
                 data = b"" if file is None else file.read(most + 1)
                 if len(data) != min(info.size, most + 1):
-                    raise Refused("the tar is damaged: a file in it is cut short")
+                    raise Refused("the tar is damaged: a file in it is truncated")
                 found[info.name] = data
         return found
 
@@ -451,7 +451,7 @@ class _Unpacked(io.RawIOBase):
             missing -= len(part)
         self._reads_at_end += not parts
         if self._reads_at_end > _MOST_READS_AT_END:  # tarfile trusts the sizes in headers, and would continue for days
-            raise Refused("the archive is cut short")
+            raise Refused("the archive is truncated")
         return b"".join(parts)
 
     def _some(self, most: int) -> bytes:
@@ -469,7 +469,7 @@ class _Unpacked(io.RawIOBase):
                 if not self._waiting and getattr(self._unpacker, "needs_input", True):
                     self._waiting = self._take(1 << 16)
                     if not self._waiting:
-                        raise Refused("the archive is cut short")
+                        raise Refused("the archive is truncated")
                 data = self._unpacker.decompress(self._waiting, most)
                 self._waiting = getattr(self._unpacker, "unconsumed_tail", b"")
                 if not data:

@@ -45,7 +45,7 @@ def git_folder(path: Path) -> Path | None:
     inner = path / ".git"
     if os.path.lexists(inner):
         if inner.is_symlink() or not inner.is_dir():
-            raise Refused("its .git is not a folder but points elsewhere; hand in a full clone")
+            raise Refused("its .git is not a folder but points elsewhere; submit a full clone")
         return inner
     is_bare = (path / "HEAD").is_file() and (path / "objects").is_dir() and (path / "refs").is_dir()
     return path if is_bare else None
@@ -67,7 +67,7 @@ class GitSource:
         self._command = [program, *settings, "--no-pager", "--literal-pathspecs", f"--git-dir={folder.resolve()}"]
         for elsewhere in ("objects/info/alternates", "commondir"):
             if os.path.lexists(folder / elsewhere):
-                raise Refused(f"its objects are in another repository ({elsewhere}); hand in a full clone")
+                raise Refused(f"its objects are in another repository ({elsewhere}); submit a full clone")
         for part in (folder / "HEAD", folder / "objects", folder / "refs"):
             if part.is_symlink():
                 raise Refused(f"{part.name} of its git folder is a symbolic link")

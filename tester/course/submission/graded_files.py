@@ -81,7 +81,7 @@ def files_of(source: SubmissionSource, parts: Collection[str] = ()) -> tuple[dic
             with contextlib.suppress(Refused):
                 files, left_out, notes = _files_among(source, rest, needed)
                 if imported_modules(needed, files).isdisjoint({*packages} - elective):
-                    note = f"nothing of {_list(packages)} was taken: {one_line(str(refusal))}"
+                    note = f"ignored {_list(packages)}: {one_line(str(refusal))}"
                     return files, left_out, [note, *notes]
         raise
 
@@ -136,7 +136,9 @@ def _files_among(
     for path, reason in faults.items():
         if not (needed and files) or module_of(path) in used:
             raise reason
-    unused = [f"not taken, and not imported by the graded parts: {one_line(str(error))}" for error in faults.values()]
+    unused = [
+        f"ignored a file that the graded parts do not import: {one_line(str(error))}" for error in faults.values()
+    ]
     notes = [*unused[:_MOST_NOTES], *_notes(left_out, root)]
     return files, _shortened([*left_out, *(root + path for path in faults)]), notes
 
@@ -232,7 +234,7 @@ def _root_of(members: Sequence[Member]) -> str:
     if len(found) > 1:
         where = " and ".join(sorted(found)[:3])
         packages = set().union(*found.values())
-        raise Refused(f"{folder_list(packages)} is in several folders, {where}: hand in only one")
+        raise Refused(f"{folder_list(packages)} is in several folders, {where}: submit only one")
     return next(iter(found))
 
 
@@ -319,5 +321,5 @@ def _notes(left_out: Sequence[str], root: str) -> list[str]:
         and not is_passed_over(path.split("/"))
     ]  # fmt: skip
     if strange:
-        notes.append(f"{one_line(strange[0])} was not taken: Python cannot import a file of that name")
+        notes.append(f"{one_line(strange[0])} was ignored: Python cannot import a file of that name")
     return notes

@@ -33,9 +33,9 @@ def choose(works: Mapping[str, Submission | Refusal]) -> tuple[str, Submission |
     if not best:
         reason = "; ".join(reasons.values())
     elif len({work.digest for work in best.values()}) > 1:
-        reason = f"{' and '.join(sorted(best))} differ, and each could be the submission: hand in only one"
+        reason = f"{' and '.join(sorted(best))} differ, and each could be the submission: submit only one"
     elif not tidy and (rivals := [file for file, work in refused.items() if not work.is_empty]):
-        reason = f"{name} and {rivals[0]} could each be the submission: hand in only one; {reasons[rivals[0]]}"
+        reason = f"{name} and {rivals[0]} could each be the submission: submit only one; {reasons[rivals[0]]}"
     else:
         notes = [f"{file} was not graded: {work.reason.removeprefix(f'{file}: ')}" for file, work in refused.items()]
         notes += [f"{file} was not graded: {name} has the packages" for file in valid if file not in best]

@@ -185,7 +185,7 @@ def read_files(make_source: Opener, parts: Collection[str]) -> dict[str, Any]:
         files = completed(files, skeleton())
         needed = {package for part in parts for package in packages_of(part)} & {path.split("/")[0] for path in files}
         if added := [path for path in given_paths(files) if path.partition("/")[0] in needed]:
-            notes.append(f"not in the submission, so taken from the skeleton: {', '.join(added)}")
+            notes.append(f"not in the submission, so taken from the starter code: {', '.join(added)}")
         return {"files": files, "left_out": left_out, "notes": notes, "committed_at": committed_at}
     except NothingToGrade as error:
         return {"refused": one_line(str(error)), "nothing": True}

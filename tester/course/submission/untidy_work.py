@@ -32,7 +32,7 @@ from tester.parts import packages_of
 __all__ = ["BUNDLE", "Candidate", "Moved", "candidates_in", "why_nothing", "why_unreadable"]
 
 BUNDLE = ".bundle"
-_HOW_TO_PACK = "hand in a zip with the whole package, such as raft/"
+_HOW_TO_PACK = "submit a zip with the whole package, such as raft/"
 
 _INSTALLED = ("site-packages", "dist-packages", "node_modules")
 _NO_WORK = (*_INSTALLED, "build", "handouts", "kept-edits", "labrpc", "tester", "tests")
@@ -93,9 +93,7 @@ def candidates_in(
     roots = sorted({root for path in files if (root := _root_of(path)) is not None})
     _check_count(roots, _MOST_CANDIDATES)
     found = [
-        Candidate(
-            root, Moved(source, _below(root, members)), f"graded from {root}; next time, hand in only that folder"
-        )
+        Candidate(root, Moved(source, _below(root, members)), f"graded from {root}; next time, submit only that folder")
         for root in roots
     ]
     # As at the top of a tidy hand-in, archives and other files beside the packages are no second reading.
@@ -110,9 +108,7 @@ def candidates_in(
             inner: SubmissionSource | Refused = inner_source(source, rest[path].path, len(members))
         except Refused as error:
             inner = error
-        found.append(
-            Candidate(path, inner, f"graded from the inner archive {path}; next time, hand in only that", True)
-        )
+        found.append(Candidate(path, inner, f"graded from the inner archive {path}; next time, submit only that", True))
     return found, [*files]
 
 
@@ -129,15 +125,15 @@ def why_nothing(files: Sequence[str]) -> str:
 def why_unreadable(name: str) -> str:
     """Returns the reason to refuse the file `name`, which is neither Python source nor a supported archive."""
     if name.lower().endswith(BUNDLE):
-        return f"{name} is a git bundle; clone it (git clone {name}), and hand in the clone"
+        return f"{name} is a git bundle; clone it (git clone {name}), and submit the clone"
     if name.lower().endswith(OTHER_ARCHIVES):
-        return f"{name} is an archive that cannot be read; hand in one of {', '.join(ARCHIVES)}"
-    return f"{name} is not an archive; hand in one with the whole package, such as raft/"
+        return f"{name} is an archive that cannot be read; submit one of {', '.join(ARCHIVES)}"
+    return f"{name} is not an archive; submit one with the whole package, such as raft/"
 
 
 def _check_count(places: Sequence[str], most: int) -> None:
     if len(places) > most:
-        raise Refused(f"each of {some(places)} could be the submission: hand in only one")
+        raise Refused(f"each of {some(places)} could be the submission: submit only one")
 
 
 def _own_files(members: Sequence[tuple[str, Member]]) -> dict[str, Member]:
@@ -227,6 +223,6 @@ def _placed(modules: Mapping[str, Sequence[str]]) -> tuple[str, dict[str, str]]:
         if others:
             raise Refused(f"{name} could be {' or '.join([module, *others])}; {_HOW_TO_PACK}")
         if twins := [twin for twin in new if new[twin] == module]:
-            raise Refused(f"{twins[0]} and {name} could each be {module}: hand in only one")
+            raise Refused(f"{twins[0]} and {name} could each be {module}: submit only one")
         new[name] = module
     return common.pop(), new

@@ -51,11 +51,11 @@ def new(
     if folder.exists() and not folder.is_dir():
         raise UsageError(f"{folder} is a file; name a folder")
     if not is_free(folder):
-        raise UsageError(f"{folder} is not empty; name a folder that is empty, or not there yet")
+        raise UsageError(f"{folder} is not empty; name a folder that is empty or does not exist yet")
     write_tree(tree, folder)
     lines = [f"{folder} is your lab; next:", f"  cd {quoted(folder)}"]
     lines += (f"  {command}" for command in _first_commands(folder / ENVIRONMENT))
-    lines.append("The tests fail, and say what to write first. docs/handouts/0.md takes you to the first that passes.")
+    lines.append("The tests fail, and say what to write first. docs/handouts/0.md shows how to pass the first test.")
     if has_solutions():
         lines.append(
             f"The lab has no solution. The full package in {LAB} has the reference solution, which `tester demo` and "

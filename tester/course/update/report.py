@@ -35,19 +35,19 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     settings = [f"{file}, to compare with {file}{BESIDE}" for file in changes.beside]
     yield from _paragraph("your edited settings are kept, but the release has changed them too:", settings)
     yield from _paragraph(
-        "still as you edited them, as the release does not change them:", _first(changes.still_edited)
+        "your edits to these files remain, because the release does not change them:", _first(changes.still_edited)
     )
     if graded := [file for file in (*changes.still_edited, *changes.beside) if decides_points(file)]:
-        yield f"a grading does not use the edits in {some(graded)}, so its points may differ from those in this lab"
+        yield f"`tester grade` ignores the edits in {some(graded)}, so its points may differ from those in this lab"
         yield f"  to undo the edits, run: {command_line(['tester', 'restore', relative(tree.folder)])}"
         yield "  instructors: to grade with an edit, make it in your course's folder or in a clone of raftlab"
     parts = {part_of(file) for file in changes.left_out if file.startswith("tests/")}
     lacking = dict.fromkeys(f"part {part_of(file)}" if part_of(file) in parts else file for file in changes.left_out)
-    yield from _paragraph("not in this tree, and not added (--restore adds them):", lacking)
+    yield from _paragraph("not in this lab, and not added (--restore adds them):", lacking)
     for folder in changes.begun:
         missing = missing_methods(_below(folder, release.files), _below(folder, tree.files))
         lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
-        yield from _paragraph(f"tests may need these names from the skeletons, which your {folder}/ lacks:", lines)
+        yield from _paragraph(f"tests may need these names from the starter code, which your {folder}/ lacks:", lines)
     added = {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}
     if any(not requirement.startswith("raftlab @") for requirement in added):
         yield f"the lab needs more packages now: {SET_UP}"
@@ -60,11 +60,11 @@ def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator
     place = kept_folder(release)
     if not tree.has_marker:
         count = len(changes.kept_aside)
-        yield f"the tree has no {MARKER}, so your edits cannot be detected: {count} replaced files are kept in {place}/"
+        yield f"the lab has no {MARKER}, so your edits cannot be detected: {count} replaced files are saved in {place}/"
     elif tree.base != new_marker(tree, release, changes).files:  # else this update was finished before
         before = (path for path in (tree.folder / place).rglob("*") if path.is_file())
         kept = {*changes.kept_aside, *(path.relative_to(tree.folder / place).as_posix() for path in before)}
-        yield from _paragraph(f"edited by you and replaced; your versions are kept in {place}/:", _first(sorted(kept)))
+        yield from _paragraph(f"edited by you and replaced; your versions are saved in {place}/:", _first(sorted(kept)))
 
 
 def _first(files: list[str], most: int = 10) -> list[str]:

@@ -69,7 +69,7 @@ def read_wheel(name: str, content: bytes) -> Wheel:
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
             return Wheel(name, {path: archive.read(path) for path in archive.namelist()})
     except (zipfile.BadZipFile, zlib.error):
-        raise UsageError(f"{name} is damaged; delete it, and run tester update") from None
+        raise UsageError(f"{name} is damaged; delete it, and run `tester update`") from None
 
 
 def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
@@ -91,7 +91,7 @@ def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
         ]
         groups = {"console_scripts": project["scripts"], **project["entry-points"]}
     except (KeyError, ValueError) as error:
-        raise UsageError(f"the tree's pyproject.toml is missing or damaged ({error}); restore it") from None
+        raise UsageError(f"the lab's pyproject.toml is missing or damaged ({error}); restore it") from None
     entry_points = "".join(
         f"[{group}]\n" + "".join(f"{name} = {target}\n" for name, target in entries.items())
         for group, entries in groups.items()

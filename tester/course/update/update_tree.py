@@ -67,7 +67,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     behind = [] if course else _behind_course(folder)
     warn(console, *behind, *about_data)
     if not is_new and not behind:
-        say(console, f"{folder} has everything of the lab in {LAB}")
+        say(console, f"{folder} is up to date with the lab in {LAB}")
     elif is_new and dry_run:
         console.print("nothing was written (--dry-run)")
 

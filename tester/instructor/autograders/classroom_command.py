@@ -48,7 +48,9 @@ def github_command(
     """
     path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the repository that students copy")
-    typer.echo("students who already have a lab get the workflow with git pull, or with tester update from this tree")
+    typer.echo(
+        "students who already have a lab get the workflow with `git pull`, or with `tester update` from this lab"
+    )
     _warn_of_others(tree, path)
 
 
@@ -103,7 +105,7 @@ def classroom_command(
     """
     path = write_workflow(tree, WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the assignment's template repository")
-    typer.echo("GitHub Classroom was retired on 2026-08-28: use tester github or tester classroom50", err=True)
+    typer.echo("GitHub Classroom was retired on 2026-08-28: use `tester github` or `tester classroom50`", err=True)
     _warn_of_others(tree, path)
 
 

@@ -103,7 +103,7 @@ def gradescope_command(
     if rules.slip_days:
         raise UsageError(
             f"{course} has slip_days, but Gradescope grades each submission alone and cannot count them: use a copy "
-            "without that line here, and grade Gradescope's export with tester grade for the term's points"
+            "without that line here, and grade Gradescope's export with `tester grade` for the semester's points"
         )
     content = autograder_zip(course, hidden_seed_file, settings)
     with on_os_error(f"--out {out} cannot be written"):

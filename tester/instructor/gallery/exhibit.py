@@ -85,7 +85,7 @@ def catch(entry: GalleryEntry, solution: Path, progress: Progress) -> ShrunkRun:
     def look(attempt: Attempt) -> ShrunkRun | None:
         name, seed = attempt.test.name, attempt.run.seed
         if attempt.error is None:
-            progress(f"{name} passes under seed {seed}")
+            progress(f"{name} passes with seed {seed}")
             return None
 
         def on_try(runs: int, left: int) -> None:
@@ -98,7 +98,7 @@ def catch(entry: GalleryEntry, solution: Path, progress: Progress) -> ShrunkRun:
     found = first(((entry.test, seed) for seed in seeds), Options(solution=solution), look)
     if found is not None:
         return found
-    raise UsageError(f"{entry.mutant} is not caught by {entry.test} under seeds {seeds[0]} to {seeds[-1]}")
+    raise UsageError(f"{entry.mutant} is not caught by {entry.test} with seeds {seeds[0]} to {seeds[-1]}")
 
 
 def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun) -> Exhibit | None:

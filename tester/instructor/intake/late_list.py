@@ -115,7 +115,7 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
 
     warnings = []
     if drafts := names(moodle.is_draft):
-        warnings.append(f"Moodle has the work of {drafts} as a draft; it counts unless other work was handed in before")
+        warnings.append(f"Moodle has the work of {drafts} as a draft; it counts unless other work was submitted before")
     if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(canvas.DEDUCTED))):
         text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
         warnings.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
@@ -176,8 +176,8 @@ def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
         has = set(columns)
         if canvas.is_gradebook(has) and ("student" in has or {"lastname", "firstname"} <= has):
             raise UsageError(
-                f"{path} is the gradebook of Canvas, which does not say when work was handed in: write a list with the "
-                "columns name,days_late, or save the assignment's submissions from Canvas's API"
+                f"{path} is the gradebook of Canvas, which does not say when work was submitted: write a list with "
+                "the columns name,days_late, or save the assignment's submissions from Canvas's API"
             )
         if has.intersection(_DAYS) and has.intersection(_TIMES):
             raise UsageError(f"{path} has both days_late and timestamp, which may differ: remove one of these columns")

@@ -51,7 +51,7 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     """
     how = "save it as CSV UTF-8"
     if not data.startswith(b"PK"):
-        raise UsageError(f"{path} is a workbook of an old Excel; {how}")
+        raise UsageError(f"{path} is in an old Excel format; {how}")
     try:
         import openpyxl
     except ImportError:

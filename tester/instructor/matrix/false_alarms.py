@@ -247,7 +247,7 @@ def _tests(variant: Variant, part: str) -> list[str]:
 
 def _describe(plan: PlannedRuns[Variant], known: Known) -> str:
     trials = [trial for group in plan.counted(known).values() for trial in group]
-    failed = [f"{trial.test} under seed {trial.seed}: {trial.verdict}" for trial in trials if trial.verdict]
+    failed = [f"{trial.test} with seed {trial.seed}: {trial.verdict}" for trial in trials if trial.verdict]
     seeds = sorted({trial.seed for trial in trials})
     which = f"{len(trials)} runs, seeds {seeds[0]} to {seeds[-1]}" if seeds else "no runs"
     return "; ".join([which, *failed])
@@ -301,7 +301,7 @@ def _table(tallies: Mapping[str, Mapping[str, _Tally]]) -> Table:
 def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Tally]], measurement: Measurement) -> str:
     verdict = _verdict(tallies)
     for name, trial in _failed(tallies):
-        verdict += f"\n\n- {name}, `{trial.test}` under seed {trial.seed}: {trial.verdict}"
+        verdict += f"\n\n- {name}, `{trial.test}` with seed {trial.seed}: {trial.verdict}"
     lacks = "".join(
         f"- `{test}` is not run on the solution `{name}`.\n" for name, each in designs.items() for test in each.lacks
     )

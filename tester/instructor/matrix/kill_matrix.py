@@ -276,7 +276,7 @@ def chosen_mutants(folder: Path, names: Sequence[str], parts: Sequence[str]) -> 
 
 def _describe_catch(plan: PlannedRuns[Mutant], known: Known) -> str:
     catch = MutantResult.of(plan, known).catch
-    return f"{catch.trial.test} under seed {catch.trial.seed}: {catch.trial.verdict}" if catch else SURVIVES
+    return f"{catch.trial.test} with seed {catch.trial.seed}: {catch.trial.verdict}" if catch else SURVIVES
 
 
 def _plan(mutant: Mutant, schedule: str, request: MutantsRequest) -> PlannedRuns[Mutant]:

@@ -28,7 +28,7 @@ from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, k
 
 __all__ = ["CONTINUES", "run_missing"]
 
-CONTINUES = "stopped; the results are kept, and the same command continues from there"
+CONTINUES = "stopped; the results are saved, and the same command continues from there"
 
 _LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
 """Generous limits, meant only to catch a hung worker.
@@ -115,7 +115,7 @@ def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[
         if number == 0:
             _check_code(plan, root, results)
         if answer.fault:
-            raise HarnessError(f"{plan.planted.name}, {test} under seed {seed}: {answer.fault}")
+            raise HarnessError(f"{plan.planted.name}, {test} with seed {seed}: {answer.fault}")
         if answer.verdict and answer.verdict.facts.get("is_import_error"):  # any test would seem to catch it
             raise UsageError(f"{plan.planted.name} cannot be imported, so no test can judge it: {answer.verdict}")
         yield StoredRun(test, seed, **asdict(answer))

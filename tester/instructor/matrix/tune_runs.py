@@ -213,7 +213,7 @@ class _Campaign:
         known = self._run(plans, _SANDBOXED_WORKER).known(plans[0].subject)
         for run in known.values():
             if run.verdict:
-                raise UsageError(f"the reference fails {run.test} under seed {run.seed}: {run.verdict}")
+                raise UsageError(f"the reference fails {run.test} with seed {run.seed}: {run.verdict}")
         return {
             test: max(0.01, round(known[test, _TIMED_SEED].cpu_s, 2)) for tests in self.tests.values() for test in tests
         }

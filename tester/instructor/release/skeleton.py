@@ -177,7 +177,9 @@ class _Module:
             if _is_import(node) or _is_all(node) or is_docstring(node):
                 continue
             if not isinstance(node, _DEFINITION):
-                self._fail(f"line {node.lineno} is neither a definition nor an import, so it cannot be in a skeleton")
+                self._fail(
+                    f"line {node.lineno} is neither a definition nor an import, so it cannot be in the starter code"
+                )
             yield node
 
     def members(self, node: ast.ClassDef) -> Iterator[Definition]:
@@ -345,7 +347,7 @@ class _Module:
         first = _span(node.body[0])[0]
         if first == node.lineno:
             self._fail(
-                f"{node.name} has its body on the line of its signature; a skeleton needs it on lines of its own"
+                f"{node.name} has its body on the line of its signature; the starter code needs it on lines of its own"
             )
         return first
 

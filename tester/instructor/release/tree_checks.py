@@ -34,7 +34,7 @@ def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
     """
     secret = secret_lines(manifest)
     wrong = [*strangers(manifest, tree), *leaks(secret, tree), *mentions(manifest, tree), *missing_modules(tree)]
-    stop_if_wrong(wrong, "nothing was released, since the tree has errors")
+    stop_if_wrong(wrong, "nothing was released, since the lab has errors")
 
 
 def stop_if_wrong(wrong: Sequence[str], title: str) -> None:
@@ -50,10 +50,10 @@ def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     """Returns an error for each file that must not be in the tree, and for each file that is missing from it."""
     allowed = {*manifest.of_kind("given"), *manifest.of_kind("made"), MARKER, SKELETON}
     wrong = [
-        f"{file} is in the tree, but release.toml does not release it"
+        f"{file} is in the lab, but release.toml does not release it"
         for file in sorted(tree.keys() - allowed - {COURSE})
     ]
-    return wrong + [f"{file} is missing from the tree" for file in sorted(allowed - tree.keys())]
+    return wrong + [f"{file} is missing from the lab" for file in sorted(allowed - tree.keys())]
 
 
 def secret_lines(manifest: Manifest) -> dict[str, str]:
@@ -163,5 +163,5 @@ def missing_modules(tree: Mapping[str, bytes]) -> list[str]:
                     wanted += [f"tester.{alias.name}" for alias in node.names]
             for module in wanted:
                 if module.partition(".")[0] in _PACKAGES and module not in modules:
-                    found.append(f"{name}:{node.lineno} imports {module}, which is not in the tree")  # type: ignore[attr-defined]
+                    found.append(f"{name}:{node.lineno} imports {module}, which is not in the lab")  # type: ignore[attr-defined]
     return found

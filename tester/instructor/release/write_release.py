@@ -107,7 +107,7 @@ def _released_files(out: Path) -> Tree:
             {file: (out / file).read_bytes() for file in (*marker.files, MARKER, *WORKFLOWS) if (out / file).is_file()}
         )
     if not any(file.endswith("/update/new_command.py") for file in files):
-        raise UsageError(f"the lab in {out} is too old for a wheel; run tester update {quoted(out)} first")
+        raise UsageError(f"the lab in {out} is too old for a wheel; run `tester update {quoted(out)}` first")
     return files
 
 
@@ -223,9 +223,9 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
             console, f"students get the tests with your own marks ({marks}), because only the mark secret hides a test"
         )
     if own := ", ".join(filter(_is_courses_own, tree)):
-        say(console, f"and of your course, without the lines marked as solution: {own}")
+        say(console, f"it also contains your course's packages, without the lines marked as solution: {own}")
     if data := [*filter(is_test_data, tree)]:
-        say(console, f"and the data files of your public tests: {some(data, 20)}")
+        say(console, f"it also contains the data files of your public tests: {some(data, 20)}")
     if commit:
         say(console, commit)
     say(console, f"give students the folder {out}; to try it as a student would, run `make setup` in a copy of it")

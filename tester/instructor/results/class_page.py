@@ -273,9 +273,9 @@ def _similar(similar: Mapping[tuple[str, ...], Sequence[Pair]]) -> list[Markup]:
         [f"{pair.first} and {pair.second}", ", ".join(parts), "equal" if pair.is_equal else f"{pair.percent} %"]
         for parts, pair in pairs[:_MOST_PAIRS]
     ]
-    caption = "Pairs with largely the same code. That is a hint to read both, and changes no points."
+    caption = "Pairs with largely the same code. Read both before you draw conclusions. No points are affected."
     left = len(pairs) - _MOST_PAIRS
-    rest = [tag("p", f"And {left} more, which tester similar lists.", class_="soft")] if left > 0 else []
+    rest = [tag("p", f"And {left} more, which `tester similar` lists.", class_="soft")] if left > 0 else []
     return [*_table(caption, [Column("pair"), Column("parts", "words"), Column("shared", "number")], rows), *rest]
 
 
@@ -285,7 +285,7 @@ def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
         flaky = [test for test in score.tests if test.flaky]
         if flaky:
             rows.append([_link(score), str(len(flaky)), _some([*map(_pass_count, flaky)])])
-    caption = "Submissions with tests that pass only under some seeds, and how often each test passes."
+    caption = "Submissions with tests that pass only with some seeds, and how often each test passes."
     columns = [Column("submission"), Column("flaky tests", "number"), Column("which", "words")]
     return _table(caption, columns, rows)
 
@@ -304,7 +304,7 @@ def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) ->
         remarks = [*map(plain, filter(None, (why_no_points(score), *score.notes, score.refused)))]
         remarks += exception_sentences(score)
         remarks += [badge(f"draft in {drafts}", "doubt")] if (drafts := _draft_parts(score)) else []
-        remarks += ["Canvas's test student, who is in no figure"] * score.is_trial
+        remarks += ["Canvas's test student, who is left out of the statistics"] * score.is_trial
         uploaded = [grade_cells(score).get(column, "") for column in grades]
         rows[score.name] = [_link(score), _total(score), *cells, late, *uploaded, join(remarks, "; ")]
     for refusal in refusals:

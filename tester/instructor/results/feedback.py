@@ -45,7 +45,7 @@ _FOR_THE_TEAM = (
     "All members of your team get this report, so it leaves out any extension, slip days or adjustment that only some "
     "of you have. Your own grade is in the gradebook."
 )
-_LATE = "The work for {part} was handed in late, and the points above do not include a deduction for that."
+_LATE = "The work for {part} was submitted late, and the points above do not include a deduction for that."
 
 
 class Reports:
@@ -90,12 +90,12 @@ class Reports:
         name = own.name if own else next(self._points.refused[key][part].name for part, key in keys.items())
         folder = self._store.path.parent / "submissions" / name
         if moodle.is_in_default_group(row):
-            return f"Moodle takes none for {moodle.DEFAULT_GROUP}; hand out {folder} yourself"
+            return f"Moodle accepts no reports for {moodle.DEFAULT_GROUP}; hand out {folder} yourself"
         if not file and handed_in.endswith(_NO_FILE):
             return f"Canvas takes reports only for uploaded files; attach {folder} yourself"
         if not file:
             how = f"grade that download, or attach {folder} yourself"
-            return f"the course system needs a number from its own download; {how}"
+            return f"the course system needs the submission's ID from its own download; {how}"
         self.folders.append(name)
         sent = [work for work in of_teams.values() if work.handed_in == handed_in]
         if not sent or (self._is_moodle and not is_in_group):  # only this student will see the report

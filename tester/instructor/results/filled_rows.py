@@ -177,7 +177,7 @@ class FilledRows:
         self.scores[score.name] = score
         if grade.is_cut:
             points = f"{shown(score.total)} of {shown(grade.of)} points"
-            self.notes.append(f"{name}: {points}, but Moodle takes at most {shown(new)}")
+            self.notes.append(f"{name}: {points}, but Moodle accepts at most {shown(new)}")
         if number_in(row.written[self._at]) not in (None, new):
             self.notes.append(f"{name}: {shown(new)} replaces {row.written[self._at].strip()}")
         if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):

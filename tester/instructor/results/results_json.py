@@ -115,7 +115,7 @@ def refusal_json(refusal: Refusal, of: Decimal) -> dict[str, Any]:
     return {
         "score": 0.0,
         **_COMMON,
-        "output": f"This submission was not graded: {plain(refusal.reason)}. Correct that, and hand it in again.",
+        "output": f"This submission was not graded: {plain(refusal.reason)}. Correct that, and submit it again.",
         "tests": [],
         "extra_data": {
             "raftlab": {
@@ -159,7 +159,7 @@ def why_no_points(score: SubmissionScore) -> str:
     found = kinds(failure for test in score.tests for failure in test.failed)
     if score.earned or not found:
         return ""
-    which = "The runs failed like this" if len(found) == 1 else "The commonest failure"
+    which = "The runs failed like this" if len(found) == 1 else "The most common failure"
     return f"No test has earned points. {which}: {found[0].verdict}"
 
 

@@ -32,12 +32,12 @@ _MOST_REPORT = 48_000
 _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "history.html": "clients' history"}
 
 _HOW_TO_READ = (
-    "Every test runs under many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
-    "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it is. "
-    "In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table shows no "
+    "Every test runs with many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
+    "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it "
+    "is. In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table shows no "
     "interval after a single run, or where the runs ended as soon as the points were final.",
     "A replay command repeats a run exactly. Use it in the course's lab folder, with the submitted code in it. "
-    "tester replay --help explains how to stop at an instant, or to debug a server with pdb.",
+    "`tester replay --help` explains how to stop at an instant, or to debug a server with pdb.",
 )
 
 
@@ -98,9 +98,11 @@ def _remedy(parts: Sequence[str]) -> Iterator[Markup]:
     """Yields what a student can do about refused work for `parts`."""
     command = " ".join(["tester check", *([f"--parts {','.join(parts)}"] if parts else []), "--hand-in hand-in.zip"])
     yield tag("h2", "What to do")
-    yield tag("p", "Run this in your lab folder. It reads your work as the grading does, and packs it if it is valid.")
+    yield tag(
+        "p", "Run this in your lab folder. It reads your work as the autograder does, and packs it if it is valid."
+    )
     yield tag("code", command, class_="command", tabindex=0)
-    yield tag("p", "Hand in hand-in.zip and nothing else. If the deadline has passed, ask your instructor first.")
+    yield tag("p", "Submit hand-in.zip and nothing else. If the deadline has passed, ask your instructor first.")
 
 
 def _head(name: str, course: str, seen: SubmissionScore, score: SubmissionScore) -> Markup:
@@ -187,7 +189,7 @@ def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]])
     if len(found) > MOST_KINDS:
         rest = [failure for kind in found[MOST_KINDS:] for failure in kind.failures]
         seeds = ", ".join(str(failure.job.seed) for failure in rest[:10])
-        yield tag("p", f"And {len(found) - MOST_KINDS} more kinds of failure, under seeds {seeds}.", class_="soft")
+        yield tag("p", f"And {len(found) - MOST_KINDS} more kinds of failure, with seeds {seeds}.", class_="soft")
 
 
 def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
@@ -206,7 +208,7 @@ def _kind(test: TestScore, kind: SimilarFailures, artefacts: Mapping[Job, Mappin
     pieces = [
         tag("p", kind.verdict, class_="verdict"),
         *([tag("p", plain(cost))] if (cost := test.cost_of(example)) else []),
-        tag("p", "1 run" if count == 1 else f"{count} runs that fail alike", class_="soft"),
+        tag("p", "1 run" if count == 1 else f"{count} runs that fail in the same way", class_="soft"),
         tag("p", NO_REPLAY, class_="soft") if test.rule.is_secret else command,
     ]
     for place, failure in enumerate(kept):

@@ -59,7 +59,7 @@ class Upload:
         self._is_outdated = bool(corrected) or self.course.as_json() != stored.as_json()
         self.notes = [*corrected, *warnings, *days_that_stay(self._facts, stored, self.course)]
         if self._path is None and known.places:
-            text = f"{known.places[-1]} is gone, so the rules and exceptions of the last grading stay"
+            text = f"{known.places[-1]} is gone, so the rules and exceptions that `tester grade` last used still apply"
             self.notes.append(f"{text}; if it has moved, name it with --course")
         self._names = NamesFile() if names is None else read_names(names, self.notes.append)
         self.matcher = Matcher(self._facts, parts, self._names.names)
@@ -115,7 +115,7 @@ class Upload:
             if first.setdefault(key, row) is not row and found[-1]:
                 raise UsageError(
                     f"{row.where}: {name_in(row)} may be the same student as in {first[key].where}: remove the line "
-                    "of the one who handed in nothing"
+                    "of the one who submitted nothing"
                 )
         return found
 
@@ -131,7 +131,9 @@ class Upload:
         if part in self.points.refused.get(key, {}):
             return "refused, so there are no points"
         is_pending = any(scored.unresolved for scored in self.points.scores[key].parts if scored.part == part)
-        return "some points are pending; repeat the grading" if is_pending else self._overspent.get((key, part), "")
+        return (
+            "some points are pending; run `tester grade` again" if is_pending else self._overspent.get((key, part), "")
+        )
 
     def score(self, keys: dict[str, str]) -> SubmissionScore:
         """Returns a row's score in the parts of this upload. `keys` is the dict that `match` returned for the row."""
@@ -172,7 +174,8 @@ class Upload:
 
     def _note_edit(self, file: Path, copy: Path) -> None:
         self.notes.append(
-            f"{file} was changed by hand, and is written anew without these changes; your version is {copy}"
+            f"{file} was changed by hand, and has been regenerated without those changes; your version is saved as "
+            f"{copy}"
         )
 
     def _set_teams(self, path: Path, rows: Sequence[SheetRow]) -> None:

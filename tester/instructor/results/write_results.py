@@ -52,7 +52,7 @@ def check_place(out: Path) -> None:
     there = [name for name in _WRITTEN if (out / name).exists()]
     if there and not is_ours(out):
         raise UsageError(
-            f"{out} holds {', '.join(there)}, which no grading has written; name another folder with --out"
+            f"{out} holds {', '.join(there)}, which `tester grade` did not write; name another folder with --out"
         )
 
 

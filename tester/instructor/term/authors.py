@@ -45,7 +45,9 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
             how = "with --names FILE, a list with the columns name,student and a line for each of the two"
             raise UsageError(f"{clash}; tell them apart {how}")
         if author.key not in before and identity.ids and not (team or author.is_named) and alike(author.name) in known:
-            text = f"{identity.where} has another ID than the {identity.name} who was graded before, so these are two "
+            text = (
+                f"{identity.where} has a different ID from the {identity.name} who was graded before, so these are two "
+            )
             matcher.notes.append(plain(f"{text}students; if it is the work of a team, name its members with --teams"))
         file = taken.handed_in if team else taken.result.handed_in
         result = replace(taken.result, name=author.key, original=identity.name, handed_in=file)
@@ -74,7 +76,9 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
             matcher.notes.append(plain(f"{identity.where} counts for nobody: {team.name} has no members in {part}"))
         ids = [[pair for pair in roster.students[key].ids if pair[0] == CANVAS] for key in team.members]
         if identity.ids and ids and all(known and identity.ids[0] not in known for known in ids):
-            matcher.notes.append(plain(f"{identity.where} has the ID of no member of {team.name}: check the team"))
+            matcher.notes.append(
+                plain(f"{identity.where} has an ID that belongs to no member of {team.name}; check the team")
+            )
     return author
 
 

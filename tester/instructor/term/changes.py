@@ -66,7 +66,9 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
             if old and new and old.points == new.points:
                 continue
             student = titles.get(key) or (new or olds[name]).name
-            gone = "the submission is refused" if name in points.refused.get(key, {}) else "nothing counts any more"
+            gone = (
+                "the submission is refused" if name in points.refused.get(key, {}) else "no submission counts any more"
+            )
             messages.append(
                 plain(
                     f"{student}, {name}: now {shown(new.points) if new else 'no'} points instead of "

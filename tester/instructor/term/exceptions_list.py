@@ -47,7 +47,7 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
     """
     path = _beside(course_file)
     if path is None:
-        kept = "there is no exceptions.csv beside --course, so the exceptions of the last grading stay"
+        kept = "there is no exceptions.csv beside --course, so the exceptions that `tester grade` last used still apply"
         return [kept] if facts.exceptions else []
     facts.exceptions, warnings = read_exceptions(path, course, facts)
     return warnings
@@ -112,7 +112,7 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
                         )
                         continue
                     if not row.cells.get(EXTENSION):
-                        notes.append(f"{row.where}: {who} has handed in nothing for {part}, and gets only these points")
+                        notes.append(f"{row.where}: {who} has submitted nothing for {part}, and gets only these points")
                 allowed, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
                 allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, course, stored)
     return found, notes
@@ -183,7 +183,7 @@ def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stor
     adjustment, reason = _points(row, "adjustment"), plain(row.first(_REASON))
     is_by_hand = points is not None or adjustment is not None
     if is_by_hand and not reason:
-        raise UsageError(f"{row.where}: points by hand need a reason, which the student will see")
+        raise UsageError(f"{row.where}: points that you set by hand need a reason, which the student will see")
     if points is not None and not 0 <= points <= course.points_of(part):
         raise UsageError(
             f"{row.where}: {shown(points)} is not in 0..{shown(course.points_of(part))}, the points of {part}; to add "

@@ -140,7 +140,10 @@ class Facts:
         own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
         for part in own.keys() & others.keys():
             if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
-                both = f"{source.name} and {target.name} are one student by --names, but each has work for {part}"
+                both = (
+                    f"{source.name} and {target.name} are the same student according to --names, but each has work "
+                    f"for {part}"
+                )
                 self.contested[target.key, part] = plain(both)
         self.move(source, target, own.keys() - others.keys())
         self.work.pop(source.key, None)
@@ -209,7 +212,7 @@ def open_grading(folder: Path) -> Store:
         if stored_course(store).parts:  # a grading that ended with an error leaves an empty file
             return store
         store.close()
-    raise UsageError(f"{folder} has no results of tester grade; grade first, or name the folder that was its --out")
+    raise UsageError(f"{folder} has no results of `tester grade`; grade first, or name the folder that was its --out")
 
 
 def stored_course(store: Store) -> Course:

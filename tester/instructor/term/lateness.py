@@ -92,7 +92,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             differ = f"{row.where}: members of {plain(titles[key])} are {both}"
             if not late_list.is_whole_class:
                 raise UsageError(f"{differ}; give them all the same days")
-            warnings.append(f"{differ}; the fewest days count for all")  # one of them has an extension
+            warnings.append(f"{differ}; the smallest number of days applies to all")  # one of them has an extension
         if days <= late[key]:
             late[key], times[key] = days, (arrival, listed)
     unnamed = [
@@ -104,22 +104,22 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             [name_in(row) + near(name_in(row), others if at < _MOST_HINTS else ()) for at, row in enumerate(lost)]
         )
         raise UsageError(
-            f"{lost[0].where}: there is no submission of {names}, so nobody knows who is late: write the names as the "
-            "submissions have them, or remove these lines"
+            f"{lost[0].where}: there is no submission of {names}, so these late days cannot be applied; write the "
+            "names as the submissions have them, or remove these lines"
         )
     warnings += late_list.ignored
     warnings += remarks([(plain(titles[key]), row) for key, row in graded], course)
     if untimed := [
         plain(titles[key]) for key in download if times.get(key, ()) is None and part not in facts.work.get(key, {})
     ]:
-        text = f"Moodle has reopened the attempt of {some(untimed)}, and no longer shows when that work was handed in"
+        text = f"Moodle has reopened the attempt of {some(untimed)}, and no longer shows when that work was submitted"
         warnings.append(
             f"{text}; it counts as on time, unless you grade it with an earlier worksheet or a list of your own"
         )
     warnings += _future_due_date(course, is_anybody_late=any(late.values())) if late_list.has_times else []
     warnings += _without_zone(course, late_list.near_a_change)
     if late_list.empty:
-        warnings.append(f"{path} does not say when {some(late_list.empty)} handed in, so that counts as on time")
+        warnings.append(f"{path} does not say when {some(late_list.empty)} submitted, so that counts as on time")
     if lost or unknown:
         warnings.append(
             f"{path} names {some([name_in(row) for row in (*lost, *unknown)])}, but there is no such submission"
@@ -128,7 +128,10 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         text = f"{path} seems older than the work of {some(newer)}, whose lateness may therefore be wrong"
         warnings.append(f"{text}; download it again, or give another list with --submitted")
     if unchanged:
-        warnings.append(f"{path} gives {some(unchanged)} other days than before; to apply them, grade their work again")
+        warnings.append(
+            f"{path} changes the number of late days for {some(unchanged)}; run `tester grade` on their work again to "
+            "apply the change"
+        )
     if unnamed:
         which = plain(unnamed[0]) if len(unnamed) == 1 else f"{len(unnamed)} submissions"
         warnings.append(f"{path} does not name {which}, so that work counts as on time")
@@ -205,10 +208,10 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
         return []
     if course.late.percent_per_day:
         raise UsageError(
-            f"handed in late: {some(late)}; the course deducts points for each day, but the names of the files do not "
-            "say how many: say it with --submitted FILE, a list with the columns name,days_late"
+            f"submitted late: {some(late)}; the course deducts points for each day, but the names of the files do not "
+            "say how many; give the days with --submitted FILE, a list with the columns name,days_late"
         )
-    return [f"handed in late: {some(late)}; the course deducts nothing for that"]
+    return [f"submitted late: {some(late)}; the course deducts nothing for that"]
 
 
 def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
@@ -218,9 +221,9 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
     # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
     names = [plain(entry.original) for entry in timed if due and (entry.arrival.deadline(due) or due) < due - 3660]
     text = (
-        f"by the course system's times, the lateness of {some(names)} counts from an earlier date than due in "
-        "course.toml. If it only shows them in another time zone than course.toml's, the points are right. If its due "
-        "date is earlier, correct that, and export the list again"
+        f"the course system seems to count the lateness of {some(names)} from a date before `due` in course.toml. If "
+        "it only uses a different time zone, the points are right. If its due date is earlier, correct that, and "
+        "export the list again"
     )
     return [text] if names else []
 
@@ -246,4 +249,4 @@ def _future_due_date(course: Course, *, is_anybody_late: bool) -> list[str]:
     effect = (
         "but some work has an even later time, and counts as late" if is_anybody_late else "so everybody is on time"
     )
-    return [f"part {', '.join(course.parts)} is due only on {due}, {effect}: look at due in course.toml"]
+    return [f"part {', '.join(course.parts)} is not due until {due}, {effect}; check `due` in course.toml"]

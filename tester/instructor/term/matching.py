@@ -109,7 +109,7 @@ class Matcher:
                     self._by_id(identity) if step is None else self._by_name(identity, step, taken, among)
                 )
                 if student is not None and _differ(other := now.setdefault(student, identity), identity):
-                    raise self._unclear(identity, f"and {_described(other)} both fit {self._title(student)}")
+                    raise self._unclear(identity, f"and {_described(other)} both match {self._title(student)}")
             taken = now | taken
         for student, identity in list(taken.items()):
             self._join_work(student, identity, taken)
@@ -179,7 +179,7 @@ class Matcher:
             holders = [who for who in holders if self.facts.work.get(who.key, {}).keys() & {*self.parts}] or holders
         student = self._one(holders, identity)
         if student is not None and _conflict(identity.ids, student.ids) == CANVAS:
-            raise self._unclear(identity, f"has another ID in Canvas than {self._title(student)}")
+            raise self._unclear(identity, f"has a different Canvas ID from {self._title(student)}")
         return student
 
     def _holders(self, identity: Identity) -> list[Student]:
@@ -224,7 +224,7 @@ class Matcher:
         }
         fitting = [student for student in counts if not _conflict(identity.marks, self._marks_of(student))]
         if not fitting and (other := next(iter(counts), None)):
-            raise self._unclear(identity, f"may be {self._title(other)} or a namesake")
+            raise self._unclear(identity, f"may be {self._title(other)} or another student with that name")
         fitting = [student for student in fitting if counts[student] == max(map(counts.__getitem__, fitting))]
         if not identity.is_file and not identity.marks:
             fitting = [student for student in fitting if not _is_renamed(student, identity.name)] or fitting
@@ -261,7 +261,7 @@ class Matcher:
             fitting = ([s for s in self._fitting(identity, step) if not s.ids and s not in taken] for step in STEPS)
             other = self._one(next(filter(None, fitting), []), identity)
             if other is not None and (first := nameless.setdefault(other, student)) is not student:
-                raise self._unclear(identity, f"and {_described(taken[first])} both fit {self._title(other)}")
+                raise self._unclear(identity, f"and {_described(taken[first])} both match {self._title(other)}")
         for other, student in nameless.items():
             self.facts.merge(student, other)
         return {student: other for other, student in nameless.items()}
@@ -270,7 +270,10 @@ class Matcher:
         is_sure = student in self._holders(identity) or not self.names.keys().isdisjoint(identity.aliases)
         known, given = ([value for _, value in ids if "@" in value] for ids in (student.ids, identity.ids))
         if known and given and not is_sure and {*known}.isdisjoint(given):
-            text = f"{identity.name} ({given[0]}) is matched by name alone with {' or '.join(known)}: check that"
+            text = (
+                f"{identity.name} ({given[0]}) is matched by name alone with {' or '.join(known)}; check that this is "
+                "the same student"
+            )
             self.notes.append(f"{identity.where}: {plain(text)}")
             identity = replace(identity, ids=())
         if identity.is_file and not student.is_named and identity.name != student.name:
@@ -329,8 +332,8 @@ class Matcher:
         if identity.is_file or identity.marks:
             alias = identity.where if identity.is_file else (*identity.ids, ("", identity.participant))[0][1]
             how = (
-                "settle it with --names FILE, a list with the columns name,student: in a line for "
-                f"{alias}, write the known student's name, or a new name for another student"
+                f"resolve this with --names FILE, a list with the columns name,student: in a line for {alias}, write "
+                "the known student's name, or a new name for another student"
             )
         return UsageError(plain(f"{identity.where}: {_described(identity)} {what}; {how}"))
 

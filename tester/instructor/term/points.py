@@ -136,7 +136,7 @@ def _score(
     scored: dict[str, PartScore] = {}
     for part in course.parts:
         if part not in submissions:
-            why = "it was refused" if part in work else elsewhere.get(part, "nothing was handed in")
+            why = "it was refused" if part in work else elsewhere.get(part, "nothing was submitted")
             file = work[part].handed_in if part in work else ""
             absent = score_submission(replace(nothing, handed_in=file), course.of_part(part), (), absent={part: why})
             scored[part] = absent.parts[0]

@@ -93,7 +93,7 @@ def read_class(
             taken = take_all(request.submissions, parts=course.parts, until=lambda name: later.get(name, due) + grace)
     if beside := passed_over(request.submissions):
         text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
-        warn(err, f"{text}unless it is hidden or holds the results of a grading")
+        warn(err, f"{text}unless it is hidden or holds the results of `tester grade`")
     download, warnings = record_download(facts, taken, request, course, outcomes)
     warnings += apply_exceptions(facts, request.course, term)
     titles = facts.roster.titles()
@@ -298,7 +298,7 @@ def _keep_over_drafts(
         if all(_same_stored(facts, key, part, replace(taken, result=stored)) for part in parts):
             download[key], times[key] = replace(taken, result=stored), None
             names += [plain(facts.roster.titles()[key])] * (not is_same)
-    text = f"the earlier work of {some(names)} stays, since the new work is only a draft"
+    text = f"the earlier work of {some(names)} still counts, because the new work is only a draft"
     return [f"{text}; if it is to count, choose 'Submit for grading' in Moodle, and download again"] if names else []
 
 

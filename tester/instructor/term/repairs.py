@@ -56,8 +56,13 @@ class Repairs:
             if kept := [self._kept[key, part] for part in self._parts if (key, part) in self._kept]:
                 download[key] = replace(taken, result=kept[0])
                 file = taken.handed_in or taken.original
-                text = f"{self._facts.roster.titles()[key]}: {file} was replaced before, so submission "
-                messages.append(plain(f"{text}{kept[0].digest[:8]} stays; to go back, grade that file or folder alone"))
+                text = (
+                    f"{self._facts.roster.titles()[key]}: {file} has already been replaced by a correction, so "
+                    "submission "
+                )
+                messages.append(
+                    plain(f"{text}{kept[0].digest[:8]} still counts; to undo that, grade that file or folder alone")
+                )
         return messages
 
     def record(self, key: str, part: str, taken: Taken, new: Work, *, is_timed: bool) -> Work:

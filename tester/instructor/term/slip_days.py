@@ -48,8 +48,8 @@ def overspent(facts: Facts, course: Course, points: Points) -> dict[tuple[str, s
 
 
 _IN_GROUPS = (
-    "a student would get more slip days than the course gives, since a group has its own; grade each part that has "
-    "groups again with --teams WORKSHEET"
+    "a student would get more slip days than the course gives, because a group is counted separately from its "
+    "members; grade each part that has groups again with --teams WORKSHEET"
 )
 _HIDDEN = (
     "the slip days may be spent in another part, since some marking is anonymous; choose 'Reveal student identities' "

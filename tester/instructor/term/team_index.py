@@ -85,7 +85,7 @@ class TeamIndex:
                 team.members = [key for key in earlier.members if (key, part) not in self._placed]
                 team.is_shared = bool(team.members)
                 self._placed.update((key, part) for key in team.members)
-                notes.append(f"{part} has the teams of {other}; if they have changed, give them with --teams")
+                notes.append(f"{part} uses the teams of {other}; if they have changed, give them with --teams")
             return team
         return None
 

@@ -60,7 +60,7 @@ def default_group(rows: Sequence[SheetRow]) -> list[str]:
         return [f"{name} is in no group, and gets the points of {moodle.DEFAULT_GROUP}. {prevent}" for name in names]
     return [
         f"{some(names, len(names))} are in no group, and share the submission of {moodle.DEFAULT_GROUP}. To say whose "
-        f"work it is, give tester grade --teams a list with the columns name,team and that team. {prevent}"
+        f"work it is, give `tester grade --teams` a list with the columns name,team and that team. {prevent}"
     ]
 
 

@@ -21,9 +21,27 @@ from tester.judge.trace.payload_decoding import member_name
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 from tester.judge.trace.run_elements import GRPC, Message
 
-__all__ = ["KINDS", "call_text", "fields_of", "kind_of", "label_of", "request_text", "result_text", "words"]
+__all__ = [
+    "KINDS",
+    "call_text",
+    "fields_of",
+    "kind_of",
+    "label_of",
+    "loss_text",
+    "request_text",
+    "result_text",
+    "words",
+]
 
 KINDS = ("vote", "append", "heartbeat", "snapshot", "client", "other")
+
+_LOSSES = {
+    "cut while in flight": "the link was cut while it was in flight",
+    "the way back is cut": "the return link is cut",
+    "its server is gone": "the server has stopped",
+    "its caller is gone": "the caller has stopped",
+    "its caller has gone on": "the caller is no longer waiting",
+}
 
 _MOST_CHARACTERS = 160
 """The default limit on the length of a formatted value."""
@@ -258,3 +276,8 @@ def _first_items(items: Any) -> list[Any]:
 def _joined(texts: Any, count: int = 0) -> str:
     more = f", … {count - _MOST_ITEMS} more" if count > _MOST_ITEMS else ""
     return ", ".join(texts) + more
+
+
+def loss_text(reason: str) -> str:
+    """Translates the reason of a `Dropped` event for display. The event's own words are part of the journal hash."""
+    return _LOSSES.get(reason, reason)

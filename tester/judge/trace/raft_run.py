@@ -146,7 +146,7 @@ class RaftRun:
         if has_ended or server in rivals or at - newest.last_append > (0 if rivals else _STILL_LEADS_NS):
             return ""
         has_led = any(span.lane == server for span in leaders)
-        return f"did not lead {'any more' if has_led else 'then'} (server {newest.lane} did)"
+        return f"was {'no longer' if has_led else 'not'} the leader (server {newest.lane} was)"
 
     def saves_before(self, incarnation: Incarnation) -> tuple[list[Note], set[int]]:
         """Returns the saves that the server began in its previous incarnation, and the numbers of the durable ones."""

@@ -23,7 +23,7 @@ class Move(NamedTuple):
     number: int
 
     def __str__(self) -> str:
-        return f"{self.kind} of shard {self.shard} under number {self.number}"
+        return f"{self.kind} of shard {self.shard} for configuration {self.number}"
 
 
 def move_of(method: str, target: str, body: Any) -> Move | None:

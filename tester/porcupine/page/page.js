@@ -89,7 +89,7 @@ function tipParts(operation) {
     if (isRefused) rows.push(["state there", stateAfter(order.placed.length)]);
   }
   const note = part.accused.includes(operation) ? "✗ part of the contradiction: see the top of the page"
-    : isRefused && "✗ could come next in time, but its result is not what that state gives";
+    : isRefused && "✗ could come next in time, but its result is impossible in that state";
   return [node("strong", data.texts[part.text[operation]]), list(rows), ...(note ? [node("p", note, "bad")] : [])];
 }
 

@@ -20,7 +20,7 @@ from typing import Any
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.wire.codec import Record
 from tester.judge.trace.faults import fault_drawn_as
-from tester.judge.trace.message_text import call_text, kind_of, request_text, result_text, words
+from tester.judge.trace.message_text import call_text, kind_of, loss_text, request_text, result_text, words
 from tester.judge.trace.packet_text import SOCKET, grpc_frame_of, packet_of, packet_sentence
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, pre_vote_term
@@ -75,6 +75,8 @@ class Row:
         cited: whether the verdict refers to this row. The timeline marks such a row with *.
         arrival: if the row is about a message that arrived, the journal's number of the arrival.
         earlier: the journal's numbers of the earlier events that the text mentions, such as a first vote.
+        is_vote: whether the row is about a granted vote. A pre-vote does not count.
+        is_blocked: whether its message was lost for a reason, such as a partition, and not at random.
     """
 
     at: int
@@ -93,6 +95,8 @@ class Row:
     arrival: int | None = None
     shard: int | None = None
     earlier: tuple[int, ...] = ()
+    is_vote: bool = False
+    is_blocked: bool = False
 
     @property
     def phrase(self) -> str:
@@ -132,7 +136,7 @@ def _hide_repeated_losses(rows: Iterable[Row]) -> None:
     """
     shown = set()
     for row in rows:
-        if row.kind == "lost vote" and row.text.endswith(")"):
+        if row.kind == "lost vote" and row.is_blocked:
             key = row.actor, row.targets, row.term
             if key in shown:
                 row.weight = ROUTINE
@@ -155,7 +159,7 @@ def _mark_second_votes(rows: Iterable[Row]) -> None:
     """Appends ", after it voted for X" to each row in which a server votes for a second candidate in one term."""
     first: dict[tuple[str, int | None], Row] = {}
     for row in rows:
-        if row.kind == "reply vote" and row.text.startswith("votes for"):
+        if row.kind == "reply vote" and row.is_vote:
             earlier = first.setdefault((row.actor, row.term), row)
             if earlier.targets != row.targets:
                 row.text += f", after it voted for {earlier.targets[0]}"
@@ -178,7 +182,9 @@ def _roles(trace: RunTrace) -> Iterator[Row]:
             text = f"{'asks for votes in' if span.was_told else 'starts an election for'} term {span.term}"
             row = Row(span.start, span.order, span.lane, text, DETAIL, term=span.term)
             if leader := _latest(heard.get(span.lane, ()), span.order):
-                row.text += f", {(span.start - leader.at) / 1e9:.3f} s after hearing leader {leader.message.source}"
+                row.text += (
+                    f", {(span.start - leader.at) / 1e9:.3f} s after a request from leader {leader.message.source}"
+                )
                 row.earlier = (leader.order,)
             yield row
         elif span.role == "L":
@@ -278,11 +284,12 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
         arrival=message.arrival_orders[0] if message.arrivals else None,
         shard=shard,
         lost=is_lost,
+        is_vote=bool(body.get("vote_granted")) and not (request is not None and pre_vote_term(request)),
     )
     yield row
     asked_in = -1 if request is None else request.sender_term
     if body.get("vote_granted") is True and 0 <= asked_in < message.receiver_term:
-        late = f"is told only now: {message.source} voted for it in term {asked_in}"
+        late = f"receives a late vote from {message.source} for term {asked_in}"
         yield Row(
             message.arrivals[0], message.arrival_orders[0], message.target, late, DETAIL, term=message.receiver_term
         )
@@ -309,6 +316,7 @@ def _message(message: Message, trace: RunTrace) -> Iterator[Row]:
             text=f"loses {what}{'' if message.reason == 'lost' else f' ({_brief(message.reason)})'}",
             weight=DETAIL if matters else ROUTINE,
             kind=f"lost {kind}",
+            is_blocked=message.reason != "lost",
         )
 
 
@@ -324,7 +332,7 @@ def _plain(message: Message, request: Message | None) -> str:
 
 def _brief(reason: str) -> str:
     """Shortens the reason why a message was lost: "2 is down" becomes "down". The row already names the host."""
-    return re.sub(r"^\S+ is (?=down|disconnected|cut)", "", reason) or "no reason given"
+    return re.sub(r"^\S+ is (?=down|disconnected|cut)", "", loss_text(reason)) or "no reason given"
 
 
 _Described = tuple[int, str, tuple[int, int] | None]
@@ -375,7 +383,7 @@ def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Describ
         return DETAIL, f"rejects {{targets}}'s {what}", span
     if kind == "snapshot":
         span = _span(asked.get("last_included_index"))
-        return ROUTINE, f"has got {{targets}}'s snapshot{' of index {span}' if span else ''}", span
+        return ROUTINE, f"has received {{targets}}'s snapshot{' of index {span}' if span else ''}", span
     question = f"'s {request_text(request)}" if request is not None else ""
     return ROUTINE, f"answers {{targets}}{question}: {result_text(body)}", None
 

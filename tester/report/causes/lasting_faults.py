@@ -120,4 +120,6 @@ class _Faults:
         spare = (len(peers) - 1) // 2
         if not peers or len(starts) <= spare:
             return None
-        return _Block(starts[spare], f"the test has kept {host_title(server)} cut off from a majority of the servers")
+        return _Block(
+            starts[spare], f"the test has kept {host_title(server)} disconnected from a majority of the servers"
+        )

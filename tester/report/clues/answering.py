@@ -45,7 +45,7 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
         if first == len(done) or done[first].order >= reply.order:
             yield Clue(
                 f"server {reply.source} answered {request.source}'s {exchange.asked} with {exchange.error} at "
-                f"{seconds(reply.sent)}, though it had applied no command since the request came",
+                f"{seconds(reply.sent)}, though it had applied no command since the request arrived",
                 (request.arrival_orders[0], reply.order),
                 (reply.source, request.source),
                 exchange.key,
@@ -69,8 +69,8 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
             how = "answered WRONG_LEADER" if answers else "not answered"
             yield Clue(
                 f"clerk {call.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(call.end)}, after its "
-                f"attempt at server {earlier[0].request.target} was {how} (a put ends in MAYBE if an earlier attempt "
-                "may have taken effect)",
+                f"attempt at server {earlier[0].request.target} was {how} (put() must return MAYBE if an earlier "
+                "attempt may have taken effect)",
                 (earlier[0].request.order, call.end_order, *answers),
                 (call.host,),
                 earlier[0].key,
@@ -97,8 +97,8 @@ def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
             ):
                 yield Clue(
                     f"server {server} answered {exchange.asked} with WRONG_LEADER at {seconds(reply.sent)}, though it "
-                    f"applied index {done[-1].value} while it had the request, and sent as the leader of term {term} "
-                    "before and afterwards",
+                    f"applied index {done[-1].value} while handling the request, and acted as the leader of term "
+                    f"{term} before and afterwards",
                     (done[-1].order, reply.order, came),
                     (server, reply.target),
                     exchange.key,

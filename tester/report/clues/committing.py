@@ -48,13 +48,13 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
     answered = [append for append in appends if append.accepted and append.reply is not None and append.reply.arrivals]
     if not any(append.first <= index <= append.last for append in appends):
         yield Clue(
-            f"server {server} had sent index {index} to nobody in term {term}",
+            f"server {server} had not sent index {index} to any follower in term {term}",
             (appends[-1].message.order,),
             (server,),
         )
     elif not answered:
         yield Clue(
-            f"server {server} has sent as the leader of term {term} since {seconds(appends[0].message.sent)}, and no "
+            f"server {server} has acted as the leader of term {term} since {seconds(appends[0].message.sent)}, and no "
             "acknowledgement has reached it in that term",
             (appends[0].message.order,),
             (server,),
@@ -93,10 +93,9 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
                 if applied < held and end - at > 3 * _LATE_NS and commit < held:
                     owners = sorted(name for name, last in had.items() if last >= held)
                     yield Clue(
-                        f"leader {leader} of term {term} has had the acknowledgement of index {held} by "
-                        f"server{'s' * (len(owners) > 1)} {listed(owners)} since {seconds(at)}, with its own copy "
-                        f"{run.majority} of {len(run.servers)}, and has neither applied it nor sent it as "
-                        "leader_commit",
+                        f"leader {leader} of term {term} has neither applied index {held} nor sent it as "
+                        f"leader_commit; server{'s' * (len(owners) > 1)} {listed(owners)} had acknowledged it by "
+                        f"{seconds(at)}, so {run.majority} of {len(run.servers)} servers have it",
                         (order,),
                         (leader,),
                     )
@@ -113,8 +112,8 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
         later = [append for append in due if append.message.sent > call.start + _LATE_NS]
         if len({append.message.target for append in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
             yield Clue(
-                f"start, called at {seconds(call.start)}, returned index {index} on leader {call.host}, and it has "
-                f"sent nobody that entry in term {term}, though {len(later)} later messages were accepted",
+                f"start() returned index {index} on leader {call.host} at {seconds(call.start)}, but the leader has "
+                f"never sent that entry in term {term}, though {len(later)} of its later requests were accepted",
                 (call.order,),
                 (call.host,),
             )
@@ -135,7 +134,7 @@ def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
             if append.own_from and nobody and leader not in waiting:
                 yield Clue(
                     f"leader {leader} of term {term} sent a new entry at index {nobody[0]} at "
-                    f"{seconds(append.message.sent)}, for which no call of start had returned that index",
+                    f"{seconds(append.message.sent)}, but start() had never returned that index",
                     (append.message.order,),
                     (leader, append.message.target),
                 )

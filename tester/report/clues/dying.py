@@ -26,7 +26,7 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
     applied = run.applied.get(server, [])
     if thread == "lab apply" and applied:
         yield Clue(
-            f"the service calls snapshot as soon as it has taken a command out of apply_ch, here index "
+            "the service calls snapshot() as soon as it has taken a command out of apply_ch, here index "
             f"{applied[-1].value} at {seconds(applied[-1].at)}",
             (applied[-1].order,),
             (server,),

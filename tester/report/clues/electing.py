@@ -58,7 +58,9 @@ def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
         if min(end, run.time_in_term(server, term)) - at > _LATE_NS:
             late.append((server, term, at, order, [append.message for append in (appends or [])[:1]]))
     for server, term, at, order, first in late if 2 * len(late) >= won else ():
-        then = f"sent its first heartbeat only at {seconds(first[0].sent)}" if first else "sent no heartbeat in it"
+        then = (
+            f"sent its first heartbeat only at {seconds(first[0].sent)}" if first else "sent no heartbeat in that term"
+        )
         yield Clue(
             f"server {server} had received the votes of a majority for term {term} at {seconds(at)}, and {then}: a new "
             "leader sends one at once (Fig. 2, Leaders)",
@@ -93,7 +95,7 @@ def not_asked(run: JudgedRun) -> Iterator[Clue]:
             others = f"{max(few)} of the {len(run.servers) - 1} others"
             text = f"server {server} started {len(votes_without)} elections in which it asked at most {others}"
         elif waiting is not None and last.message.sent - waiting > _LATE_NS:
-            why += f"; its request of {seconds(waiting)} to {peer} had no answer by then"
+            why += f"; the request that it sent to {peer} at {seconds(waiting)} was still unanswered"
             orders += [sent.order for sent in run.sent_by(server) if (sent.sent, sent.target) == (waiting, peer)][-1:]
         yield Clue(text + why, tuple(orders), (server, peer))
 
@@ -123,8 +125,7 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     recent = [arrival for arrival in came if run.trace.end - arrival.at < _LATE_NS and not arrival.message.reply_to]
     if recent and all(arrival.message.method == INSTALL for arrival in recent):
         yield Clue(
-            f"in the last {_LATE_NS // 1_000_000} ms server {server} had heard of leader {leader} through snapshots "
-            "alone",
+            f"in the last {_LATE_NS // 1_000_000} ms server {server} had received only snapshots from leader {leader}",
             (recent[-1].order,),
             (server,),
         )
@@ -156,9 +157,9 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
         earlier = [other for other in granted if other.reply is not None and other.reply.order < reply.order]
         last = f"; its latest vote was for {earlier[-1].message.source} in term {earlier[-1].term}" if earlier else ""
         yield Clue(
-            f"server {reply.source} refused server {vote.message.source} its vote in term {vote.term} at "
-            f"{seconds(reply.sent)}, though no message shows that it had voted in that term, or that its log was "
-            f"more up to date{last}",
+            f"server {reply.source} refused to vote for server {vote.message.source} in term {vote.term} at "
+            f"{seconds(reply.sent)}, though no message shows that it had voted in that term, or that its log was more "
+            f"up to date{last}",
             (reply.order,),
             (reply.source, vote.message.source),
         )
@@ -177,9 +178,9 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
         if len(ignored) >= _OFTEN and (reply := ignored[-1][1].reply) is not None:
             vote, later = ignored[-1]
             yield Clue(
-                f"server {server} has ignored the newer term of a candidate {len(ignored)} times: it was asked in term "
-                f"{vote.term}, and still answered with term {later.reply_term} at {seconds(reply.sent)}; a server that "
-                "hears no leader enters that term even if it refuses the vote (Fig. 2, All Servers)",
+                f"server {server} has ignored the newer term of a candidate {len(ignored)} times: it was asked in "
+                f"term {vote.term}, and still answered with term {later.reply_term} at {seconds(reply.sent)}; a "
+                "server without a leader must adopt that term even if it refuses the vote (Fig. 2, All Servers)",
                 (reply.order,),
                 (server, vote.message.source, later.message.source),
             )
@@ -230,7 +231,7 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
         times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
         yield Clue(
             f"{times} stopped sending, though a majority answered and it had received no newer term: server {server} "
-            f"sent as the leader of term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
+            f"acted as the leader of term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
             (last.order, first.order),
             (server,),
         )
@@ -250,7 +251,7 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
         if candidacy is not None and before and (first is None or first.order > candidacy.order):
             yield Clue(
                 f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
-                f"{seconds(candidacy.sent)}; leader {before[-1].source} had written to it last at "
+                f"{seconds(candidacy.sent)}; leader {before[-1].source} had last sent it a request at "
                 f"{seconds(before[-1].sent)}",
                 (before[-1].order, candidacy.order, incarnation.order),
                 (incarnation.server, before[-1].source),
@@ -277,7 +278,7 @@ def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
         if at - (sent[-1] if sent else appends[0].message).sent < _LATE_NS:
             continue
         since = f"since {seconds(sent[-1].sent)}" if sent else "in its term"
-        rest = f", but had written to server {min(others)}" if others else ""
+        rest = f", but had sent some to server {min(others)}" if others else ""
         yield Clue(
             f"server {server} started an election at {seconds(at)}; leader {leader} had sent it no heartbeat or "
             f"entries {since}{rest}",

@@ -22,7 +22,7 @@ def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
         if incarnation is not None and came and came[0] > incarnation.order and expected <= append.last < index:
             yield Clue(
                 f"the leader's snapshot of index {append.last} reached server {server} at "
-                f"{seconds(append.message.arrivals[0])}, and its service has not got it through apply_ch",
+                f"{seconds(append.message.arrivals[0])}, but its service has not received it through apply_ch",
                 (append.message.arrival_orders[0],),
                 (server,),
             )

@@ -44,10 +44,10 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
         most = max(sent.values(), default=0)
         for peer in run.servers:
             if peer != incarnation.server and not sent[peer] and most >= 10:
-                others = ", ".join(f"{count} to server {name}" for name, count in sorted(sent.items()))
+                others = ", ".join(f"{count} requests to server {name}" for name, count in sorted(sent.items()))
                 yield Clue(
-                    f"from {seconds(requests[0].sent)} to {seconds(requests[-1].sent)} server {incarnation.server} "
-                    f"sent no request to server {peer}, but {others}",
+                    f"from {seconds(requests[0].sent)} to {seconds(requests[-1].sent)}, server {incarnation.server} "
+                    f"sent {others} but none to server {peer}",
                     (requests[-1].order, requests[0].order),
                     (incarnation.server, peer),
                 )
@@ -149,9 +149,9 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
         if last is not None and again >= _MOST_RESENT and 2 * again > with_entries:
             append, had = last
             yield Clue(
-                f"leader {leader} of term {term} sent again what server {peer} had acknowledged, {again} times: "
-                f"at {seconds(append.message.sent)} it sent index {append.first} to {append.last}, though {peer} had "
-                f"acknowledged index {had}",
+                f"leader {leader} of term {term} resent entries {again} times after server {peer} had acknowledged "
+                f"them; at {seconds(append.message.sent)} it sent index {append.first} to {append.last}, though "
+                f"{peer} had acknowledged index {had}",
                 (append.message.order,),
                 (leader, peer),
             )

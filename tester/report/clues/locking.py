@@ -27,16 +27,16 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
         if not answered:
             continue
         last, puts = answered[-1], {request.value for request in run.clerks.during(call) if request.is_put}
-        name = f"clerk {call.host[1:]}'s acquire returned at {seconds(call.end)}"
+        name = f"clerk {call.host[1:]}'s acquire() returned at {seconds(call.end)}"
         if last.is_put and last.error not in ("OK", ""):
             yield Clue(
-                f"{name}, though the last answer that it had got was {last.error} for its {last.asked}",
+                f"{name}, though its last reply was {last.error} for its {last.asked}",
                 (last.answer_order, call.end_order),
                 (call.host,),
             )
         if not last.is_put and last.error == "OK" and last.value not in puts:
             yield Clue(
-                f"{name}, though the last answer that it had got was {last.value!r}, which that call had not put",
+                f"{name}, though its last reply was {last.value!r}, a value that this call had not written",
                 (last.answer_order, call.end_order),
                 (call.host,),
             )
@@ -45,8 +45,8 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
         ]
         if last.is_put and seen and (last.key, seen[-1].value) in marks and seen[-1].value not in puts:
             yield Clue(
-                f"clerk {call.host[1:]}'s acquire sent {last.asked} at {seconds(last.request.sent)}, though it had "
-                f"just been told that the lock holds {seen[-1].value!r}, with which another acquire had taken it",
+                f"clerk {call.host[1:]}'s acquire() sent {last.asked} at {seconds(last.request.sent)}, though it had "
+                f"just been told that the lock holds {seen[-1].value!r}, the value of another holder",
                 (seen[-1].answer_order, last.request.order),
                 (call.host,),
             )
@@ -60,8 +60,8 @@ def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
         other = next((put for put in puts if put.version != puts[0].version), None)
         if other is not None:
             yield Clue(
-                f"clerk {call.host[1:]}'s release, called at {seconds(call.start)}, put {puts[0].value!r} at version "
-                f"{puts[0].version}, and then {other.value!r} at version {other.version}",
+                f"clerk {call.host[1:]}'s release(), called at {seconds(call.start)}, put {puts[0].value!r} at "
+                f"version {puts[0].version}, and then {other.value!r} at version {other.version}",
                 (puts[0].request.order, other.request.order, call.order),
                 (call.host,),
                 other.key,

@@ -38,7 +38,7 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
                 continue
             yield Clue(
                 f"server {reply.source} accepted a heartbeat after index {before.first - 1} at "
-                f"{seconds(before.reply.sent)}, and refused what follows index {append.first - 1} at "
+                f"{seconds(before.reply.sent)}, but rejected a request with prev_log_index {append.first - 1} at "
                 f"{seconds(reply.sent)}, in the same term (Fig. 2, AppendEntries receiver 2)",
                 (before.reply.order, reply.order),
                 (reply.source, reply.target),
@@ -59,8 +59,8 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     snapshot = next((rpc for rpc in accepted if rpc.is_snapshot and (rpc.term, rpc.last) == (term, index)), None)
     if snapshot is not None and snapshot.reply is not None:
         yield Clue(
-            f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, and since "
-            f"then refuses what follows index {index} (Fig. 13)",
+            f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, but has "
+            f"since rejected requests with prev_log_index {index} (Fig. 13)",
             (snapshot.reply.order,),
             hosts,
         )
@@ -103,9 +103,9 @@ def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
                     last = f", and the last acknowledgement from {peer} was for the snapshot of index {answered.last}"
                     orders.append(answer)
                 yield Clue(
-                    f"leader {leader} of term {term} sent server {peer} what follows index {jump.first - 1} at "
-                    f"{seconds(jump.message.sent)}, though it had sent it nothing after index {before} in that "
-                    f"term{last}",
+                    f"leader {leader} of term {term} sent server {peer} a request with prev_log_index "
+                    f"{jump.first - 1} at {seconds(jump.message.sent)}, though it had sent it nothing after index "
+                    f"{before} in that term{last}",
                     tuple(orders),
                     (leader, peer),
                 )
@@ -139,8 +139,8 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
             )
         if run.replaced_by(append):
             yield Clue(
-                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, where "
-                "it had been seen with an entry of another term (Fig. 2, AppendEntries receiver 3)",
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, but earlier messages show that "
+                "it had an entry of another term there (Fig. 2, AppendEntries receiver 3)",
                 (reply.order,),
                 (server,),
                 indices=range(append.first, sys.maxsize),
@@ -158,8 +158,8 @@ def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     since = [append for append in run.appends_to(server) if append.reply and append.reply.order > last.message.order]
     if not any(append.accepted and append.first <= min(index, append.last) for append in since):
         yield Clue(
-            f"server {server} sent as the leader of term {last.term} at {seconds(last.message.sent)}, with a log up to "
-            f"index {last.last} at least, and has accepted no entry at or before index {index} since",
+            f"server {server} acted as the leader of term {last.term} at {seconds(last.message.sent)}, with a log up "
+            f"to index {last.last} at least, and has accepted no entry at or before index {index} since",
             (last.message.order,),
             (server,),
         )

@@ -72,8 +72,8 @@ def refused_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
         else:
             continue
         yield Clue(
-            f"server {reply.source} refused at {seconds(reply.sent)} what follows index {append.first - 1}, though "
-            f"it had applied index {had}{why}",
+            f"server {reply.source} rejected a request with prev_log_index {append.first - 1} at "
+            f"{seconds(reply.sent)}, though it had applied index {had}{why}",
             (reply.order, *events),
             (reply.source, reply.target),
         )
@@ -108,11 +108,11 @@ def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> tuple[st
         call, index = starts[-1]
         after = [note for note in saves if note.order > call.order]
         before = [note for note in saves if note.order < call.order]
-        started = f"the start of index {index} at {seconds(call.start)}"
+        started = f"start() returned index {index} at {seconds(call.start)}"
         if not after:
             return f"it saved nothing after {started}", [call.order]
         if before and after[-1].state_size <= before[-1].state_size:
-            return f"its last save after {started} is no longer than the one before that", [after[-1].order, call.order]
+            return f"its saved state did not grow after {started}", [after[-1].order, call.order]
     return "", []
 
 
@@ -125,7 +125,9 @@ def _under_way(saves: list[Note], pending: list[Note]) -> tuple[str, list[int]]:
             f"others up to {largest}: each save replaces all of the state, and any of them may be the last that "
             "survives"
         ), [shortest.order]
-    return f"its save of {seconds(pending[-1].at)} was still under way when it stopped", [pending[-1].order]
+    return f"the save that it began at {seconds(pending[-1].at)} was still under way when it stopped", [
+        pending[-1].order
+    ]
 
 
 @explains(IN_ORDER)

@@ -86,8 +86,8 @@ def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
     if len(stages) >= 10:
         first, second, third = (median(times) / 1e6 for times in zip(*stages, strict=True))
         yield Clue(
-            f"in the median, the leader sends entries {first:.1f} ms after a put has come, applies one {second:.1f} ms "
-            f"later, and answers {third:.1f} ms after that",
+            f"typically (median), the leader sends entries {first:.1f} ms after a put arrives, applies one "
+            f"{second:.1f} ms later, and answers {third:.1f} ms after that",
             (replies[-1].order,),
             (replies[-1].source, replies[-1].target),
         )

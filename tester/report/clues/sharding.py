@@ -46,7 +46,7 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
-def harmful_replies(verdict: Verdict, waived: Mapping[str, Verdict]) -> Iterator[Clue]:
+def harmful_replies(verdict: Verdict, waived: Mapping[str, Verdict], texts: Mapping[str, str]) -> Iterator[Clue]:
     """Turns the warning about a group's wrong reply into a clue, if that reply can have caused `verdict`.
 
     A wrong `OLD` makes a controller give up its change. A wrong `OK` may have changed the shard that it was about.
@@ -55,4 +55,4 @@ def harmful_replies(verdict: Verdict, waived: Mapping[str, Verdict]) -> Iterator
     causes = [wrong_old] if wrong_old and verdict.breaks(CHANGE_SUCCEEDS, RIGHT_CONFIGURATION) else []
     causes += [wrong_ok] if wrong_ok and wrong_ok.facts["shard"] == verdict.facts.get("shard") else []
     for cause in causes:
-        yield Breach(cause.text.rpartition("; rule ")[0], (cause.blamed_event,), cause.hosts, warning=cause.text)
+        yield Breach(texts[cause.rule], (cause.blamed_event,), cause.hosts, warning=cause.text)

@@ -104,8 +104,8 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
         if led and run.verdict.breaks(TRUE_ROLE):
             before, message = led[-1]
             yield Clue(
-                f"server {server} has asked for no vote in term {term}; it sent as the leader of term {before} until "
-                f"{seconds(message.sent)}",
+                f"server {server} has requested no votes in term {term}; it acted as the leader of term {before} "
+                f"until {seconds(message.sent)}",
                 (message.order,),
                 (server,),
             )
@@ -133,8 +133,8 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
             refusals.append(reply)
     if refusals:
         yield Clue(
-            f"{len(refusals)} of the answers that had reached server {server} since it asked for votes in term "
-            f"{term} are refusals",
+            f"{len(refusals)} of the replies that had reached server {server} since it asked for votes in term {term} "
+            "are refusals",
             (refusals[-1].arrival_orders[0],),
             (server,),
         )

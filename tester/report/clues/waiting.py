@@ -61,7 +61,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
         if name == server and appends[0].message.order < call.order
     ]
     _, last, term, last_order = max(led, default=(0, 0, 0, 0))
-    began = f"the submit that waits began at {seconds(call.start)}"
+    began = f"the waiting submit() began at {seconds(call.start)}"
     if not term:
         yield Clue(f"{began}, before server {server} had sent anything as a leader", (call.order,), (server,))
         return
@@ -69,7 +69,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
         text = f"{began}; server {server} last sent a message as the leader of term {term} at {seconds(last)}"
         waited = [submit for submit in submits if submit.start <= last and (submit.end is None or last <= submit.end)]
         if returned := sum(submit.end is not None for submit in waited):
-            text += f"; {returned} of {len(waited)} submits that waited then have returned"
+            text += f"; {returned} of {len(waited)} calls of submit() that were waiting then have returned"
         yield Clue(text, (call.order, last_order), (server,))
         return
     commit = max((append.commit for append in run.appends if append.message.source == server), default=0)
@@ -79,7 +79,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
         done = (
             f"has put nothing after index {last_index} into apply_ch, though it says that index {commit} is committed"
         )
-    text = f"{began}; server {server} has sent as the leader of term {term} before and since, and {done}"
+    text = f"{began}; server {server} has acted as the leader of term {term} before and since, and {done}"
     yield Clue(text, (call.order,), (server,))
 
 
@@ -91,8 +91,8 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
     taken = [note for note in run.notes(server, "snapshot") if any(abs(note.at - end) < _RACE_NS for end in ends)]
     if taken and not run.facts.get("has_value"):
         yield Clue(
-            f"submits at server {server} returned just as it took the leader's snapshot of index {taken[-1].value}, at "
-            f"{seconds(taken[-1].at)}",
+            f"submit() returned on server {server} just as that server installed the leader's snapshot (index "
+            f"{taken[-1].value}, at {seconds(taken[-1].at)})",
             (taken[-1].order,),
             (server,),
         )
@@ -108,7 +108,8 @@ def equal_results(run: JudgedRun) -> Iterator[Clue]:
         for one, other in pairwise(calls):
             if one.host == other.host and one.end is not None and other.end is not None:
                 yield Clue(
-                    f"two submits at server {one.host} returned {text}, at {seconds(one.end)} and {seconds(other.end)}",
+                    f"two calls of submit() on server {one.host} returned {text}, at {seconds(one.end)} and "
+                    f"{seconds(other.end)}",
                     (one.end_order, other.end_order),
                     (one.host,),
                 )

@@ -38,8 +38,10 @@ def _finite(seconds: float | None) -> float | None:
 RunName = Annotated[
     str | None,
     typer.Argument(
-        help="The run to read. Give the name of a test to read its latest failure. You can instead give the name or "
-        "folder of a failure that tester failures lists, or a file that pytest --journal wrote.",
+        help=(
+            "The run to read. Give the name of a test to read its latest failure. You can instead give the name or "
+            "folder of a failure that `tester failures` lists, or a file that pytest --journal wrote."
+        ),
         show_default="the latest failure",
     ),
 ]
@@ -90,7 +92,7 @@ def failures_command(root: Root = Path()) -> None:
     console = Console(highlight=False)
     found = failures.kept(root)
     if not found:
-        console.print(f"no failing run is kept in {root / failures.FOLDER}")
+        console.print(f"no failing run is saved in {root / failures.FOLDER}")
         return
     runs = [
         failure_kinds.FailedRun(failure.test, failure.seed_text, failure.verdict, kept, failure.events, failure.replay)

@@ -43,7 +43,7 @@ def export(console: Console, progress_console: Console, found: KeptRun, *, file_
         UsageError: there is no such format, the journal cannot be read, or the file cannot be written.
     """
     if file_format not in FORMATS:
-        raise UsageError(f"no format {file_format!r}; there are {', '.join(FORMATS)}")
+        raise UsageError(f"unknown format {file_format!r}; choose one of {', '.join(FORMATS)}")
     path = output_path(out) if out else found.journal.with_suffix(FORMATS[file_format])
     if path != STDOUT and path.exists() and path.samefile(found.journal):
         raise UsageError(f"{path} is the journal itself; give another file, or - for stdout")

@@ -156,7 +156,7 @@ def summary(kinds: Mapping[str, Sequence[FailureKind]], runs: Counter[str]) -> I
         yield f"{test.rpartition('::')[2]}: {failed} of {runs[test]} runs failed{kinds_text(found)}"
         for kind in found:
             yield from kind.lines()
-    yield "the first run of each kind is reported above; tester failures lists the runs that are kept"
+    yield "one report is shown for each kind of failure; run `tester failures` to list the saved runs"
 
 
 # ------------------------------------------------------------------ the failures of all tests
@@ -203,7 +203,7 @@ def rule_summary(runs: Iterable[FailedRun], columns: int | None = None) -> Itera
     known = [run for run in runs if not run.verdict.breaks(OLD)]
     if len(known) < 2:
         return
-    yield "failures that break the same rule, each with the shortest run as the place to begin:"
+    yield "failures grouped by rule; begin with the shortest run of each group:"
     for title, group in group_by_rule(known).items():
         tests, shortest = len({run.test for run in group}), group[0]
         count = f"{tests} test{'s' * (tests > 1)}{f', {len(group)} runs' * (len(group) > tests)}"

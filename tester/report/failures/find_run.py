@@ -109,7 +109,7 @@ def find_run(name: str | None, root: Path) -> KeptRun:
     if name is None:
         folders = [run.folder for run in kept(root)]
         if not folders:
-            raise UsageError(f"no failing run is kept in {root / FOLDER}; run pytest first, or name a journal")
+            raise UsageError(f"no failing run is saved in {root / FOLDER}; run pytest first, or name a journal")
         return _run_in(folders[0])
     path = Path(name)
     try:
@@ -178,7 +178,7 @@ def load(run: KeptRun, console: Console) -> Journal:
     except ValueError as error:
         raise UsageError(f"{run.journal}: {error}") from error
     if journal.cut_short:
-        warning = f"{run.journal} is cut short: using the {len(journal):,} events that are intact"
+        warning = f"{run.journal} is truncated: using the {len(journal):,} events that are intact"
         console.print(Text(warning, style="yellow"), soft_wrap=True)
     return journal
 
@@ -193,5 +193,5 @@ def _run_in(folder: Path) -> KeptRun:
 def _kept_runs_text(root: Path) -> str:
     names = [run.folder.name for run in kept(root)]
     if not names:
-        return f"and no failing run is kept in {root / FOLDER}"
+        return f"and no failing run is saved in {root / FOLDER}"
     return f"and in {root / FOLDER} there are {some(names)}"

@@ -92,7 +92,7 @@ def show_logs(
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             return
     if not survey.count:
-        err.print(Text(f"the run has no lines; {_HINT}"), soft_wrap=not err.is_terminal)
+        err.print(Text(f"the servers printed nothing in this run; {_HINT}"), soft_wrap=not err.is_terminal)
     elif not shown:
         err.print(Text(f"none of the run's {survey.count:,} lines matches the filters"), soft_wrap=True)
 

@@ -39,7 +39,7 @@ def report_text(
     """
     parts = Sections(report, colour=colour, columns=columns)
     verdict, trace, causes = parts.verdict, report.trace, report.causes
-    head = [Text(verdict.text, style="bold red"), *map(Text, report.more)]
+    head = [*parts.statement(), *map(Text, report.more)]
     head += [Text(f"probe: {report.probe}")] if report.probe else []
     head += [*parts.obstacles(), *parts.findings(causes.findings), *parts.races(_MOST_RACES)]
     head += (Text(f"warning: {warning}", style="yellow") for warning in report.warnings)

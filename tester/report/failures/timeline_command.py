@@ -58,7 +58,7 @@ def show_timeline(
     """
     since, until = period_ns(start, end)
     if watched and html is not None:
-        raise UsageError("--watch and --html exclude each other; the page already shows all fields")
+        raise UsageError("--watch and --html cannot be combined; the page already shows all fields")
     if watched:
         return _watch(out, err, found, watched, servers, since or 0, until)
     with closing(load(found, err)) as journal:
@@ -70,7 +70,7 @@ def show_timeline(
     if start is not None and start * 1e9 > trace.end:
         raise UsageError(f"--from {start:g} is after the end, {trace.end / 1e9:.6f} s")
     if not trace.is_whole:
-        how = "--to T shows the part before T" if trace.left_out else "tester replay with --until T shows any moment"
+        how = "--to T shows the part before T" if trace.left_out else "`tester replay --until T` shows any moment"
         err.print(Text(f"{trace.what_is_left_out}; {how}"), soft_wrap=True)
     failure = found.failure
     verdict = failure.verdict if failure else None

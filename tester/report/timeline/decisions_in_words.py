@@ -41,7 +41,7 @@ def remaining_text(before: Sized, after: Sequence[Decision]) -> str:
         counts["decision" if family != "event" else "command" if kind in COMMANDS else "fault"] += 1
     named = [f"{n} {noun}{'' if n == 1 else 's'}" for noun, n in counts.items() if n]
     if not named:
-        return f"nothing of {len(before)} remains: the run fails without any fault, delay or stall"
+        return f"none of {len(before)} decisions remains: the run fails without any fault, delay or stall"
     return f"{listed(named)} of {len(before)} {'remains' if len(after) == 1 else 'remain'}"
 
 
@@ -91,7 +91,7 @@ def _about_message(kind: str, value: int, name: str, message: Sent) -> str:
         case "duplicate":
             return f"{name}, arrives twice"
         case "notice":
-            return f"{host_title(message.source)} learns {span(value / 1e9)} later that nothing comes of {name}"
+            return f"{name}, gets no reply, and its sender learns that {span(value / 1e9)} later"
     return f"{name}: {kind} {value}"
 
 
@@ -108,7 +108,7 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
             return f'{host}\'s thread "{thread}" is stalled for {span(value / 1e9)}{place}'
         case "turn":
             first, *others = (f'"{name}"' for name in detail.split("\n"))
-            return f"{host}'s thread {first} goes ahead of {', '.join(others)}"
+            return f"{host}'s thread {first} runs before {', '.join(others)}"
         case "sync save":
             return f"a synchronous save of {host} takes {span(value / 1e9)}"
         case "save":
@@ -118,7 +118,7 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
         case "power loss":
             return fault_of(origin.kind).describe_start(f"{origin.place} {detail}")
         case "survive":
-            return f"{host} crashes, and of its saves that were pending {value} survive"
+            return f"{host} crashes, and keeps {value} of its pending saves"
         case "crash":
             return _crash(detail)
         case kind if kind in COMMANDS:
@@ -132,7 +132,9 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
 def _crash(detail: str) -> str:
     server, _, when = detail.partition(" ")
     crashes = f"{host_title(server)} crashes"
-    return f"{crashes} in place of the effect that is number {when.rpartition(' ')[2]} from now" if when else crashes
+    return (
+        f"{crashes} during its next sends and saves, just before number {when.rpartition(' ')[2]}" if when else crashes
+    )
 
 
 def _message(message: Sent, request: Sent | None) -> str:

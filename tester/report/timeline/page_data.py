@@ -18,7 +18,7 @@ from labrpc import SHARDS
 from labrpc.base.host_names import host_order, host_title, is_clerk
 from tester.base.text import shortened
 from tester.judge.trace.faults import fault_drawn_as
-from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
+from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
 from tester.judge.trace.run_elements import Band, Call, Message, RunTrace
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
@@ -128,7 +128,7 @@ class _Columns:
             "order": _differences(message.order for message in rows),
             "took": [_took(message) for message in rows],  # until it arrived or was lost; null: neither happened
             "end_order": [(*message.arrival_orders, message.drop_order)[0] - message.order for message in rows],
-            "lost": [self._text(message.reason or "lost") if _is_lost(message) else 0 for message in rows],
+            "lost": [self._text(loss_text(message.reason) or "lost") if _is_lost(message) else 0 for message in rows],
             "again": again,  # further arrivals of a message
             "from": [self._host(message.source) for message in rows],
             "to": [self._host(message.target) for message in rows],

@@ -43,14 +43,14 @@ __all__ = ["LEGEND", "legend", "lines", "lines_of_events"]
 LEGEND = "role (Follower, Candidate, Leader, - down) and term, as messages show"
 
 _MARKS = {
-    "*": "* is about what the verdict names",
-    "x": "x cut off",
+    "*": "* part of the verdict",
+    "x": "x disconnected",
     "z": "z paused",
     "a": "a, b sides of the partition",
     "✕": "✕ lost",
-    "┃": "┃ a fault of the network lasts",
+    "┃": "┃ network fault",
     "…": "1… a client waits",
-    "report": "! found by the lab",
+    "report": "! the tester's finding",
 }
 """The explanation of each mark. It is printed below every timeline that has the mark."""
 

@@ -168,7 +168,9 @@ class Conversation:
         if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
             self._transcript.judged = line
             reason = "it has voted for no other server in that term, and its own log should not be more up to date"
-            self.model.fail(rule, f"refuses server {request.sender} its vote in term {request.term}, though {reason}")
+            self.model.fail(
+                rule, f"refuses to vote for server {request.sender} in term {request.term}, though {reason}"
+            )
 
     def _demand_acceptance(self, request: Request) -> None:
         """Repeats `request`, which fits the server's log, until the server accepts it or moves to a newer term.
@@ -195,7 +197,7 @@ class Conversation:
             if previous
             else "at the start of the log"
         )
-        why = "it was given that entry earlier" if previous else "such a request fits every log"
+        why = "it was given that entry earlier" if previous else "such a request matches every log"
         model.fail(
             FOLLOWS,
             f"keeps refusing {what} {where} from the leader of term {request.term}, though {why} "

@@ -282,7 +282,7 @@ class Dialogue:
                 talk.server.answer(talk.calls.pop().output, None)
             return False
 
-        text = f"has the votes of a majority, but does not lead term {term}"
+        text = f"has the votes of a majority, but does not become the leader of term {term}"
         if self._demand(LEADER_IN_TIME, text, is_decided) and model.led < term and talk.server.now > began + 0.25:
             model.fail(LEADER_IN_TIME, text)
 
@@ -328,12 +328,14 @@ class Dialogue:
             return any(call.output.peer == numbers[0] for call in talk.calls)
 
         if any(peer.term > term for peer in peers):
-            demand(STEPS_DOWN, f"gets replies of a newer term, but does not stop leading term {term}", bool)
+            demand(STEPS_DOWN, f"gets replies of a newer term, but remains the leader of term {term}", bool)
         elif demand(
-            SENDS_AGAIN, f"does not bring its log to {who}", lambda: all(starts_with(peer.log, log) for peer in peers)
+            SENDS_AGAIN,
+            f"does not replicate its log to {who}",
+            lambda: all(starts_with(peer.log, log) for peer in peers),
         ):
             due = len(log) * (last_of(log)[0] == term)
             if demand(
                 APPLIED_IN_TIME, f"does not apply index {due}, which a majority has,", lambda: model.applied >= due
             ):
-                demand(STEADY_TERM, f"leads, but sends server {numbers[0]} no heartbeat", has_called)
+                demand(STEADY_TERM, f"is the leader, but sends server {numbers[0]} no heartbeat", has_called)

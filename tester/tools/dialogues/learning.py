@@ -113,7 +113,7 @@ class _Learner:
         if habits.ignores_candidates:
             self._leave_out("whether it must grant a vote", "it may ignore candidates while it hears a leader")
         if APPEND in habits.requests and not habits.probes_with_heartbeats:
-            self._leave_out("heartbeats that do not fit its log", "its leader sent none in a short run")
+            self._leave_out("heartbeats that do not match its log", "its leader sent none in a short run")
         if APPEND in habits.requests and not habits.sends_batches:
             self._leave_out("appends with several entries", "its leader sent none in a short run")
         if APPEND in habits.requests and APPEND not in habits.stops_short:
@@ -245,7 +245,10 @@ class _Learner:
         if kinds and not all(self._is_implemented(partial(self._probe, method, me, probed)) for me in (0, 1)):
             why = "it is not implemented yet"
         elif probed and not any(fields_of(body).keys() >= {*given} for group in probed.values() for body, _ in group):
-            why = f"it is no @rpc that takes the paper's request and returns a reply with {listed(sorted({*given}))}"
+            why = (
+                "it is not an @rpc method that takes the paper's request and returns a reply with "
+                f"{listed(sorted({*given}))}"
+            )
         if why:
             self._leave_out(name, why)
             for kind in kinds:

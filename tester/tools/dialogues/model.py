@@ -375,7 +375,9 @@ class Model:
     def _stands(self, term: int, offer: tuple[int, int], at: float) -> None:
         self._vote(term, self._me)
         if term <= self._first_term:
-            self.fail(TERM_STAYS, f"stands for term {term}, though it has started in term {self._first_term}")
+            self.fail(
+                TERM_STAYS, f"starts an election for term {term}, though it started up in term {self._first_term}"
+            )
         logs = self.logs | {log for log, until in self._former_logs.items() if until >= term}
         offered = [log for log in logs if last_of(log) == offer]
         if not offered:
@@ -436,7 +438,11 @@ class Model:
     def _commits(self, index: int, verb: str) -> None:
         if index > len(self._committed):
             known = f"only the entries up to index {len(self._committed)}" if self._committed else "no entry"
-            self.fail(ON_A_MAJORITY, f"{verb} index {index} as committed, but it can know that of {known} (§5.4.2)")
+            self.fail(
+                ON_A_MAJORITY,
+                f"{verb} index {index} as committed, but the messages that it has received prove that for {known} "
+                "(§5.4.2)",
+            )
         is_own = index > 0 and self._committed[index - 1].term == self.led == self.term
         if is_own and index > self._acked(self.led, self._majority):  # the server has counted its own copy
             self._has_saved(self._committed[:index])
@@ -447,14 +453,16 @@ class Model:
         """Checks the term and role that `get_state` or `start` returned. The term must be `least` or higher."""
         if term < least:
             rule = NEWER_TERM if least in self._heard else TERM_STAYS
-            self.fail(rule, f"says that it is in term {term}, though it must have entered term {least}")
+            self.fail(rule, f"says that it is in term {term}, though it must have adopted term {least}")
         if term < self._asked_in:
             self.fail(
                 LEARNS_TERM, f"says that it is in term {term}, after it has refused a vote in term {self._asked_in}"
             )
         if is_leader:
             if not self.is_elected(term):
-                self.fail(TRUE_ROLE, f"says that it leads term {term}, in which no majority has voted for it")
+                self.fail(
+                    TRUE_ROLE, f"says that it is the leader of term {term}, in which no majority has voted for it"
+                )
             self._leads(term)
         if term > self.highest_term:
             self._taken_terms.add(term)
@@ -464,7 +472,7 @@ class Model:
         """Checks the index that `start` has given to `entry`."""
         log = self.candidacies[entry.term] = (*self.candidacies[entry.term], entry)
         if index != len(log):
-            self.fail(NEW_INDEX, f"starts a command at index {index}, but its next free index should be {len(log)}")
+            self.fail(NEW_INDEX, f"returns index {index} from start(), but its next free index should be {len(log)}")
         self._may_have([log])
 
     def applies(self, message: ApplyMsg, snapshot_term: object) -> None:

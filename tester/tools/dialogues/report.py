@@ -7,7 +7,7 @@ from typing import Any
 from labrpc.base.verdict import RULES
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.shell_words import command_line, relative
-from tester.base.text import short_repr, shortened
+from tester.base.text import clauses, short_repr, shortened
 from tester.judge.trace.payload_decoding import value_of
 from tester.judge.trace.source_lines import SourceLines
 from tester.tools.dialogues.contrast import Contrast
@@ -32,10 +32,10 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lis
     if finding:
         lines += [f"found after {effort}", "", _explained(search, finding, shrinks)]
         if search.advice:
-            lines += ["", "the server also breaks these rules of advice, which matter less than the failure above:"]
+            lines += ["", "the server also ignores the following advice, which matters less than the failure above:"]
             lines += [f"  {rule}: {advice.verdict.text}" for rule, advice in search.advice.items()]
     elif search.advice:
-        lines.append(f"only rules of advice are broken in {effort}")
+        lines.append(f"only advice was violated in {effort}")
         lines += [f"\n{_explained(search, advice, shrinks)}" for advice in search.advice.values()]
     elif search.exchanges:
         lines.append(f"no rule broken in {effort}")
@@ -57,7 +57,7 @@ def _explained(search: Search, finding: Finding, shrinks: bool) -> str:
         setting += f"; a save takes up to {script.longest_save_ms} ms"
     if script.snapshot_interval and search.habits.compacts:
         setting += f"; its service takes snapshots at intervals of {script.snapshot_interval}"
-    lines = [finding.verdict.text, "", f"{setting}:", *_rows(finding.transcript), ""]
+    lines = [*clauses(finding.verdict.text), "", f"{setting}:", *_rows(finding.transcript), ""]
     lines += [f"{'from' if depth else 'line':>8}  {site}  {text}" for depth, (site, text) in enumerate(finding.code)]
     lines += _suspects(search, search.compare(finding))
     lines += [f"    rule  {rule.name}: {rule.claim}{rule.source and f' ({rule.source})'}"]
@@ -69,7 +69,7 @@ def _suspects(search: Search, found: Contrast) -> list[str]:
     if not found.suspects:
         return []
     source, width = SourceLines(search.sources), max(len(line.site) for line in found.suspects)
-    lines = ["", "the lines that best tell failing dialogues from passing ones; a check near them may be missing:"]
+    lines = ["", "these lines run mostly in failing dialogues; a check near them may be missing:"]
     for line in found.suspects:
         outcome = "" if line.outcome is None else f"  → {str(line.outcome).lower()}"
         lines.append(f"  ► {line.site:<{width}}  {shortened(harmless(source[line.site].text, 1000), 80)}{outcome}")

@@ -63,5 +63,5 @@ def never_ran_lines(missed: list[Lines]) -> list[str]:
     more = [f"    and lines of {len(rows) - _MOST_FUNCTIONS} more functions"] if len(rows) > _MOST_FUNCTIONS else []
     rows = rows[:_MOST_FUNCTIONS]
     width = min(60, max(len(place) for place, _ in rows))
-    head = "these lines never ran, so a mistake in them could not show:"
+    head = "these lines never ran, so they were not tested:"
     return [head, *(f"    {place:{width}}  in {function}" for place, function in rows), *more]

@@ -38,8 +38,10 @@ def play(
     failure: Annotated[
         str | None,
         typer.Argument(
-            help="A failing run to open instead of a new cluster. Give the name of a test to open its latest failure. "
-            "You can instead give the name or folder of a failure that tester failures lists.",
+            help=(
+                "A failing run to open instead of a new cluster. Give the name of a test to open its latest failure. "
+                "You can instead give the name or folder of a failure that `tester failures` lists."
+            ),
             show_default=False,
         ),
     ] = None,
@@ -100,7 +102,7 @@ def play(
     """
     if failure is not None:
         if scene or store or snapshots:
-            raise UsageError("a failure brings its own cluster; leave out --scene, --store and --snapshots")
+            raise UsageError("a saved failure already defines its cluster; leave out --scene, --store and --snapshots")
         raise typer.Exit(_play_failure(failure, seed, at, solution, port, browser))
     if at is not None:
         raise UsageError("--at needs a failure; name it first, as in: tester play test_many_elections --at 0.85")
@@ -122,7 +124,7 @@ def serve(session: Session, *, port: int, browser: bool) -> None:
 
     before = signal.signal(signal.SIGINT, stop)
     try:
-        print(f"open {server.address}\nCtrl-C ends it", flush=True)
+        print(f"open {server.address}\npress Ctrl-C to stop", flush=True)
         if browser:
             webbrowser.open(server.address)
         server.serve()
@@ -141,7 +143,7 @@ def _play_failure(
     found = find_run(name if seed is None else f"{name}-seed-{parse_seed(seed)}", Path())
     failure = found.failure
     if note := found.changes():
-        print(f"note: {note}. This plays today's code, so the run may differ", flush=True)
+        print(f"note: {note}. The replay uses your current code, so it may differ from the saved run", flush=True)
     if failure is None or not failure.replay:
         raise UsageError(f"{name} does not record which test failed; name a failure that `tester failures` lists")
     if at is not None and not at <= failure.virtual_seconds:
@@ -161,6 +163,7 @@ def _play_failure(
     ])  # fmt: skip
     if code:
         raise UsageError(
-            "the failure cannot be opened; what pytest says is above. Run this in the folder that it ran in"
+            "the failure cannot be opened; see pytest's output above. Run this command in the folder where the test "
+            "failed"
         )
     return 0

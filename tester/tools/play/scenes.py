@@ -69,9 +69,9 @@ _SPLIT_VOTE = (
 
 _FIGURE_7 = (
     *_BEGIN,
-    _say("Figure 7: leaders that crash leave very different logs behind. Server 0 leads term 1."),
+    _say("Figure 7: leaders that crash leave very different logs behind. Server 0 is the leader of term 1."),
     step("elect", 0), *_submit(0, "abc"),
-    _say("All have three entries. Next, server 6 leads terms 2 and 3, and is cut off each time."),
+    _say("All have three entries. Next, server 6 is the leader of terms 2 and 3, and is disconnected each time."),
     step("elect", 6), *_alone(6, "def"), *_restart(6), step("elect", 6), *_alone(6, "ghijk"),
     _say("Nobody else has server 6's entries. Next come the leaders of terms 4 to 7, with more crashes."),
     step("elect", 5), *_submit(5, "l"), step("crash", 2), *_submit(5, "m"), *_alone(5, "no"),
@@ -87,11 +87,14 @@ _FIGURE_8 = (
     *_BEGIN,
     _say("Figure 8: why a leader must not commit an older term's entry by counting its replicas."),
     step("elect", 1), *_submit(1, "a"), step("elect", 0), step("partition", [0, 1]), *_submit(0, "b"),
-    _say("(a) Server 0 leads term 2. Its entry has reached only server 1."),
+    _say("(a) Server 0 is the leader of term 2. Its entry has reached only server 1."),
     step("crash", 0), step("elect", 4), *_alone(4, "c"),
-    _say("(b) Server 0 has crashed. Server 4 has won term 3, has taken another entry, and has crashed too."),
+    _say("(b) Server 0 has crashed. Server 4 has won term 3, has appended another entry, and has crashed too."),
     *_restart(0), step("partition", [0, 1, 2]), step("elect", 0), *_beats(0, 5),
-    _say("(c) Server 0 leads term 4. A majority has the entry of term 2. Only an entry of term 4 could commit it."),
+    _say(
+        "(c) Server 0 is the leader of term 4. A majority has the entry of term 2. Only an entry of term 4 could "
+        "commit it."
+),
     step("crash", 0), step("wait", 0.03), step("heal"), *_restart(4), step("elect", 4), *_beats(4, 5),
     _say("(d) Server 4 can win and overwrite it, unless (e) a majority has an entry of term 4 too (§5.4.2)."),
 )  # fmt: skip

@@ -116,7 +116,7 @@ class PlayServer:
                 session.go_back(order.seconds)
             case "reload":
                 session.reload()
-                return {"said": "the code is read again, and the same steps are taken"}
+                return {"said": "reloaded your code and repeated your steps"}
             case "scene" if order.name:
                 open_scene(session, order.name)
             case "scene":
@@ -190,7 +190,7 @@ class _Handler(BaseHTTPRequestHandler):
         has_token = secrets.compare_digest(self.path.encode(), self.server.path.encode())
         if is_here and has_token and self.headers.get("Origin", f"http://{host}") == f"http://{host}":
             return True
-        self.send_error(HTTPStatus.FORBIDDEN, explain="open the address that tester play has printed")
+        self.send_error(HTTPStatus.FORBIDDEN, explain="open the address that `tester play` has printed")
         return False
 
     def _send(self, body: bytes, kind: str) -> None:

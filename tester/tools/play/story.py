@@ -282,7 +282,7 @@ class Story:
     def double(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
         """Duplicates a message, and holds the copy until `deliver`. The arguments are those of `hold`."""
         if str(source).startswith("c") and not kind.endswith(" reply"):
-            raise UsageError("a clerk's request is never doubled: the lab's stores would do it twice")
+            raise UsageError("a clerk's request cannot be duplicated, because the store would execute it twice")
         self._with_flight(self.in_flight.double, kind, source, to, nth)
 
     def _with_flight(self, act: Callable[[Flight], object], kind: str, source: Host, to: Host, nth: int) -> None:

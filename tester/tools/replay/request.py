@@ -58,7 +58,7 @@ class ReplayRequest:
         if code == HARNESS_FAULT:
             raise HarnessError("the test or the harness failed, not the code under test; see the output above")
         if code in (4, 5):
-            raise UsageError(f"there is no run of {self.test} to replay; what pytest says is above")
+            raise UsageError(f"there is no run of {self.test} to replay; see pytest's output above")
         if code not in (0, 1):
-            raise UsageError(f"pytest ended with exit code {code}; what it says is above")
+            raise UsageError(f"pytest ended with exit code {code}; see its output above")
         return code

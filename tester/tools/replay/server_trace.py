@@ -52,7 +52,7 @@ def print_incarnation(console: Console, inbox: Inbox, lived: Iterator[Lived], *,
     difference = None
     shown = Excerpt[_Line](
         lambda line: _print_line(console, line, is_bounded=is_bounded),
-        lambda count: console.print(f"… {count:,} lines are left out: | less shows all"),
+        lambda count: console.print(f"… {count:,} lines are left out; pipe into less to see all"),
         is_bounded=is_bounded,
     )
     for step in lived:
@@ -108,7 +108,7 @@ class _Describer:
             return "in", f"<- {item.method} {_text(item.payload)}"
         if isinstance(item, frames.Reply):
             target, method = self._calls.pop((incarnation, item.call), ("?", "?"))
-            reply = item.error or (_text(item.payload) if item.payload is not None else "nothing comes back")
+            reply = item.error or (_text(item.payload) if item.payload is not None else "no reply arrives")
             return "in", f"<- {target} to {method}: {reply}"
         if isinstance(item, frames.Control):
             self._controls[incarnation, item.control] = item.name
@@ -165,8 +165,8 @@ def _in_words(host: str, action: frames.Effect | Step | None, *, whole: bool) ->
     if action is None:
         return "nothing"
     if isinstance(action, Step):
-        wake = "when something comes" if action.wake is None else f"at {action.wake / 1e9:.9f} s"
-        return f"its clock is at {action.clock / 1e9:.9f} s after this step, and it goes on {wake}"
+        wake = "when a message arrives" if action.wake is None else f"at {action.wake / 1e9:.9f} s"
+        return f"its clock is at {action.clock / 1e9:.9f} s after this step, and it continues {wake}"
     text = _Describer(host).effect_text(0, action)[1]
     if whole:
         contents = [getattr(action, name, None) for name in ("raft_state", "snapshot", "payload")]

@@ -43,8 +43,8 @@ def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
         span = last.get(name)
         role = ""
         if span is not None and span.role in _ROLES:
-            role = f", {_ROLES[span.role]} in term {span.shown_term} by its messages"
-        cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", cut off"
+            role = f", {_ROLES[span.role]} in term {span.shown_term} according to its messages"
+        cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", disconnected"
         section(console, f"{host_title(name)}: up{role}{cut}")
         console.print(Text(coordinator.threads_of(name)), soft_wrap=True)
     return out.getvalue().lstrip("\n").rstrip() + "\n"

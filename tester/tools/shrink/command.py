@@ -96,11 +96,11 @@ def shrink(
         console.print(Text(f"the shrunk run is in {file}; the command after `replay` above repeats it"), soft_wrap=True)
         return
     if code == 0:
-        raise UsageError(f"{name} does not fail under seed {number}: there is nothing to shrink")
+        raise UsageError(f"{name} does not fail with seed {number}: there is nothing to shrink")
     if code in _NOT_FOUND:
-        raise UsageError(f"there is no test {test}; what pytest says is above")
+        raise UsageError(f"there is no test {test}; see pytest's output above")
     if code != 1:
-        raise UsageError(f"pytest ended with exit code {code}; what it says is above")
+        raise UsageError(f"pytest ended with exit code {code}; see its output above")
     raise typer.Exit(1)
 
 

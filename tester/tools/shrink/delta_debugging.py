@@ -73,7 +73,7 @@ def parse_budget(text: str) -> Budget:
     """
     match = re.fullmatch(r"(\d+(?:\.\d+)?) ?(s|m|runs)?", text.strip())
     if match is None or (match[2] == "runs" and "." in match[1]):
-        raise UsageError(f"a budget of {text} makes no sense; write it as 60s, 2m or 200runs")
+        raise UsageError(f"cannot read the budget {text}; write it as 60s, 2m or 200runs")
     if match[2] == "runs":
         return Budget(seconds=math.inf, runs=int(match[1]))
     return Budget(seconds=float(match[1]) * (60 if match[2] == "m" else 1))

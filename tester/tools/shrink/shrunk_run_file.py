@@ -62,7 +62,7 @@ class _Head(Struct):
         if self.format != FORMAT:
             raise ValueError(f'it is not a shrunk run: its "format" must be "{FORMAT}"')
         if self.version != VERSION:
-            raise ValueError(f"its version is {self.version}; this raftlab reads version {VERSION}")
+            raise ValueError(f"unsupported format version {self.version} (expected {VERSION})")
 
 
 class _File(_Head, forbid_unknown_fields=True):
@@ -119,7 +119,7 @@ class ShrunkRun:
         Raises:
             UsageError: the file cannot be read, or does not contain a shrunk run. The message says what is wrong.
         """
-        remedy = "name a file that tester shrink has written"
+        remedy = "name a file that `tester shrink` has written"
         try:
             load(path, _Head, remedy=remedy)  # first, since another version may have other fields
             file = load(path, _File, remedy=remedy)

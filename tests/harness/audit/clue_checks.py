@@ -24,7 +24,7 @@ MS = 1_000_000
 
 @phrase(
     Check.ONLY_SNAPSHOTS,
-    r"in the last (\d+) ms server (\S+) had heard of leader (\S+) through snapshots alone",
+    r"in the last (\d+) ms server (\S+) had received only snapshots from leader (\S+)",
 )
 def _only_snapshots(sentence, span_ms, server, leader):
     since = sentence.journal[-1].at - int(span_ms) * MS
@@ -84,8 +84,8 @@ def _save_under_way(sentence, size):
 
 @phrase(
     Check.REFUSED_AND_APPLIED,
-    rf"server (\S+) answered .* with WRONG_LEADER at {TIME}, though it applied index (\d+) while it had the request, "
-    r"and sent as the leader of term (\d+) before and afterwards",
+    rf"server (\S+) answered .* with WRONG_LEADER at {TIME}, though it applied index (\d+) while handling the "
+    r"request, and acted as the leader of term (\d+) before and afterwards",
 )
 def _refused_and_applied(sentence, server, time, index, term):
     came, applied = carried(sentence, Delivered), carried(sentence, Applied, host=server)

@@ -36,7 +36,7 @@ def applied_before_the_reply(story: Story) -> Told:
     request = story.send("0", "1", APPEND, **append(2, 1))
     apply(story, "1", 1)
     story.send("1", "0", APPEND, request, term=2, success=False)
-    return "applied index 1 while it handled an append of term 2", (6, 8), (8, 9)
+    return "applied index 1 while it handled an AppendEntries of term 2", (6, 8), (8, 9)
 
 
 def needless_maybe(story: Story) -> Told:
@@ -55,7 +55,7 @@ def write_to_a_held_lock(story: Story) -> Told:
 def write_after_a_release(story: Story) -> Told:
     story.lock_call("c0", "release", "put free")
     story.rpc("c1", "0", "KV.put", {"key": "lock", "value": "mine"}, err="OK")
-    return "clerk 1 wrote 'mine' into lock 'lock' after clerk 0's release had written it", (9, 14), (9, 14)
+    return "clerk 1 wrote 'mine' into lock 'lock' after clerk 0's release() had written it", (9, 14), (9, 14)
 
 
 def answer_of_a_frozen_shard(story: Story) -> Told:

@@ -85,7 +85,7 @@ def changed(tmp_path, file: str, before: str, after: str):
         ),
         (
             "test_lock_many_clients",
-            "acquire returned",
+            "acquire() returned",
             (
                 LOCK,
                 f"== FREE:\n                {TAKE}\n                    return",
@@ -146,22 +146,22 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
         ),
         (
             "test_deaf_leader",
-            "still leads",
+            "is still the leader",
             "cluster.network.partition([old], [follower, *others])",
             "cluster.wait_until_deposed(old, term)",
         ),
         pytest.param(
             "test_rejoin",
-            "still leads",
+            "is still the leader",
             "cluster.connect(deposed)",
             "cluster.network.partition([0], [1], [2]); cluster.connect(deposed)",
             marks=pytest.mark.exhaustive,
         ),
         ("test_persist_alone", "after a restart", "assert is_next", "assert not last"),
-        ("test_put_concurrent", "puts that ended in OK", "version == puts", "False"),
+        ("test_put_concurrent", "puts that returned OK", "version == puts", "False"),
         ("test_lock_many_clients", "after it was free", "waited <= 2", "False"),
         ("test_rsm_leader_partition", "after a message", "cluster.now <= heard + 1", "False"),
-        ("test_other_keys_do_not_wait", "was cut off", "> OTHERS_WITHIN", "> 0"),
+        ("test_other_keys_do_not_wait", "was interrupted", "> OTHERS_WITHIN", "> 0"),
     ],
 )
 def test_the_verdict_of_a_test_that_is_made_to_fail_names_its_events(test, phrase, before, after):
@@ -177,11 +177,11 @@ def test_the_verdict_of_a_test_that_is_made_to_fail_names_its_events(test, phras
 @pytest.mark.parametrize(
     ("test", "phrase"),
     [
-        ("test_unreliable_put", "the last put made"),
+        ("test_unreliable_put", "the last put wrote"),
         ("test_speed", "299 last"),
-        ("test_one_group", "was put last"),
-        ("test_one_group", "never put"),
-        ("test_store_configuration", "after change_to has refused"),
+        ("test_one_group", "was the last value written"),
+        ("test_one_group", "never written"),
+        ("test_store_configuration", "after change_to() has refused"),
         ("test_rival_controllers", "after three controllers"),
         ("test_shard_storm", "after the storm"),
     ],

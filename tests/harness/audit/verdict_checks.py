@@ -46,7 +46,7 @@ def _snapshot_goes_back(sentence, index, reached):
     assert events(sentence, Booted, host=host)[-1] < earlier
 
 
-@phrase(Check.APPLIED_DURING_AN_APPEND, r"applied index (\d+) while it handled an append of term (\d+)")
+@phrase(Check.APPLIED_DURING_AN_APPEND, r"applied index (\d+) while it handled an AppendEntries of term (\d+)")
 def _applied_during_an_append(sentence, index, term):
     [append], [apply] = carried(sentence, Sent), carried(sentence, Applied)
     assert sentence.event(append).target == sentence.event(apply).host
@@ -93,7 +93,7 @@ def _write_while_held(sentence, writer, key, holder):
     assert _holds(sentence, holder, write)
 
 
-@phrase(Check.WRITE_DURING_A_RELEASE, _WROTE + r"(before|after) clerk (\d+)'s release had written it")
+@phrase(Check.WRITE_DURING_A_RELEASE, _WROTE + r"(before|after) clerk (\d+)'s release\(\) had written it")
 def _write_during_a_release(sentence, writer, key, order, holder):
     [write] = set(_writes(sentence, writer, key)) & {*sentence.events}
     release = calls(sentence, "release", host=f"c{holder}")[-1]

@@ -43,7 +43,7 @@ def failure(request, tmp_path_factory):
         with execute(RunSpec(test, 2, Options(solution=folder, keeps_last_output=True))) as made:
             second = second_run(made)
             report = Report.of(Evidence(made.run, made.error, test, recorder=second.recorder), missing=second.omissions)
-            assert "the code behind it" in short_report(report, place="")
+            assert "code that led to the failure (" in short_report(report, place="")
             assert report_page(report)
             assert not report.omissions
         code = [(link.function, link.text, [line[1:] for line in link.lines]) for link in report.causes.chain]

@@ -253,7 +253,7 @@ def test_a_story_can_be_followed(name, stories, tmp_path):
 
 def test_a_story_that_is_no_longer_so_is_named(stories, monkeypatch):
     monkeypatch.setattr(stories, "load_stories", lambda: [stories.Story("race", "test_total", 7, "deadlock", ())])
-    with pytest.raises(stories.UsageError, match=r"story race: test_total under seed 7 says: \d+ times 1 is"):
+    with pytest.raises(stories.UsageError, match=r"story race: test_total with seed 7 says: \d+ times 1 is"):
         stories.made_files()
 
 

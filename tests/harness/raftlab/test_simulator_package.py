@@ -271,7 +271,7 @@ WORKING = {
     "failures": ([], 1, "test_office-seed-2"),
     "timeline": ([], 0, "take(1)"),
     "export": (["--out", "run.jsonl"], 0, "run.jsonl"),
-    "logs": ([], 0, "the run has no lines"),
+    "logs": ([], 0, "the servers printed nothing"),
     "check-history": ([GUIDES / "history.edn", "--model", "cas-register"], 1, "ILLEGAL"),
     "dialogues": (["2A", "--solution", ROOT, "--runs", "1", "--seed", "1"], 0, "no rule broken"),
 }

@@ -96,9 +96,9 @@ def _describe(
     methods, names = {"snapshot": before.origin, "restore": after.origin}, (attribute_of(field), *_INDIRECT)
     if blind := [name for name, origin in methods.items() if source.distance(origin.stack[0], names) is None]:
         verb = "does" if len(blind) == 1 else "do"
-        text += f"; do_op changes {field if refusal else 'it'}, but {listed(blind)} {verb} not name it"
+        text += f"; do_op() changes {field if refusal else 'it'}, but {listed(blind)} {verb} not mention it"
     elif refusal is not None:
-        text += f"; the restore did not bring back {field}[{short_repr(key)}]"
+        text += f"; restore() did not bring back {field}[{short_repr(key)}]"
     is_cause = _is_about_the_service(verdict)
     return Finding(text, tuple(methods.values()), events, is_cause, names_a_lost_field=is_cause and bool(blind))
 

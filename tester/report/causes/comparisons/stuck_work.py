@@ -144,8 +144,8 @@ class _EndOfRun:
                 if note is not None and is_in_submit and self._is_old(note.at):
                     what = "a snapshot that covers it" if note.kind == "snapshot" else f"index {note.value}"
                     text = (
-                        f"a submit on {host_title(host)} got index {wait.log_index} from start(), and still waits at "
-                        f"{self._source.place(wait.origin.stack[0])}, although {what} was applied already at "
+                        f"submit() on {host_title(host)} got index {wait.log_index} from start(), and still waits at "
+                        f"{self._source.place(wait.origin.stack[0])}, although {what} had already been applied at "
                         f"{seconds(note.at)}"
                     )
                     yield Finding(text, (wait.origin,), (note.order,), is_cause=True, log_index=wait.log_index)
@@ -166,13 +166,15 @@ class _EndOfRun:
             if not index or any(append.accepted and append.last >= index for append in appends):
                 continue
             sender = self._thread(leader, _REPLICATES, peer)
-            text = f"leader {leader} has index {index}, which {host_title(peer)} has not acknowledged"
+            text = f"{host_title(peer)} has not acknowledged index {index} to leader {leader}"
             if not appends or self._is_old(appends[-1].message.sent):
                 since = f"since {seconds(appends[-1].message.sent)}" if appends else f"in term {term}"
-                yield self._finding(f"{text}, and has sent it no append {since}", sender)
+                yield self._finding(f"{text}, but the leader has sent it no AppendEntries {since}", sender)
             answered = max(appends, key=lambda append: append.reply.order if append.reply else 0, default=None)
             if answered is not None and answered.reply is not None and not self._is_old(answered.reply.sent):
-                refused = "a snapshot" if answered.is_snapshot else f"what follows index {answered.first - 1}"
+                refused = (
+                    "a snapshot" if answered.is_snapshot else f"a request with prev_log_index {answered.first - 1}"
+                )
                 what = f"accepted index {answered.last}" if answered.accepted else f"refused {refused}"
                 events = answered.message.order, answered.reply.order
                 yield self._finding(f"{text} (it last {what})", sender, events)
@@ -201,7 +203,7 @@ class _EndOfRun:
             requests = (sent for sent in self._run.sent_by(servers[0]) if sent.method == VOTE and not sent.reply_to)
             is_silent = self._trace.is_whole and all(map(pre_vote_term, requests))
             if is_silent and len(self._servers()) > 1:  # a single server has nobody to ask
-                text = f"{host_title(servers[0])} has asked for no vote"
+                text = f"{host_title(servers[0])} has requested no votes"
                 yield self._finding(text, self._thread(servers[0], _ELECTS))
             return
         request, term = votes[-1].message, votes[-1].term
@@ -240,13 +242,13 @@ class _EndOfRun:
                 )
                 has_reply = any(asked is request for asked, _ in self._run.answers)
                 if request.arrivals and not has_reply and (handler := next(handlers, None)):
-                    text = f"{host_title(request.target)} has not answered {request.method} of {title}"
+                    text = f"{host_title(request.target)} has not answered {request.method} from {title}"
                     yield self._finding(text, handler, (request.order,))
                 text = f"{title} has no answer to its last {request.method}, to {host_title(request.target)}"
                 yield self._finding(text, wait, (request.order,))
             if own := self._progress.get(host):
                 role = _ROLES.get(self._roles[host].role)
-                who = f"{title}, {role} by its messages," if role else title
+                who = f"{title}, {role} according to its messages," if role else title
                 yield self._finding(f"{who} has applied index {own.applied_index} of {own.last_index}", wait)
             yield self._finding(f"{title} has sent no request", wait)
 
@@ -262,7 +264,7 @@ class _EndOfRun:
             counts = [f"{count} {err} from {host_title(source)}" for (err, source), count in errors.most_common(3)]
             others = sum(sorted(errors.values())[:-3])
             more = [f"{others} other answer{'s' if others > 1 else ''}"] if others else []
-            return f"has got {listed([*counts, *more])} in this call"
+            return f"has received {listed([*counts, *more])} in this call"
         reply = answers[-1][1]
         return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
 

@@ -181,12 +181,12 @@ function buildSigns() {
   element("signs").replaceChildren();
   for (const [sign, , text] of Object.values(SIGNS)) element("signs").append(node("dt", sign), node("dd", text));
   const lines = [["⟶", "a message; dashed: a reply; ✗ at its end: lost"],
-    ["▬", "an annotation that lasts"],
+    ["▬", "an annotation with a duration"],
     ["▨", "a fault of the network, or of one host's connection, while it lasts"]];
-  if (marks.length) lines.push(["○", "red: the verdict names it; blue: a call of the report; amber: a finding or clue"]);
+  if (marks.length) lines.push(["○", "red: part of the verdict; blue: a call that led to the failure; amber: a finding or clue"]);
   if (locks.host.length) lines.push(["▬", "green: a clerk holds a lock; red: two hold it at the same time"]);
   if (data.holdings.length) lines.push(["▬", "a row for each shard; green: the group serves it; yellow: frozen"]);
-  if (order) lines.push(["•", "an operation takes effect"], ["✗", "the operation that has no place in any order"]);
+  if (order) lines.push(["•", "an operation takes effect"], ["✗", "the operation with an impossible result"]);
   for (const [sign, text] of lines) element("signs").append(node("dt", sign), node("dd", text));
 }
 

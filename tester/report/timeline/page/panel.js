@@ -14,10 +14,10 @@ function standing(host) {
   const both = new Set([...to].filter((other) => from.has(other)));
   const parts = [];
   if (isPaused(host, state.cursor)) parts.push("paused");
-  if (both.size && both.size === SERVERS - 1) parts.push("cut off from all others");
+  if (both.size && both.size === SERVERS - 1) parts.push("disconnected from all others");
   else {
     const others = [...both].filter((other) => !isDisconnected(other, state.cursor)); // those have their own note
-    if (others.length) parts.push(`cut off from ${numbers(others)}`);
+    if (others.length) parts.push(`disconnected from ${numbers(others)}`);
   }
   const oneWay = [...to].filter((other) => !both.has(other));
   if (oneWay.length) parts.push(`cannot reach ${numbers(oneWay)}`);

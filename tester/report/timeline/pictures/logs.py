@@ -33,7 +33,7 @@ __all__ = ["logs_picture"]
 
 _COLOURS = "red", "green", "yellow", "blue", "magenta", "cyan"
 _LACKING = -1
-_SIGNS = {"┃": "┃ commit index, as sent or told", "▒": "▒ may be in a snapshot", "✕": "✕ missing", "?": "? unknown"}
+_SIGNS = {"┃": "┃ commit index, as messages show", "▒": "▒ may be in a snapshot", "✕": "✕ missing", "?": "? unknown"}
 _FEW = 3
 
 
@@ -185,7 +185,7 @@ def _copies(scene: Scene) -> str:
     others = (logs[name][0] for name in scene.cast if name != scene.host and name in logs)
     count = 1 + sum(bool(own) and terms[index : index + 1] == own for terms in others)
     entry = f", an entry of term {own[0]}" if any(own) else ""
-    return f"takes index {index} as committed{entry}, which {count} of {len(scene.cast)} servers are known to have"
+    return f"treats index {index} as committed{entry}, which {count} of {len(scene.cast)} servers are known to have"
 
 
 def _refusals(appends: Sequence[Append]) -> str:

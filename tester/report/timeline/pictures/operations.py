@@ -2,7 +2,7 @@
 
       clerk 2  ├──┤           put('k', '4', 4) → OK
     ► clerk 7       ├─────┤   get('k') → '3', version 4
-                      •       server 0 (leader, term 1, cut off) answers '3', version 4
+                      •       server 0 (leader, term 1, disconnected) answers '3', version 4
 
 The bars show only the order of the events, since an operation may take a millisecond or half a minute.
 """

@@ -61,7 +61,7 @@ class Scene(JudgedRun):
         return next((span for span in reversed(self.trace.roles) if span.lane == server and span.start <= at), None)
 
     def standing(self, server: str, at: int) -> str:
-        """Describes a server at a time, as in "leader, term 3, cut off". Returns "" if there is nothing to say."""
+        """Describes a server at a time, as in "leader, term 3, paused". Returns "" if there is nothing to say."""
         span = self.role_at(server, at)
         if span is not None and span.role == "-":
             return "down"
@@ -70,13 +70,13 @@ class Scene(JudgedRun):
         return ", ".join(filter(None, words))
 
     def fault_name(self, band: Band, server: str) -> str:
-        """Returns "cut off", "paused" or "link cut" if that is what the fault does to `server`, and otherwise ""."""
+        """Names what the fault does to `server`, such as "disconnected" or "paused". Returns "" if it does nothing."""
         if band.kind == "partition":
             peers = {peer for peer in self.servers if group_of(peer) == group_of(server)}
             sides = (side.split() for side in band.detail.split("|"))
             is_apart = any(server in side and 2 * len(peers.intersection(side)) <= len(peers) for side in sides)
-            return "cut off" if is_apart else ""
-        names = {"disconnected": "cut off", "paused": "paused", "cut": "link cut"}
+            return "partitioned" if is_apart else ""
+        names = {"disconnected": "disconnected", "paused": "paused", "cut": "link cut"}
         return names.get(band.kind, "") if server in band.hosts[:1] else ""
 
     def captions(self, events: Iterable[int] | None = None) -> Iterator[Text]:

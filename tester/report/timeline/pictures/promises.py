@@ -24,7 +24,10 @@ def promises_picture(scene: Scene) -> Picture | None:
     table.add_row(row[0], row[1], Text(row[2], WRONG))
     rendered = Console(width=WIDTH, legacy_windows=False).render_lines(table, pad=False)
     lines = [Text.assemble(*((segment.text, segment.style or "") for segment in line)) for line in rendered]
-    return Picture("a promise, and what a crash leaves of it", [*lines, *wrapped(_last_save(scene)), *scene.captions()])
+    return Picture(
+        "what the server promised, and what it keeps after a crash",
+        [*lines, *wrapped(_last_save(scene)), *scene.captions()],
+    )
 
 
 def _broken_promise(scene: Scene) -> tuple[str, str, str] | None:

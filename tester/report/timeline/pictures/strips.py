@@ -3,7 +3,7 @@
          0.000 s                              2.540 s
 server 0 ────┴──┴──┴──┴?L2███████┴──┴──┴──┴──┴──┴───
 server 1 ───?L1█████████┴──┴──┴──?3????4?????5??????
- cut off                       ~~~~~~~~~~~~~~~~~~~~~
+  paused                       ~~~~~~~~~~~~~~~~~~~~~
 """
 
 from __future__ import annotations
@@ -52,7 +52,9 @@ def _begin(scene: Scene) -> int:
 
 def strip_lines(scene: Scene, begin: int, end: int) -> list[Text]:
     """Draws the strips from `begin` to `end` ns, between a time axis and a legend."""
-    names = max(len(host_title(name)) for name in scene.cast) + 1
+    bands = [band for band in scene.trace.bands if band.end >= begin and band.start <= end]
+    labels = [*map(host_title, scene.cast), *(scene.fault_name(band, name) for band in bands for name in scene.cast)]
+    names = max(map(len, labels)) + 1
     columns = WIDTH - names - 5
 
     def column(at: int) -> int:
@@ -61,7 +63,7 @@ def strip_lines(scene: Scene, begin: int, end: int) -> list[Text]:
     def fault_lines(named: Iterable[tuple[str, Band]]) -> Iterator[Text]:
         faults: dict[str, set[int]] = {}
         for name, band in named:
-            if name and band.end >= begin and band.start <= end:
+            if name:
                 faults.setdefault(name, set()).update(range(column(band.start), column(band.end) + 1))
         for name, covered in faults.items():
             marks = "".join("~" if number in covered else " " for number in range(max(covered) + 1))
@@ -87,8 +89,8 @@ def strip_lines(scene: Scene, begin: int, end: int) -> list[Text]:
         final = "".join(f" {span.role}{span.shown_term}" for span in spans[-1:] if span.role not in "-")
         title = host_title(server).ljust(names), WRONG if server == scene.host else ""
         lines.append(Text.assemble(title, *cells, (final[:5], "bold")))
-        lines += fault_lines((scene.fault_name(band, server), band) for band in scene.trace.bands)
-    lines += fault_lines((_OF_THE_NETWORK.get(band.kind, ""), band) for band in scene.trace.bands)
+        lines += fault_lines((scene.fault_name(band, server), band) for band in bands)
+    lines += fault_lines((_OF_THE_NETWORK.get(band.kind, ""), band) for band in bands)
     return [*lines, *wrapped("  ".join(text for sign, text in _SIGNS.items() if sign in drawn), "dim")]
 
 

@@ -83,7 +83,7 @@ def test_a_value_that_is_too_long_refuses_the_first_part_already(local, file):
 @pytest.mark.parametrize(
     ("harm", "told"),
     [
-        (lambda data: data[: data.rindex(b"{")], "is cut short"),
+        (lambda data: data[: data.rindex(b"{")], "is truncated"),
         (lambda data: data[:-200], "damaged in line"),
         (lambda data: data.replace(b"key 77", b"key 78"), "has been changed"),
         (lambda data: data.replace(b'"version":1', b'"version":2'), "of version 2"),

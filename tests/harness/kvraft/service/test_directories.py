@@ -162,7 +162,7 @@ def test_a_log_that_is_cut_short_older_or_another_nodes_is_refused(local):
     other.stop(0)
     for data in (log.read_bytes()[:-50], older):
         log.write_bytes(data)
-        with pytest.raises(UsageError, match="cut short, or an older copy"):
+        with pytest.raises(UsageError, match="truncated, or an older copy"):
             cluster.start(0)
     with pytest.raises(UsageError, match="files of a log"):
         cluster.start(0, data=log.parent)

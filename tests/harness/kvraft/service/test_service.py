@@ -348,7 +348,7 @@ def test_a_snapshot_that_is_cut_short_is_not_installed(local):
             await call.done_writing()
             await call
 
-    with pytest.raises(grpc.aio.AioRpcError, match=f"cut short after {len(piece)} bytes"):
+    with pytest.raises(grpc.aio.AioRpcError, match=f"truncated after {len(piece)} bytes"):
         on_loop(send(pb.Frame(payload=piece)))
     assert cluster.node(peer).raft.log.last_included_index == 0
     on_loop(send(pb.Frame(payload=piece), pb.Frame(sequence=len(piece))))

@@ -103,9 +103,11 @@ def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_p
     text = result.stdout.str()
     # The machine decides whether a server leads term 1 by the time that the first impostor is asked.
     assert re.search(
-        r"server \d says that it leads term 1, (which server \d leads|with at most \d of 3 votes) \(", text
+        r"server \d says that it is the leader of term 1, (but that term's leader is server \d|with at most \d of 3 "
+        r"votes) \(",
+        text,
     )
-    assert "3 (a hint: on the real clock the machine decides the schedule)" in text
+    assert "3 (on the real clock, the same seed may give another run)" in text
     assert re.findall(r"(?m)^ *((?:virtual )?time)  [\d.]+ s$", text) == ["time"]
     assert "--seed 3 --clock real" in text
     assert "tester replay test_initial_election --seed 3" in text
@@ -123,7 +125,7 @@ def test_a_server_that_remembers_its_clients_is_told_how_much(run_pytest, tmp_pa
     server.write_text(server.read_text().replace(forgetful, remembers))
     tests = str(ROOT / "tests" / "labs" / "test_3a_kvserver.py")
     result = run_pytest("--clock", "real", "-k", "memory", "--solution", str(solution), tests=tests, own_process=True)
-    result.stdout.fnmatch_lines("*the server keeps * bytes more for each client that came, put once and left*")
+    result.stdout.fnmatch_lines("*the server keeps * bytes more for each client that made one put and left*")
 
 
 # ------------------------------------------------------------------ what server code sees
@@ -310,7 +312,7 @@ def test_a_thread_that_nothing_can_end_is_named_with_its_line(lab):
     cluster.server(0).call("block_in", "lock")
     cluster.close()
     (warning,) = cluster.coordinator.warnings
-    assert warning.startswith("server 0: threads go on after its end")
+    assert warning.startswith("server 0: these threads are still running")
     assert "stubborn is running, or waits for a lock" in warning
     assert "raft/__init__.py:" in warning
 
@@ -339,7 +341,7 @@ def test_a_failure_after_the_harness_stood_still_is_the_harness_s(lab):
     assert isinstance(fair, HarnessStalled)
     at, length = (nanoseconds / 1e9 for nanoseconds in cluster.coordinator.clock.stall)
     assert length > 0.5
-    assert f"stood still for {length:.1f} s at {at:.1f} s" in str(fair)
+    assert f"was stalled for {length:.1f} s at {at:.1f} s" in str(fair)
     assert "the test's own verdict was: no leader)" in str(fair)
     overdue = CodeFault("no answer", is_overdue=True)
     assert isinstance(fair_verdict(run, overdue), HarnessStalled)
@@ -385,7 +387,7 @@ def test_a_stall_is_reported_as_the_harness_s_fault(run_pytest, tmp_path):
         "--clock", "real", "-k", "stalls and not first", tests=str(tmp_path / "test_slow.py"), own_process=True
     )
     text = result.stdout.str()
-    assert float(re.search(r"HarnessStalled: the harness itself stood still for ([\d.]+) s", text)[1]) >= 1
+    assert float(re.search(r"HarnessStalled: the tester itself was stalled for ([\d.]+) s", text)[1]) >= 1
     assert "(the test's own verdict was: too few were told" in text
     assert re.search(r"so the test was run (once|\d times) more", text)
 
@@ -395,7 +397,7 @@ def test_a_test_whose_run_stood_still_has_one_more_try(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text(STALLS)
     result = run_pytest("--clock", "real", "-k", "first", tests=str(tmp_path / "test_slow.py"), own_process=True)
     result.assert_outcomes(passed=1, warnings=1)
-    result.stdout.re_match_lines([r".*stood still for [\d.]+ s.* so the test was run (once|\d times) more"])
+    result.stdout.re_match_lines([r".*was stalled for [\d.]+ s.* so the test was run (once|\d times) more"])
 
 
 @pytest.mark.slow
@@ -431,8 +433,8 @@ def test_the_switch_interval_holds_for_the_run():
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["--clock", "real", "--shrink"], "--shrink needs runs that can be had again"),
-        (["--clock", "real", "--check-determinism"], "--check-determinism needs runs that can be had again"),
+        (["--clock", "real", "--shrink"], "--shrink needs a repeatable run"),
+        (["--clock", "real", "--check-determinism"], "--check-determinism needs a repeatable run"),
         (["--gil-switch-interval", "0.1"], "--gil-switch-interval needs --clock real"),
         (["--clock", "real", "--gil-switch-interval", "soon"], "--gil-switch-interval soon is not a number of seconds"),
         (["--clock", "real", "--gil-switch-interval", "0"], "--gil-switch-interval 0 is not in 0.000001..10 seconds"),

@@ -14,6 +14,7 @@ from labrpc import DiskCorruption, DiskPersister, HarnessError, UsageError
 from labrpc.storage import wal
 from labrpc.storage.disk_store import DiskStore
 from tests.harness.labrpc.storage.faulty_disk import FaultyDisk, Image, reopened, survivors
+from tests.harness.verdicts import golden_error
 
 # ------------------------------------------------------------------ a torn tail
 
@@ -196,7 +197,7 @@ def test_another_format_or_version_is_refused() -> None:
     image = saved(1, confirmed=True)
     with pytest.raises(UsageError, match=r"disk/format says b'etcd', not .*; nothing was changed, choose another"):
         reopened(image | {"format": b"etcd"})
-    with pytest.raises(UsageError, match=r"disk/ holds main\.db and no log: it is not a DiskPersister's; choose"):
+    with golden_error():
         reopened({"main.db": b"", "lock": b""})
     newer = b"raftlab\n" + (2).to_bytes(4, "little") + bytes(16)
     newer += zlib.crc32(newer).to_bytes(4, "little")

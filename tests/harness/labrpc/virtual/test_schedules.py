@@ -215,7 +215,7 @@ def test_stalls_take_at_most_a_fifth_of_the_time_and_50_ms_in_a_burst(schedule):
 def test_the_record_of_pct_names_the_threads_that_yield_and_overtake():
     texts = [text for seed in range(4) for text in recorded_run(seed, "pct")[2]]
     assert any('thread "' in text and " gives way to one of higher priority at raft/" in text for text in texts)
-    assert any('" goes ahead of "' in text for text in texts)
+    assert any('" runs before "' in text for text in texts)
 
 
 # ------------------------------------------------------------------ priorities

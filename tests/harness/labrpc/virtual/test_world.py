@@ -93,7 +93,7 @@ def test_an_exception_in_a_spawned_task_fails_the_test(lab):
 def test_a_run_that_exceeds_its_time_limit_fails(lab):
     cluster = lab(SERVER, time_limit=2)
     with pytest.raises(
-        RunLimitExceeded, match=r"more than 2 s of its own time; .* in test_a_run.*: cluster\.sleep\(3\)"
+        RunLimitExceeded, match=r"more than 2 s of virtual time; .* in test_a_run.*: cluster\.sleep\(3\)"
     ):
         cluster.sleep(3)
 

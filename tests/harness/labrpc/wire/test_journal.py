@@ -37,6 +37,7 @@ from labrpc.wire.journal import (
     Stopped,
 )
 from tests.harness.journals import journal_of, written
+from tests.harness.verdicts import golden_error
 
 EVENTS = [
     Booted(0, "0", 1, 10, 20),
@@ -266,7 +267,7 @@ def test_a_file_that_is_cut_short_is_an_error_that_says_where() -> None:
     ends = [len(unended(journal_of(EVENTS[:n]))) for n in range(1, 4)]
     for size in range(len(data)):
         whole = sum(end <= size for end in ends)
-        with pytest.raises(ValueError, match=f"the journal is cut short after {whole} events"):
+        with pytest.raises(ValueError, match=f"the journal is truncated after {whole} events"):
             Journal.read(io.BytesIO(data[:size]))
 
 
@@ -301,12 +302,12 @@ def test_a_newer_journal_is_refused(version: int, partial: bool) -> None:
      b'{"format": "raftlab-journal", "version": 1}\n', b"\n"],
 )  # fmt: skip
 def test_another_file_is_no_journal(data: bytes, partial: bool) -> None:
-    with pytest.raises(ValueError, match="no journal: it begins with"):
+    with golden_error(ValueError):
         Journal.read(io.BytesIO(data), partial=partial)
 
 
 def test_what_follows_the_end_is_an_error() -> None:
-    with pytest.raises(ValueError, match="the journal ends after 2 events, but its file goes on"):
+    with golden_error(ValueError):
         Journal.read(io.BytesIO(written(journal_of(EVENTS[:2])) + b"\n"))
 
 

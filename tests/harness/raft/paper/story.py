@@ -89,12 +89,12 @@ def _rows(logs: Logs, width: int) -> list[str]:
 
 
 def compare_with_golden(story: Story, path: Path) -> None:
-    """Fails if the story differs from the one in the file. With RAFTLAB_GOLDEN=write, writes the file instead."""
+    """Fails if the story differs from the one in the file. With RAFTLAB_REWRITE_GOLDEN=1, rewrites the file."""
     told = render(story)
-    if os.environ.get("RAFTLAB_GOLDEN") == "write":
+    if os.environ.get("RAFTLAB_REWRITE_GOLDEN"):
         path.write_text(told, encoding="utf-8")
     expected = path.read_text(encoding="utf-8") if path.exists() else ""
     assert told == expected, (
-        f"the story differs from {path.name}; if it is right now, write it anew with: "
-        "RAFTLAB_GOLDEN=write pytest tests/harness/raft/paper/test_figures_7_and_8.py"
+        f"the story differs from {path.name}; if it is right now, rewrite it with: "
+        "RAFTLAB_REWRITE_GOLDEN=1 pytest tests/harness/raft/paper/test_figures_7_and_8.py"
     )

@@ -379,7 +379,7 @@ def assert_caught(mutant: Mutant, folder: Path, test: Callable[..., None], argum
 @pytest.fixture(autouse=True)
 def _no_new_golden_files(monkeypatch: pytest.MonkeyPatch) -> None:
     """A broken server's story is not the one to keep."""
-    monkeypatch.delenv("RAFTLAB_GOLDEN", raising=False)
+    monkeypatch.delenv("RAFTLAB_REWRITE_GOLDEN", raising=False)
 
 
 @pytest.mark.slow

@@ -72,7 +72,7 @@ def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loade
         ("course.toml", "runs = 5", "[part.8A]", "a part of your own needs title and packages"),
         (TESTS, "class Register", "from quorum import Client\nclass Register", "imports quorum, but"),
         (TESTS, "class Register", "import helpers\nclass Register", "cannot be imported: No module named 'helpers'"),
-        (TESTS, "solution_cluster", "own_cluster", "takes own_cluster, but a grading has no fixtures"),
+        (TESTS, "solution_cluster", "own_cluster", "takes own_cluster, but `tester grade` supports neither fixtures"),
         (TESTS, "test_write_survives_crashes", "test_re_election", "both have a test_re_election"),
         (TESTS, '"7A"', '"7B"', "part 7B is not one of"),
         (TESTS, "@part", "# @part", "there are no graded tests of part 7A in .*course"),

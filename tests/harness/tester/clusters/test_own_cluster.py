@@ -395,7 +395,7 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
         (lambda shop, build: build(shop.Node, arguments={"frist": 1}), "'frist', which is not a parameter of Node"),
         (lambda shop, build: build(shop.Needy(1)), "pass the class itself"),
         (lambda shop, build: build([shop.Node], 2), "classes for 1 servers, not for 2"),
-        (lambda shop, build: build({"c1": shop.Node}), "'c1' is no name for a server"),
+        (lambda shop, build: build({"c1": shop.Node}), "'c1' is not a valid name for a server"),
         (lambda shop, build: build(shop.Node).server(0).were(), "Node has no method were; it has .*where"),
         (lambda shop, build: build(shop.Node).server(0).call_in("nowhere", "now"), "No module named 'nowhere'"),
         (lambda shop, build: build(shop.Node, imports=("time",)), "servers always get a simulated time"),

@@ -137,8 +137,8 @@ MISTAKES = {
         "stdin: its first line names no model; name one with --model kv|txn-kv|register|cas-register",
     ),
     "no model, EDN": (["-"], b"0 :invoke :read nil", "stdin: Jepsen's histories name no model; name one with"),
-    "an unknown model": (["-", "--model", "heap"], b"", "no model 'heap'; there are kv, txn-kv"),
-    "an unknown format": (["-", "--format", "xml"], b"", "no format 'xml'; there are auto, jsonl, edn"),
+    "an unknown model": (["-", "--model", "heap"], b"", "unknown model 'heap'; choose one of kv, txn-kv"),
+    "an unknown format": (["-", "--format", "xml"], b"", "unknown format 'xml'; choose one of auto, jsonl, edn"),
     "a negative timeout": (["-", "--timeout", "-1"], b"", "timeout -1.0 is negative; give seconds, or 0 for no limit"),
     "a timeout that is none": (["-", "--timeout", "nan"], b"", "timeout nan is negative"),
     "a client with two operations at once": (

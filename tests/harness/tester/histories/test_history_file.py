@@ -110,8 +110,11 @@ HEADS = {
         HEAD.replace("1", "2"),
         "line 1: format version 2 cannot be read; this raftlab reads version 1",
     ),
-    "unknown model": (HEAD.replace("register", "heap"), "line 1: no model 'heap'; there are kv, txn-kv, register"),
-    "model is no string": (HEAD.replace('"register"', "[]"), "line 1: no model []; there are kv"),
+    "unknown model": (
+        HEAD.replace("register", "heap"),
+        "line 1: unknown model 'heap'; choose one of kv, txn-kv, register",
+    ),
+    "model is no string": (HEAD.replace('"register"', "[]"), "line 1: unknown model []; choose one of kv"),
     "unit is no string": (HEAD.replace("1,", '1, "time_unit": 9,'), "line 1: time_unit 9 is not a string"),
 }
 

@@ -101,7 +101,7 @@ OPEN = {
     "times that fall": (
         at("0 invoke write 1 5", "0 ok write 1 6", "1 invoke read nil 2", "1 ok read nil 3"),
         0,
-        "The times count",
+        "The times were used",
         "--by-line",
     ),
 }

@@ -134,7 +134,7 @@ def test_a_term(tmp_path):
     said = succeeds("gradebook", "2B.csv", "--grades", "grades", "--parts", "2B", "--out", "early.csv")
     assert "Eve East, 2A: now 0 points instead of 50" in said
     assert results("Eve")["score"] == 0
-    assert "5 of 5 runs are already known" in grade("2B")
+    assert "5 of 5 runs are already done" in grade("2B")
     assert uploaded("2B") == ["50", "45", "45", "50", "0", "50"]
 
     hand_in("2C", work, {"Dee Dunn": "1 day 1 hour", "Fay Fox": "1 day 1 hour"})

@@ -140,7 +140,7 @@ def test_code_that_does_not_start_is_final_after_a_few_runs_and_is_told_why_firs
 
     assert (first.exit_code, again.exit_code) == (0, 0)
     assert f"ann: {runs} runs, {runs} failed" in first.stderr
-    assert "60 of 60 runs are already known, or not needed" in again.stderr
+    assert "60 of 60 runs are already done, or not needed" in again.stderr
     result = json.loads(first.stdout)["submissions"]["ann"]
     assert (result["score"], result["extra_data"]["raftlab"]["final"]) == (0, True)
     assert why in result["output"].splitlines()[1]
@@ -238,12 +238,12 @@ def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
     for place, part in ((first, "2A"), (second, "3A")):
         result = command_line("grade", place, "--parts", part, *fixed)
         assert result.exit_code == 0, result.output
-        assert "handed in late: " in result.stderr
+        assert "submitted late: " in result.stderr
     assert students() == ["doejane", "liwei", "mullerzoe"]
 
     other = canvas(folder / "other", "liwei_9_81_x.zip")
     doubted = command_line("grade", other, "--parts", "3A", *fixed)
-    assert "liwei_9_81_x.zip has another ID" in doubted.stderr
+    assert "liwei_9_81_x.zip has a different Canvas ID" in doubted.stderr
     assert students() == ["doejane", "liwei", "liwei (9)", "mullerzoe"]
     for place, part in ((first, "2A"), (second, "3A"), (other, "3A")):
         assert command_line("grade", place, "--parts", part, "--names", "names.csv", *fixed).exit_code == 0
@@ -284,7 +284,7 @@ def test_files_of_others_among_the_results_are_left_alone(folder, students):
     for name in ("class.csv", "work/thesis.txt"):
         (folder / "out" / name).write_text("all my work")
     refused = grade(students[:1])
-    assert "out holds class.csv, which no grading has written; name another folder" in str(refused.exception)
+    assert "out holds class.csv, which `tester grade` did not write; name another folder" in str(refused.exception)
     assert {path.name for path in (folder / "out").iterdir()} == {"class.csv", "work"}
     (folder / "out" / "class.csv").unlink()
     assert [grade(students[:1]).exit_code for _ in range(2)] == [0, 0]
@@ -355,7 +355,7 @@ def test_a_killed_grading_goes_on_where_it_was_and_repeats_nothing(folder, stude
     )
     result = grade(some)
     assert result.exit_code == 0, result.output
-    assert f"{len(killed)} of 4 runs are already known" in result.stderr
+    assert f"{len(killed)} of 4 runs are already done" in result.stderr
     now = rows()
     assert len(now) == 4
     assert set(killed) <= set(now), "with their CPU times: none was run again"
@@ -371,7 +371,7 @@ def test_stopped_it_says_so_and_keeps_what_was_done(folder, students, number):
         running.send_signal(number)
         _, said = running.communicate(timeout=60)
     assert running.returncode == CODE_OF_STOPPED
-    assert "stopped; the results are kept, and the same command continues from there" in said
+    assert "stopped; the results are saved, and the same command continues from there" in said
     assert "Traceback" not in said
     assert 2 <= len(rows()) < 360
     assert not list((folder / "out").glob(".*"))
@@ -393,7 +393,7 @@ def test_another_secret_is_refused(folder, students):
     (folder / "secret").write_text(SECRET + "?")
     result = grade(students[:1])
     assert isinstance(result.exception, UsageError)
-    assert "holds a grading under another secret: use the same" in str(result.exception)
+    assert "holds results that were graded with another secret: use the same" in str(result.exception)
 
 
 # ------------------------------------------------------------------ mistakes of the user

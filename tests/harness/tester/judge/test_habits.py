@@ -22,7 +22,7 @@ HABITS = [
     ("entries-with-indices", "test_persist_storm", 1, ""),
     ("unset-terms", "test_persist_more", 1, ""),
     ("unset-terms", "test_persist_storm", 1, ""),
-    ("term-saved-late", "test_persist_storm", 11, "its loss did no harm"),
+    ("term-saved-late", "test_persist_storm", 11, "this loss did no harm"),
     ("vote-for-the-leader", "test_busy_servers", 10, "the second vote did no harm"),
     ("refuses-outdated", "test_unreliable_agree", 1, ""),
     ("late-vote-requests", "test_election_storm", 10, "no-late-request"),
@@ -76,20 +76,20 @@ def test_what_a_handout_allows_passes(tmp_path, design, test, warning):
 @pytest.mark.parametrize("test", ["test_alone", "test_persist_alone"])
 def test_electing_itself_costs_a_raft_nothing(tmp_path, test):
     error, warnings = outcome(plant_mutant("single-server-never-commits", tmp_path), test)
-    assert (error, "leads alone has applied nothing" in warnings) == (None, True), warnings
+    assert (error, "one-server cluster applied nothing" in warnings) == (None, True), warnings
 
 
 @pytest.mark.parametrize(("apart", "passes"), [(0.07, True), (0.001, False)])
 def test_fixed_timeouts_cost_points_only_if_they_lie_close(tmp_path, apart, passes):
     solution = changed_reference(tmp_path, "random.uniform(*ELECTION_TIMEOUT)", f"0.35 + {apart} * self.me")
     error, warnings = outcome(solution, "test_long_outage")
-    assert (error is None, "waits equally long" in warnings) == (passes, passes), error
+    assert (error is None, "uses the same timeout" in warnings) == (passes, passes), error
 
 
 @pytest.mark.parametrize("mutant", ["timeout-drawn-once", "election-timeout-drawn-at-boot"])
 def test_a_timeout_that_is_drawn_once_is_seen_to_collide(tmp_path, mutant):
     error, _ = outcome(plant_mutant(mutant, tmp_path), "test_long_outage")
-    assert "timeouts that are not drawn anew" in str(error)
+    assert "a new random timeout" in str(error)
 
 
 def test_a_lock_without_a_pause_keeps_the_points_for_mutual_exclusion(tmp_path):

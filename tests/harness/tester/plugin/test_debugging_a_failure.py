@@ -47,12 +47,12 @@ def session(pytester):
 @pytest.mark.parametrize(
     ("broken", "missing", "remains"),
     [
-        ("labrpc.analysis.recording.fields.Fields.update", "the code behind the failure", "timeline.html"),
-        ("tester.report.causes.find_causes.backward_slice", "the code behind the failure", "timeline.html"),
-        ("tester.report.failures.report.find_clues", "the clues", "the code behind it"),
-        ("tester.report.timeline.terminal.legend", "the timeline", "the code behind it"),
-        ("tester.report.failures.folder.report_page", "timeline.html", "the code behind it"),
-        ("tester.plugin.report.short_report", "an explanation", "fails under seed 1"),
+        ("labrpc.analysis.recording.fields.Fields.update", "the code that led to the failure", "timeline.html"),
+        ("tester.report.causes.find_causes.backward_slice", "the code that led to the failure", "timeline.html"),
+        ("tester.report.failures.report.find_clues", "the clues", "code that led to the failure ("),
+        ("tester.report.timeline.terminal.legend", "the timeline", "code that led to the failure ("),
+        ("tester.report.failures.folder.report_page", "timeline.html", "code that led to the failure ("),
+        ("tester.plugin.report.short_report", "an explanation", "fails with seed 1"),
     ],
 )
 def test_an_error_in_an_explanation_costs_only_that_part(session, monkeypatch, broken, missing, remains):
@@ -80,7 +80,7 @@ def test_a_pass_after_an_edit_comes_with_the_command_for_more_seeds(session):
 def test_the_output_just_before_the_failure_is_kept(session):
     floods = "time.sleep(pause)", "print('x' * 300_000); time.sleep(pause)"
     text = session(*BUG, *floods, "self.state = LEADER", "self.state = LEADER; print('I have won')").stdout.str()
-    assert re.search(r"(?s)the code behind it.*what the servers printed.*I have won", text)
+    assert re.search(r"(?s)code that led to the failure (.*what the servers printed.*I have won", text)
 
 
 def test_a_line_without_an_end_is_shown(session):

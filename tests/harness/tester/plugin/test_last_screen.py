@@ -76,5 +76,8 @@ def test_the_last_screen_has_a_whole_verdict_its_replay_and_the_points(pytester,
 def test_one_bug_prints_one_report_but_junit_has_all(pytester, options, reports):
     text = run_in_process(pytester, *ARGUMENTS, "-n0", "--junitxml=all.xml", *options).stdout.str()
     assert len(re.findall(r"(?m)^_+ test_\w+ _+$", text)) == reports
-    assert ("also stands for test_" in text) == (reports == 1)
-    assert ["the code behind it" in each.text for each in ElementTree.parse("all.xml").iter("failure")] == [True, True]
+    assert ("also applies to test_" in text) == (reports == 1)
+    assert ["code that led to the failure (" in each.text for each in ElementTree.parse("all.xml").iter("failure")] == [
+        True,
+        True,
+    ]

@@ -75,7 +75,7 @@ def test_a_failure_comes_first_under_its_seed_until_it_passes_unless_a_seed_is_g
     assert order == ["first", "second"]
     again = session(project, "-v", "-n0")
     assert order_and_seed(again) == (["second", "first"], seed)
-    assert again.stdout.index(f"test_second fails under seed {seed}") < again.stdout.index("::test_first")
+    assert again.stdout.index(f"test_second fails with seed {seed}") < again.stdout.index("::test_first")
     assert order_and_seed(session(project, "-v", "-n0", "--seed", "5")) == (["first", "second"], "5")
     mend(project)
     assert "failed last time" in session(project, "-n0").stdout
@@ -100,17 +100,17 @@ def test_watch_repeats_the_failure_after_each_save_and_then_goes_on_with_new_see
             return next(found for line in watch.stdout if (found := re.search(pattern, line)))
 
         try:
-            seed = until(r"test_second fails under seed (\d+): it begins")[1]
+            seed = until(r"test_second fails with seed (\d+): it begins")[1]
             until("waiting for a file")
             (project / "code" / "raft" / "raft.py").write_text("def half(:")
-            until(rf"test_second fails under seed {seed}: .*SyntaxError")
+            until(rf"test_second fails with seed {seed}: .*SyntaxError")
             until("waiting for a file")
             mend(project)
-            until(f"test_second now passes under seed {seed}")
-            until("all 2 tests pass under 2 seeds")
+            until(f"test_second now passes with seed {seed}")
+            until("all 2 tests pass with 2 seeds")
             (project / "code" / "raft" / "new.py").write_text("")  # while a run is under way
             until("saved at")
-            until("all 2 tests pass under 1 seed")
+            until("all 2 tests pass with 1 seed")
         finally:
             watch.send_signal(signal.SIGINT)
         assert watch.wait(60) == 0

@@ -81,7 +81,7 @@ def test_the_solution_is_not_taken_for_the_lab(home, tmp_path):
 @pytest.mark.slow
 def test_commands_of_tester_know_the_home_folder_too(home):
     done = run(home, "tester", "timeline", "--root=~/nowhere")
-    assert f"no failing run is kept in {home}/nowhere" in done.stderr
+    assert f"no failing run is saved in {home}/nowhere" in done.stderr
 
 
 @pytest.mark.slow

@@ -177,7 +177,7 @@ def test_check_determinism_names_the_first_event_that_differs(run_pytest, tmp_pa
     result = run_pytest("--check-determinism", "-k", "initial", "--seed", "3", "--solution", str(solution))
     assert result.ret == 1
     text = result.stdout.str()
-    assert "seed 3 is not the same run twice: event" in text
+    assert "seed 3 gave two different runs: event" in text
     assert "first run: " in text
     assert "second run: " in text
 
@@ -325,7 +325,7 @@ def test_similar_failures_are_counted_and_only_the_first_is_shown_in_full(run_py
         "test_re_election: 2 of 3 runs failed, alike",
         "     2 runs: server * voted for * and for * in term * (§5.2: at most one vote per term) at * s",
         "             seeds 1, 3",
-        "the first run of each kind is reported above; *",
+        "one report is shown for each kind of failure; *",
     ], consecutive=True)  # fmt: skip
 
 
@@ -341,7 +341,7 @@ def test_runs_that_fail_before_there_is_a_cluster_are_counted_too(run_pytest, tm
 def test_a_single_failing_run_is_reported_as_pytest_does(run_pytest, double_vote):
     result = run_pytest("-k", "many_elections", "--seed", "2", "--solution", str(double_vote))
     assert "FAILED" in result.stdout.str()
-    assert "the first run of each kind" not in result.stdout.str(), "as it is after several failures"
+    assert "one report is shown for each kind" not in result.stdout.str(), "as it is after several failures"
 
 
 def test_a_part_may_be_named_in_lower_case(run_pytest):
@@ -352,4 +352,4 @@ def test_a_part_may_be_named_in_lower_case(run_pytest):
 
 def test_in_a_folder_without_tests_the_error_says_where_to_run_it(run_pytest):
     result = run_pytest("-m", "2A", tests=None)
-    assert f"the lab's tests are found from {ROOT}: run pytest there" in result.stdout.str()
+    assert f"to run the lab's tests, start pytest in {ROOT}" in result.stdout.str()

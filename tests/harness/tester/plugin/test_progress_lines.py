@@ -127,8 +127,8 @@ def test_a_log_gets_plain_lines_with_an_estimate_unless_failures_may_end_the_ses
 def test_the_first_failure_of_a_test_is_told_at_once(piped, tmp_path):
     (tmp_path / "test_lab.py").write_text(TESTS + "\n    assert False, 'it broke'\n")
     before, _, _ = piped("-n0", expected=1).partition("= FAILURES =")
-    assert before.count("fails under seed") == 1
-    assert "\ntest_other fails under seed 1: it broke\n" in before
+    assert before.count("fails with seed") == 1
+    assert "\ntest_other fails with seed 1: it broke\n" in before
 
 
 @pytest.mark.slow

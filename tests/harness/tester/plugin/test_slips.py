@@ -28,7 +28,7 @@ def said_by_pytest(folder, *arguments):
 @pytest.mark.parametrize(
     ("folder", "arguments", "line"),
     [
-        ("raft", [], "run pytest there"),
+        ("raft", [], "start pytest in"),
         (".", ["-p", "no:raftlab"], "activate its environment"),
     ],
     ids=["in a subfolder", "without the lab's environment"],

@@ -48,7 +48,7 @@ def test_a_failure_is_announced_while_its_report_is_being_made(tmp_path, workers
         finally:
             (tmp_path / "seen").touch()
         printed, _ = process.communicate()
-    assert (verdict, replay.startswith(REPLAY)) == ("test_lab fails under seed 1: it is wrong\n", True)
+    assert (verdict, replay.startswith(REPLAY)) == ("test_lab fails with seed 1: it is wrong\n", True)
     assert (process.returncode, "rule  assertion" in printed) == (1, True)
 
 

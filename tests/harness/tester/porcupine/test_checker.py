@@ -40,6 +40,7 @@ from tester.porcupine import (
 from tests.harness.tester.porcupine.brute_force import is_linearizable
 from tests.harness.tester.porcupine.compare_methods import bare, disagreement, medium_history, small_history
 from tests.harness.tester.porcupine.generated_histories import MODELS, corrupt, scribbles, simulate
+from tests.harness.verdicts import golden
 
 OK, ILLEGAL, UNKNOWN = CheckResult.OK, CheckResult.ILLEGAL, CheckResult.UNKNOWN
 
@@ -165,83 +166,54 @@ def test_a_refused_put_needs_the_key_to_be_at_another_version() -> None:
     assert check_operations(model, [put(2, "b", 7, "VERSION", 2, 3)]) is ILLEGAL
 
 
-STORIES: dict[str, tuple[Model, list[Operation], str]] = {
+STORIES: dict[str, tuple[Model, list[Operation]]] = {
     "stale get": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), put(1, "b", 1, "OK", 2, 3), get(2, "a", 1, 4, 5)],
-        "client 2's get('x') -> 'a' (version 1) (called at 4, returned at 5) needs version 1 of 'x', but version 2 was "
-        "there before its call: client 1's put('x', 'b', version 1) -> OK (called at 2, returned at 3)",
     ),
     "get that is two versions behind": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), put(3, "b", 1, "MAYBE", 2, 9), put(1, "c", 2, "OK", 2, 3), get(2, "a", 1, 4, 5)],
-        "client 2's get('x') -> 'a' (version 1) (called at 4, returned at 5) needs version 1 of 'x', but version 3 was "
-        "there before its call: client 1's put('x', 'c', version 2) -> OK (called at 2, returned at 3)",
     ),
     "put refused at the right version": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), put(1, "b", 1, "OK", 2, 3), put(2, "c", 2, "VERSION", 4, 5)],
-        "client 2's put('x', 'c', version 2) -> VERSION (called at 4, returned at 5) cannot be placed: 'x' had version "
-        "2 before its call, and no other put can have changed that in time: client 1's put('x', 'b', version 1) -> OK "
-        "(called at 2, returned at 3)",
     ),
     "refused put that took effect": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), put(1, "b", 1, "OK", 2, 3), put(2, "c", 2, "VERSION", 4, 5), get(3, "c", 3, 6, 7)],
-        "client 2's put('x', 'c', version 2) -> VERSION (called at 4, returned at 5) cannot be placed: 'x' had version "
-        "2 before its call, and no other put can have changed that in time: client 1's put('x', 'b', version 1) -> OK "
-        "(called at 2, returned at 3); the refused value was even read: client 3's get('x') -> 'c' (version 3) (called "
-        "at 6, returned at 7)",
     ),
     "two puts done at one version": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), put(2, "b", 0, "OK", 0, 2)],
-        "client 2's put('x', 'b', version 0) -> OK (called at 0, returned at 2) cannot be placed: "
-        "client 1's put('x', 'a', version 0) -> OK (called at 0, returned at 1) was done at version 0 of 'x' as well",
     ),
     "the put that was called first returns last": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 9), put(2, "b", 0, "OK", 1, 2)],
-        "client 1's put('x', 'a', version 0) -> OK (called at 0, returned at 9) cannot be placed: "
-        "client 2's put('x', 'b', version 0) -> OK (called at 1, returned at 2) was done at version 0 of 'x' as well",
     ),
     "the get that was called first returns last": (
         kv_model(),
         [put(1, "a", 0, "MAYBE", 0, 1), put(2, "b", 0, "MAYBE", 0, 1), get(2, "a", 1, 4, 9), get(3, "b", 1, 5, 6)],
-        "client 2's get('x') -> 'a' (version 1) (called at 4, returned at 9) cannot be placed: "
-        "client 3's get('x') -> 'b' (version 1) (called at 5, returned at 6) gives version 1 of 'x' another value",
     ),
     "a version from nowhere": (
         kv_model(),
         [put(1, "a", 0, "OK", 0, 1), get(2, "b", 2, 4, 5)],
-        "client 2's get('x') -> 'b' (version 2) (called at 4, returned at 5) cannot be placed: it needs "
-        "version 2 of 'x', but no put can have made that version",
     ),
     "two values of one version": (
         kv_model(),
         [put(1, "a", 0, "MAYBE", 0, 1), put(2, "b", 0, "MAYBE", 0, 1), get(2, "a", 1, 4, 5), get(3, "b", 1, 5, 6)],
-        "client 3's get('x') -> 'b' (version 1) (called at 5, returned at 6) cannot be placed: "
-        "client 2's get('x') -> 'a' (version 1) (called at 4, returned at 5) gives version 1 of 'x' another value",
     ),
     "a read of what nobody wrote": (
         register_model(0),
         [write(1, 1, 0, 1), read(2, 2, 2, 3)],
-        "client 2's read() -> 2 (called at 2, returned at 3) cannot be placed: no operation called by then can "
-        "have written the value that it found",
     ),
     "a write inside another value's reads": (
         register_model(0),
         [write(1, 1, 0, 1), write(2, 2, 2, 3), read(3, 1, 4, 5)],
-        "client 2's write(2) (called at 2, returned at 3) cannot be placed: between client 1's write(1) (called at 0, "
-        "returned at 1) and client 3's read() -> 1 (called at 4, returned at 5) the register keeps one value, which "
-        "was written only once",
     ),
     "a compare-and-set that came too late": (
         cas_register_model(0),
         [write(1, 5, 0, 1), write(1, 5, 2, 3), cas(2, 5, 6, 4, 5), cas(3, 5, 7, 6, 7), read(3, 7, 8, 9)],
-        "client 3's cas(5 to 7) -> done (called at 6, returned at 7) cannot be placed: at best it comes after "
-        "client 2's cas(5 to 6) -> done (called at 4, returned at 5), which leaves 6, and before client 3's "
-        "read() -> 7 (called at 8, returned at 9)",
     ),
     "an append that was lost": (
         string_kv_model(),
@@ -250,18 +222,16 @@ STORIES: dict[str, tuple[Model, list[Operation], str]] = {
             Operation(1, StringKvInput("append", "x", "b"), 2, StringKvOutput(), 3),
             Operation(2, StringKvInput("get", "x"), 4, StringKvOutput("a"), 5.25),
         ],
-        "client 2's get('x') -> 'a' (called at 4, returned at 5.25) cannot be placed: at best it comes after client "
-        "1's append('x', 'b') (called at 2, returned at 3), which leaves 'ab'",
     ),
 }
 
 
 @pytest.mark.parametrize("name", STORIES)
 def test_an_illegal_history_is_explained_in_one_sentence(name: str) -> None:
-    model, history, sentence = STORIES[name]
+    model, history = STORIES[name]
     verdict, info = check_operations_verbose(model, history)
     assert verdict is ILLEGAL
-    assert info.explanation == sentence
+    golden(info.explanation)
     assert info.culprit is not None
 
 

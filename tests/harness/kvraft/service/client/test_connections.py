@@ -44,7 +44,7 @@ def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local
     cluster.stop(0, graceful=False)
     cluster.stop(1, graceful=False)
     with Client([cluster.peers[2]], timeout=2.0) as client:
-        with pytest.raises(Unavailable, match="does not lead"):
+        with pytest.raises(Unavailable, match="is not the leader"):
             client.get("key")
         assert len(opened) == 1
     eventually(lambda: opened[0]() is None)

@@ -328,7 +328,7 @@ def test_a_clock_that_stands_still_ends_by_the_runs_wall_time(lab, monkeypatch):
     real_bounds = Bounds
     monkeypatch.setattr("tests.harness.conftest.Bounds", lambda **options: real_bounds(run_wall_s=2.0, **options))
     error = hostile(lab, body)
-    assert "server 0: the run's servers and clerks took more than 2 s of wall time, and this one took most" in str(
+    assert "server 0: the run's servers and clerks took more than 2 s of wall time, and this host took the most" in str(
         error
     )
 
@@ -520,7 +520,7 @@ CLERKS = {
     "answers a get from its memory": (
         '        reply, _ = self._ask("KV.get", GetArgs(key))\n        return reply.value, reply.version, reply.err',
         "        reply, _ = self._ask(\"KV.get\", GetArgs(key))\n        return 'I remember', 1, Err.OK",
-        r"^clerk \d+'s get\(.*\) returned OK, value 'I remember', version 1, but no server told it so",
+        r"^clerk \d+'s get\(.*\) returned OK, value 'I remember', version 1, but no server sent that result",
     ),
     "answers a put without asking": (
         '        reply, attempts = self._ask("KV.put", PutArgs(key, value, version))',

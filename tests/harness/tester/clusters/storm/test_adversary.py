@@ -18,7 +18,7 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.tools.shrink.delta_debugging import Budget
 from tester.tools.shrink.run import shrink_run
 from tests.harness.tester.clusters.storm.storms import CLIENT, PROBE, kind_of, own_cluster, probes, steps_of
-from tests.harness.verdicts import assert_breaks
+from tests.harness.verdicts import assert_breaks, golden_error
 
 RECORDED = Plan(recorded=True)
 SEEDS = range(1, 60)
@@ -319,7 +319,7 @@ def test_bad_options_are_refused(run, options, said):
 def test_a_storm_rages_once_and_settles_after_that(run):
     storm = Storm(run)
     cluster = probes(run)
-    with pytest.raises(UsageError, match="call rage before settle"):
+    with golden_error():
         storm.settle()
     storm.rage(cluster, {})
     with pytest.raises(UsageError, match="make a new Storm"):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from labrpc.base.verdict import Verdict
-from labrpc.errors import UsageError
 from labrpc.wire.journal import Faulted
 from tester.clusters.run import Plan, reference_root
 from tester.clusters.storm import Storm
@@ -19,7 +18,7 @@ from tester.porcupine import CheckResult, KvInput, KvOutput, Operation, check_op
 from tester.tools.shrink.delta_debugging import Budget
 from tester.tools.shrink.run import shrink_run
 from tests.harness.tester.clusters.storm.storms import PROBE, kind_of, probes, steps_of
-from tests.harness.verdicts import assert_breaks
+from tests.harness.verdicts import assert_breaks, golden_error
 
 
 @pytest.mark.parametrize(("faults", "on_time", "late"), [(["lag"], 4, 2), (["echo"], 6, 2), (["cut"], 2, 0)])
@@ -59,7 +58,7 @@ def test_storms_hold_requests_and_replies_and_pause_a_client_again(new_run):
 
 
 def test_late_requests_come_after_the_storm(run):
-    with pytest.raises(UsageError, match="call rage before"):
+    with golden_error():
         Storm(run).with_late_requests()
 
 

@@ -234,7 +234,7 @@ def test_a_due_date_that_is_still_to_come_is_doubted(tmp_path, monkeypatch):
             by_commit(due, [taken("ann", 1.0)]),
             by_file(tmp_path / "s.csv", due, [taken("ann")]),
         ):
-            assert [text for text in said if "is due only on 2030-10-01 23:59:00+02:00" in text] == said
+            assert [text for text in said if "is not due until 2030-10-01 23:59:00+02:00" in text] == said
             assert len(said) == expected
 
 

@@ -138,7 +138,7 @@ def test_seeds_may_be_more_or_fewer_but_not_others(tmp_path):
         begin(store, seeds="public 100 101")
         begin(store, seeds="public 100 101 102 103 104")
         for other, named in (("public 7 101", "other public seeds"), ("hidden 00ff", "public seeds")):
-            with pytest.raises(UsageError, match=f"a grading under {named}"):
+            with pytest.raises(UsageError, match=f"graded with {named}"):
                 begin(store, seeds=other)
 
 

@@ -177,9 +177,9 @@ def test_an_interrupted_check_does_not_advise_to_hand_in(lab, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(passed_runs.PassedRuns, "add", interrupt)
         lab.check("--hand-in", "hand-in.zip", code=130)
-    assert ("hand it in" in lab.printed, "10 points are not decided" in lab.printed) == (False, True)
+    assert ("submit it" in lab.printed, "10 points are not decided" in lab.printed) == (False, True)
     lab.check("--hand-in", "hand-in.zip")
-    assert ("hand it in" in lab.printed, "not decided" in lab.printed) == (True, False)
+    assert ("submit it" in lab.printed, "not decided" in lab.printed) == (True, False)
 
 
 @pytest.mark.exhaustive

@@ -227,7 +227,7 @@ def test_a_worker_that_stands_still_is_lost(tmp_path):
     assert worker._connection is not None
     worker._connection.settimeout(0.5)  # instead of a minute
     os.kill(stopped, signal.SIGSTOP)
-    assert worker.do(task(REFERENCE)) == Lost("it gave no sign of life for 60 s")
+    assert worker.do(task(REFERENCE)) == Lost("it did not respond for 60 s")
     assert isinstance(worker.do(task(REFERENCE)), Result)
     assert worker.pid != stopped
     worker.end()

@@ -136,7 +136,7 @@ def test_many_come_in_a_folder_in_an_archive_or_as_arguments(tmp_path):
     assert found["student-000"].digest != found["student-001"].digest
     assert {name: result.reason for name, result in found.items() if isinstance(result, Refusal)} == {
         "broken": "it is not a zip, tar, tar.gz, tar.xz or tar.bz2, or it is damaged",
-        "s": "s.rar is an archive that cannot be read; hand in one of " + ", ".join(folders_and_archives.ARCHIVES),
+        "s": "s.rar is an archive that cannot be read; submit one of " + ", ".join(folders_and_archives.ARCHIVES),
         "aside": "it is a symbolic link",
     }
     given = take_all([str(each.path) for each in students])

@@ -15,7 +15,7 @@ def test_a_faulty_folder_of_an_elective_part_does_not_cost_the_others(tmp_path, 
     good = {**GOOD, "shardkv/__init__.py": b""}
     (taken,) = take_all([str(make(tmp_path / name, {**good, other: b"# caf\xe9"}))])
     assert taken.result.files == good
-    assert "nothing of mapreduce/ was taken: " in repr(taken)
+    assert "ignored mapreduce/: " in repr(taken)
 
 
 LATIN = b"# caf\xe9"

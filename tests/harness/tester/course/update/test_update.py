@@ -17,6 +17,7 @@ from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.update.changes import Release
 from tester.course.update.marker import MARKER, marker_of
+from tests.harness.verdicts import golden_error
 
 RAFT = '''class Raft:
     def start(self, command):
@@ -117,7 +118,7 @@ def test_a_tree_in_which_nothing_is_written_becomes_the_release(tree, newest):
     ]
     assert not (tree / "labrpc" / "old").exists()
     assert not (tree / ".raftlab").exists()
-    assert "has everything of the lab in" in update(tree)
+    assert "is up to date with the lab in" in update(tree)
 
 
 def test_what_the_student_wrote_stays(tree):
@@ -159,14 +160,14 @@ def test_an_edited_test_is_replaced_and_the_edits_are_kept_and_named(tree):
     [kept] = (tree / "kept-edits").iterdir()
     assert contents(kept) == {"tests/labs/test_2a_election.py": edited, "docs/old.md": "My remarks.\n"}
     place = kept.relative_to(tree).as_posix()
-    assert f"kept in {place}/:\n  docs/old.md\n  tests/labs/test_2a_election.py\n" in told
+    assert f"saved in {place}/:\n  docs/old.md\n  tests/labs/test_2a_election.py\n" in told
 
 
 def test_edits_stay_in_place_where_the_release_changes_nothing(tree):
     write(tree, {"tests/labs/test_4a_service.py": "def test_service(): print()\n"})
     told = update(tree)
     assert (tree / "tests/labs/test_4a_service.py").read_text() == "def test_service(): print()\n"
-    assert "as the release does not change them:\n  tests/labs/test_4a_service.py\n" in told
+    assert "because the release does not change them:\n  tests/labs/test_4a_service.py\n" in told
     assert not (tree / "kept-edits").exists()
 
 
@@ -254,8 +255,8 @@ def test_without_a_marker_everything_that_is_replaced_is_kept(tree):
     [kept] = (tree / "kept-edits").iterdir()
     assert contents(kept)["labrpc/network.py"] == "print()\n"
     assert "labrpc/old/clock.py" in contents(kept)
-    assert f"your edits cannot be detected: {len(contents(kept))} replaced files are kept in" in told
-    assert "has everything" in update(tree)
+    assert f"your edits cannot be detected: {len(contents(kept))} replaced files are saved in" in told
+    assert "is up to date" in update(tree)
 
 
 def test_a_marker_that_was_deleted_is_found_in_git(tree):
@@ -333,7 +334,7 @@ def test_a_full_disk_leaves_the_tree_as_it_was(tree, monkeypatch):
 def test_a_folder_that_leads_elsewhere_is_not_written_to(tree, tmp_path):
     (tree / "labrpc").rename(tmp_path / "shared")
     (tree / "labrpc").symlink_to(tmp_path / "shared")
-    with pytest.raises(UsageError, match=r"labrpc leads out of the tree, to .*; replace the link by a copy"):
+    with pytest.raises(UsageError, match=r"labrpc leads out of the lab, to .*; replace the link by a copy"):
         update(tree)
     assert (tmp_path / "shared" / "network.py").read_text() == FIRST["labrpc/network.py"]
 
@@ -377,7 +378,7 @@ def test_only_students_trees_are_updated(tmp_path, tree):
     with pytest.raises(UsageError, match="there is no folder"):
         update(tmp_path / "nowhere")
     (tmp_path / "empty").mkdir()
-    with pytest.raises(UsageError, match=r"is no student's tree, .*; name the folder with your raft/ and the lab"):
+    with golden_error():
         update(tmp_path / "empty")
     (tree / "tester" / "instructor").mkdir()
     with pytest.raises(UsageError, match="is a checkout of the project"):

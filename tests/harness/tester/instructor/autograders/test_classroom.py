@@ -26,6 +26,7 @@ from tests.harness.solutions import plant_mutant
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
 from tests.harness.tester.instructor.echo_course import echo_course
 from tests.harness.tester.instructor.release.a_tree import students_tree
+from tests.harness.verdicts import golden_error
 
 
 def command(*arguments):
@@ -161,7 +162,7 @@ def test_a_verdict_stays_text_and_the_results_fit_into_a_variable(step):
 
 def test_other_places_are_refused(tmp_path, monkeypatch):
     monkeypatch.delenv("GITHUB_OUTPUT", raising=False)
-    with pytest.raises(UsageError, match="is no students' tree"):
+    with golden_error():
         command("classroom", tmp_path)
     with pytest.raises(UsageError, match="--github is for a step of GitHub Actions"):
         command("check", tmp_path, "--github")

@@ -156,7 +156,7 @@ def test_a_mistake_in_another_design_names_that_design(tmp_path):
 @pytest.mark.parametrize(
     ("mutant", "test", "seed", "verdict"),
     [
-        ("old-votes-counted", "test_many_elections", 10, "by the votes of a majority"),
+        ("old-votes-counted", "test_many_elections", 10, "needs the votes of a majority"),
         ("applies-on-many-threads", "test_rpc_count", 6, "entries are applied in log order, each once"),
         ("heartbeats-do-not-count", "test_idle", 8, "though nothing failed"),
         ("heartbeats-do-not-count", "test_busy_servers", 5, "after it heard server"),

@@ -20,7 +20,7 @@ from tester.instructor.intake.read_download import doubtful, passed_over, take_a
 from tester.instructor.platforms.gradescope import submitters_in
 from tester.instructor.platforms.owner import Owner
 from tests.harness.tester.instructor.recorded import of_students
-from tests.harness.verdicts import golden
+from tests.harness.verdicts import golden, golden_error
 
 Files = Mapping[str, bytes]
 
@@ -167,7 +167,7 @@ def test_two_students_of_one_name_are_told_apart_by_the_list_of_names(tmp_path):
     for three, seven in (("Bo Li_3_assignsubmission_file", "Bo Li_7_assignsubmission_file"), ("Bo Li_3", "7")):
         students = found(folder, {alike(three): "Bo Li, maths", alike(seven): "Bo Li, physics"})
         assert (students["Bo Li, maths"], students["Bo Li, physics"], len(students)) == ("3", "7", 5)
-    with pytest.raises(UsageError, match="both fit Robert"):
+    with golden_error():
         found(folder, {"bo li": "Robert"})
 
 
@@ -213,13 +213,15 @@ def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
     )  # fmt: skip
     assert found(folder) == {
         "ann": "one",
-        "bob": "a.zip and b.zip differ, and each could be the submission: hand in only one",
+        "bob": "a.zip and b.zip differ, and each could be the submission: submit only one",
         "cid": "a.zip: there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/; it has readme",
         "dan": "one",
         "eve": "there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/; "
         "there is eve_1_2_a.py: put it into the folder of its part",
-        "fay": "fay_2_3_a.pdf is not an archive; hand in one with the whole package, such as raft/; "
-        "fay_2_text.html is not an archive; hand in one with the whole package, such as raft/",
+        "fay": (
+            "fay_2_3_a.pdf is not an archive; submit one with the whole package, such as raft/; fay_2_text.html is "
+            "not an archive; submit one with the whole package, such as raft/"
+        ),
     }
     [ann, *_] = take_all([str(folder)])
     assert isinstance(ann.result, Submission)
@@ -275,7 +277,7 @@ def test_a_git_bundle_is_refused_with_what_to_do(tmp_path):
     folder = unpacked({"ann.bundle": b"# v2 git bundle\n", **below("bob", work("bob"))}, tmp_path / "class")
     [ann, _] = take_all([str(folder)])
     assert ann.result == Refusal(
-        "ann", "ann.bundle is a git bundle; clone it (git clone ann.bundle), and hand in the clone"
+        "ann", "ann.bundle is a git bundle; clone it (git clone ann.bundle), and submit the clone"
     )
 
 

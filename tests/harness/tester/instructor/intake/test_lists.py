@@ -21,7 +21,7 @@ from tester.instructor.platforms.owner import Owner
 from tester.instructor.term import lateness
 from tester.instructor.term.facts import Facts
 from tests.harness.tester.instructor.recorded import by_file, recorded
-from tests.harness.verdicts import golden
+from tests.harness.verdicts import golden, golden_error
 
 DUE = "due = 2026-10-01T23:59:00+02:00\n"
 CLASS = ["jdoe", "asmith", "Zoë Müller"]
@@ -99,7 +99,7 @@ def test_an_excel_workbook_is_read_too(tmp_path):
     assert late(tmp_path / "late.xlsx", (tmp_path / "late.xlsx").read_bytes()) == {"jdoe": 1.5, "Zoë Müller": 2.0}
     for content, expected in (
         (b"PK\3\4", "cannot be read as an Excel workbook"),
-        (b"\xd0\xcf\x11\xe0", "of an old Excel"),
+        (b"\xd0\xcf\x11\xe0", "an old Excel format"),
     ):
         with pytest.raises(UsageError, match=f"{expected}.*save it as CSV UTF-8"):
             late(tmp_path / "late.xls", content)
@@ -161,7 +161,7 @@ def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
 def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,\nasmith,0\n")
     _, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe", "asmith"]))
-    assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe handed in, so that counts as on time"]
+    assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe submitted, so that counts as on time"]
 
 
 @pytest.mark.parametrize(("days_before", "warnings"), [(2, 0), (0, 1)], ids=["same days", "other days"])
@@ -288,7 +288,7 @@ def test_canvas_names_are_met_by_the_students_own(tmp_path, name):
 def test_who_is_late_by_canvas_but_not_in_the_list_is_not_graded_as_on_time(tmp_path):
     files = ["müllerzoë_LATE_12346_678902_x.zip", "doejane_LATE_12345_678901_x.zip"]
     rules = "[late]\npercent_per_day = 10"
-    with pytest.raises(UsageError, match="handed in late: doejane; the course deducts points"):
+    with golden_error():
         late(tmp_path / "late.csv", "name,days_late\nZoë Müller,1\n", files, rules)
     assert late(tmp_path / "late.csv", "name,days_late\nZoë Müller,1\nJane Doe,0\n", files, rules) == {"müllerzoë": 1.0}
 
@@ -296,7 +296,7 @@ def test_who_is_late_by_canvas_but_not_in_the_list_is_not_graded_as_on_time(tmp_
 def test_who_is_late_by_canvas_is_not_graded_as_on_time():
     files = hand_ins(["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"])
     golden("\n".join(lateness.by_system(course_from({}, ""), files)))
-    with pytest.raises(UsageError, match=r"handed in late: müllerzoë; .* say it with --submitted FILE"):
+    with golden_error():
         lateness.by_system(course_from(tomllib.loads("[late]\npercent_per_day = 10"), ""), files)
 
 
@@ -354,7 +354,7 @@ def test_a_list_gives_hand_ins_the_names_of_students(tmp_path):
     assert read_names(path, said.append).names == {"ann": "Ann"}
     assert [text.split()[-1] for text in said] == ["'points'", "bob"]
     path.write_text("name,student\nann,Ann\nANN,Anna\n")
-    with pytest.raises(UsageError, match="line 3: ANN is Anna, but Ann in a line before"):
+    with golden_error():
         read_names(path)
     path.write_text("name\n")
     with pytest.raises(UsageError, match="its first line must name the columns: name,student"):
@@ -371,4 +371,6 @@ def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
 @pytest.mark.parametrize(("lateness", "warnings"), [("24:00:00", 0), ("72:00:00", 1)])
 def test_a_course_system_with_an_earlier_due_date_is_named(tmp_path, lateness, warnings):
     content = f"name,Submission Time,Lateness (H:M:S)\nann,2026-10-02 23:59:00 +0200,{lateness}"
-    assert sum("earlier date" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings
+    assert (
+        sum("from a date before" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings
+    )

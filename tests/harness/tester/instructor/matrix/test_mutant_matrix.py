@@ -288,7 +288,7 @@ def test_ctrl_c_says_that_the_same_command_goes_on():
         process.send_signal(signal.SIGINT)
         _, said = process.communicate(timeout=30)
     assert process.returncode == 130
-    assert "stopped; the results are kept, and the same command continues from there" in said
+    assert "stopped; the results are saved, and the same command continues from there" in said
 
 
 @pytest.mark.slow

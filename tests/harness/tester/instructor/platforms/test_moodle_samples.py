@@ -129,7 +129,7 @@ def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, sec
     assert f"Fay Frost ({60 if second == 'single-second-round' else '58.33 instead of 60'})" in term.printed
     assert term.upload("--all-rows") == {**SINGLE, "cid": 0, "bo2": 90}
     assert "grade their work again" not in term.printed
-    assert ("another time zone" in term.printed) == (second == "no-folders-other-zone")
+    assert ("a different time zone" in term.printed) == (second == "no-folders-other-zone")
 
 
 @pytest.mark.exhaustive
@@ -168,7 +168,7 @@ def test_the_default_group_counts_only_for_those_whom_the_instructor_names(term)
     (term.folder / "teams.csv").write_text("name,team\nsean@example.edu,Default group\n")
     assert earned(term.grade_and_upload("--teams", "teams.csv", code=1)) == {**GROUPS, "sean": 100}
     assert earned(term.grade_and_upload(code=1)) == {**GROUPS, "sean": 100}
-    assert "Moodle takes none for Default group" in term.printed
+    assert "Moodle accepts no reports for Default group" in term.printed
 
 
 @pytest.mark.exhaustive

@@ -63,7 +63,7 @@ def test_an_edit_in_the_lab_is_named_and_its_remedy_works(path):
     [warning] = warnings()
     assert f"lab/{path} was edited" in warning
     if path == TESTS:
-        assert f"a grading does not use the edits in {path}" in command("update lab")
+        assert f"`tester grade` ignores the edits in {path}" in command("update lab")
     Path("lab", path).unlink()
     command("update lab --restore")
     assert warnings() == []

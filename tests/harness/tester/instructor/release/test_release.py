@@ -290,10 +290,10 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     tree["raft/log.py"] = b""
     del tree["kvraft/rpc.py"]
     said = strangers(manifest, tree)
-    assert "raft/log.py is in the tree, but release.toml does not release it" in said
-    assert "kvraft/rpc.py is missing from the tree" in said
+    assert "raft/log.py is in the lab, but release.toml does not release it" in said
+    assert "kvraft/rpc.py is missing from the lab" in said
     line = tree["kvraft/clerk.py"].split(b"from kvraft.rpc")[0].count(b"\n") + 1
-    assert f"kvraft/clerk.py:{line} imports kvraft.rpc, which is not in the tree" in missing_modules(tree)
+    assert f"kvraft/clerk.py:{line} imports kvraft.rpc, which is not in the lab" in missing_modules(tree)
     with pytest.raises(UsageError, match="nothing was released") as caught:
         check_tree(manifest, tree)
     for each in said:
@@ -334,7 +334,7 @@ def test_only_the_whole_path_of_a_private_checkout_is_a_mention(manifest, root, 
 )  # fmt: skip
 def test_an_import_of_what_is_lacking_is_found_however_it_is_written(source):
     tree = {"tester/__init__.py": b"", "tester/a.py": source.encode(), "tester/b.py": b'"import tester.gone"'}
-    assert missing_modules(tree) == ["tester/a.py:1 imports tester.gone, which is not in the tree"]
+    assert missing_modules(tree) == ["tester/a.py:1 imports tester.gone, which is not in the lab"]
 
 
 @pytest.mark.slow

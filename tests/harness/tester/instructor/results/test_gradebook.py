@@ -117,7 +117,7 @@ def test_who_gets_no_points_is_named(tmp_path):
     assert found.left_out == (
         "cid: refused, so there are no points",
         f"ann: not in {tmp_path / 'list.csv'}",
-        "bob: some points are pending; repeat the grading",
+        "bob: some points are pending; run `tester grade` again",
     )
 
 

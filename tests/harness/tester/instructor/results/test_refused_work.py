@@ -104,7 +104,7 @@ def test_a_repair_of_work_that_an_earlier_release_refused_stays(without_runs, mo
         earlier.setattr(read_submission, "candidates_in", lambda *_, **__: ([], []))
         assert "refused: ann" in graded("class")
     graded(str(make_folder(Path("ann"), WORK)))
-    assert "was replaced before" in graded("class")
+    assert "has already been replaced" in graded("class")
 
 
 def test_the_class_page_marks_a_draft_until_it_is_submitted(without_runs):

@@ -581,7 +581,7 @@ def test_the_report_says_what_points_are_given_for(tmp_path: Path) -> None:
     write(_one("no leader"), a_course([odd, *COURSE.tests[1:]]), tmp_path)
     page = (tmp_path / "submissions" / "ada" / "report.html").read_text(encoding="utf-8")
     assert "It earns its points if at least 85 % of its runs pass." in page
-    assert "A test earns the share of its points that is the share of its runs that pass." in page
+    assert "A test earns points in proportion to its runs that pass." in page
 
 
 def test_a_class_without_failures_has_no_sections_about_them(tmp_path: Path) -> None:

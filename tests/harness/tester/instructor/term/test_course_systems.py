@@ -15,6 +15,7 @@ from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.points import derive, missing_students
 from tests.harness.tester.instructor.term import quick_commands
 from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File
+from tests.harness.verdicts import golden_error
 
 ANN = File("amesann_1_91_lab.zip")
 BOOK = 'Student,ID,SIS User ID,SIS Login ID,Section,Lab 2A (7)\n"Ames, Ann",1,s1,ann,A,\n'
@@ -153,7 +154,7 @@ def test_a_due_date_in_the_future_is_not_said_to_make_late_work_punctual(course)
     course.write("course.toml", RULES.replace("2025", "2999"))
     said = course.grade("2A", [File("ann")], submitted="name,timestamp\nann,2999-05-02T12:00:00Z")
     assert course.totals() == {"ann": 90}
-    assert ["counts as late" in line for line in said if "is due only" in line] == [True]
+    assert ["counts as late" in line for line in said if "is not due until" in line] == [True]
 
 
 @pytest.mark.parametrize("time", ["2025/05/03 14:30:00", "2025/5/3 9:30", "2025.05.03 14:30 UTC"])
@@ -166,5 +167,5 @@ def test_a_date_that_begins_with_its_year_is_read(course, time):
 def test_an_upload_after_a_grading_that_was_refused_says_to_grade_first(course):
     with pytest.raises(UsageError):
         course.grade("2A", [File("ann")], submitted="name,days_late\nann,many")
-    with pytest.raises(UsageError, match="has no results of tester grade; grade first"):
+    with golden_error():
         fill(course.write("book.csv", BOOK), grades=course.folder / "grades", parts=["2A"])

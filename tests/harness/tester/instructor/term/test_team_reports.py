@@ -95,7 +95,7 @@ def test_the_results_do_not_say_that_work_in_another_row_is_missing(course):
     course.grade("2A", [File("Cid")])
     course.grade("2B", [File("Red", PARTIAL)])
     course.upload("2B", "name,2B\nAnn Ames,\nBo Booth,\nCid,", teams=TEAMS)
-    assert [row["student"] for row in course.rows() if "nothing was handed in" in row["notes"]] == ["Cid"]
+    assert [row["student"] for row in course.rows() if "nothing was submitted" in row["notes"]] == ["Cid"]
     for row in course.rows():
         text = text_of((course.folder / "grades/submissions" / row["submission"] / "report.html").read_bytes())
         assert ("of 200 points" in text) == (row["student"] == "Cid")

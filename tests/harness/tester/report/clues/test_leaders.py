@@ -27,13 +27,13 @@ def instead_of(server: str, at: int, *events: object) -> str:
 
 @pytest.mark.parametrize("method", ["append_entries", "install_snapshot"])
 def test_a_follower_did_not_lead(method):
-    assert instead_of("0", 150, sends(100, "2", 1, method)) == "did not lead then (server 2 did)"
+    assert instead_of("0", 150, sends(100, "2", 1, method)) == "was not the leader (server 2 was)"
 
 
 def test_a_deposed_leader_did_not_lead_any_more():
     events = sends(100, "0", 1), sends(300, "2", 2), sends(350, "0", 1), sends(400, "2", 2)
     assert instead_of("0", 200, *events) == ""
-    assert instead_of("0", 360, *events) == "did not lead any more (server 2 did)"
+    assert instead_of("0", 360, *events) == "was no longer the leader (server 2 was)"
 
 
 @pytest.mark.parametrize(
@@ -58,4 +58,4 @@ def test_in_doubt_nothing_is_said(events):
 
 def test_a_leader_that_has_long_been_silent_may_have_stepped_down():
     assert instead_of("0", 301, sends(100, "2", 1)) == ""
-    assert instead_of("0", 301, sends(100, "2", 1), sends(400, "2", 1)) == "did not lead then (server 2 did)"
+    assert instead_of("0", 301, sends(100, "2", 1), sends(400, "2", 1)) == "was not the leader (server 2 was)"

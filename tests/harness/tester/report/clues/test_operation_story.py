@@ -69,7 +69,7 @@ def test_a_server_that_did_not_lead_is_named_with_the_leader():
     run.events.append(Booted(0, "1", 1, 0, 0))
     run.events.append(Sent(5 * MS, 999, 0, "1", 1, "2", "Raft.append_entries", encode(Record("Args", {"term": 3}))))
     run.ask(30, "2", GetArgs("k"), ANSWER, 40)
-    assert run.story.who_answered(GET) == "server 2, which did not lead then (server 1 did)"
+    assert run.story.who_answered(GET) == "server 2, which was not the leader (server 1 was)"
 
 
 def test_a_restart_from_a_snapshot_is_told_with_the_next_index():
@@ -78,7 +78,7 @@ def test_a_restart_from_a_snapshot_is_told_with_the_next_index():
     run.applies(25, command_valid=True, command=1, command_index=84)
     run.applies(26, command_valid=True, command=1, command_index=85)
     run.ask(30, "2", GetArgs("k"), ANSWER, 40)
-    expected = "server 2, which had restarted from a snapshot at 0.020 s and went on with index 84"
+    expected = "server 2, which had restarted from a snapshot at 0.020 s and continued with index 84"
     assert run.story.who_answered(GET, since=20 * MS) == expected
     assert run.story.who_answered(GET, since=21 * MS) == "server 2"
     assert run.story.who_answered(GET) == "server 2"
@@ -131,7 +131,7 @@ def test_a_silent_clerk():
 def test_a_clerk_whose_request_was_not_answered():
     run = Run()
     run.ask(10, "2", GetArgs("k"), ANSWER, 5400)
-    expected = "it sent nothing for 5.4 s, and waited 5.4 s for an answer of server 2"
+    expected = "it sent nothing for 5.4 s, and waited 5.4 s for a reply from server 2"
     assert run.story.what_it_did("c0", 0, 5400 * MS) == expected
 
 

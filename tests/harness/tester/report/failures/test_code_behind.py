@@ -61,7 +61,7 @@ def functions(evidence):
 def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(failed, mutant, test, function):
     evidence = failed(mutant, test)
     assert function in functions(evidence)
-    section = report_text(Report.of(evidence), place="").partition("the code behind it")[2]
+    section = report_text(Report.of(evidence), place="").partition("code that led to the failure (")[2]
     assert function.rpartition(".")[2] in section
     assert 5 < len(section.splitlines()) < 45
 
@@ -92,7 +92,7 @@ def test_a_verdict_about_logs_has_them_side_by_side(failed):
 def test_code_in_another_process_is_not_run_in_this_one(failed):
     evidence = failed("double-vote", "test_many_elections", [2], servers="processes")
     assert evidence.recorder is None
-    assert "the code behind it" not in report_text(Report.of(evidence), place="")
+    assert "code that led to the failure (" not in report_text(Report.of(evidence), place="")
 
 
 @pytest.mark.slow
@@ -124,6 +124,7 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     evidence = failed("log-not-restored", "test_persist_basic")
     write_run(tmp_path, evidence, Report.of(evidence))
     page = open_in_browser(tmp_path / "timeline.html")
+    page.get_by_role("button", name="Show the details").click()
     page.locator("#code li.here").wait_for()
     assert page.locator("#findings .finding").is_visible()
     assert page.locator("[data-filter=save]").get_attribute("aria-pressed") == "true"
@@ -183,7 +184,7 @@ def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
 def test_a_report_that_has_said_enough_shows_no_calls(failed, mutant, test, enough):
     text = short_report(Report.of(failed(mutant, test)), place="")
     assert re.search(enough, text), text
-    assert "the code behind it" not in text
+    assert "code that led to the failure (" not in text
 
 
 @pytest.mark.exhaustive

@@ -280,7 +280,7 @@ def test_the_whole_events_of_a_truncated_journal_are_exported(tester, kept, file
     path.write_bytes(path.read_bytes()[:-20])
     code, out, err = tester(path, "--format", file_format, "--out", "file")
     assert (code, out.split(" ")[0]) == (0, str(len(SMALL) - 1))
-    assert err == f"{path} is cut short: using the {len(SMALL) - 1} events that are intact\n"
+    assert err == f"{path} is truncated: using the {len(SMALL) - 1} events that are intact\n"
     if file_format == "jsonl":
         head = json.loads(Path("file").read_bytes().splitlines()[0])
         assert (head["cut_short"], head["events"]) == (True, len(SMALL) - 1)
@@ -288,9 +288,9 @@ def test_the_whole_events_of_a_truncated_journal_are_exported(tester, kept, file
 
 MISTAKES = {
     "no such run": (["test_y-seed-1"], "there is no run 'test_y-seed-1'"),
-    "no such format": (["--format", "csv"], "no format 'csv'; there are jsonl, perfetto"),
-    "newer": (["newer"], "newer: the journal is of version 2; this raftlab reads up to version 1: update it"),
-    "no journal": (["text"], "text: no journal: it begins with b'hello'"),
+    "no such format": (["--format", "csv"], "unknown format 'csv'; choose one of jsonl, perfetto"),
+    "newer": (["newer"], "newer: the journal has format version 2; this raftlab reads up to version 1: update it"),
+    "no journal": (["text"], "text: not a journal: it begins with b'hello'"),
     "damaged": (["damaged"], "damaged: no journal event after 0 events"),
     "out is a folder": (["--out", "folder"], "cannot write folder: Is a directory"),
     "out is in no folder": (["--out", "nowhere/file"], "cannot write nowhere/file: No such file or directory"),

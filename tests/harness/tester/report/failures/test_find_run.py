@@ -17,6 +17,7 @@ from tester.cli import app
 from tester.report.failures.find_run import KeptRun, find_run, hosts_named, load
 from tester.report.failures.folder import FOLDER, Failure
 from tests.harness.journals import journal_of, written
+from tests.harness.verdicts import golden_error
 
 EVENTS = [Booted(0, "0", 1, 0, 0), Saved(5, "0", 1), Saved(6, "0", 2)]
 
@@ -128,10 +129,9 @@ def test_a_run_is_found_although_its_failure_json_is_damaged(tmp_path):
 
 
 def test_if_no_run_is_kept_the_error_says_what_to_do(tmp_path):
-    place = tmp_path / FOLDER
-    with pytest.raises(UsageError, match=f"^no failing run is kept in {place}; run pytest first, or name a journal$"):
+    with golden_error():
         find_run(None, tmp_path)
-    with pytest.raises(UsageError, match=f"there is no run 'x': .* no failing run is kept in {place}$"):
+    with golden_error():
         find_run("x", tmp_path)
 
 
@@ -169,14 +169,14 @@ def test_a_truncated_journal_gives_its_whole_events_and_a_warning(tmp_path):
     path = write_journal(tmp_path / "a", cut=10)
     journal, said = loaded(path)
     assert (list(journal), journal.cut_short) == (EVENTS[:2], True)
-    assert said == f"{path} is cut short: using the 2 events that are intact\n"
+    assert said == f"{path} is truncated: using the 2 events that are intact\n"
 
 
 @pytest.mark.parametrize(
     ("data", "message"),
     [
         (b"raftlab-journal 7\n", "of version 7; this raftlab reads up to version 1: update it"),
-        (b"hello\n", "no journal: it begins with b'hello"),
+        (b"hello\n", "not a journal: it begins with b'hello"),
         (b"raftlab-journal 1\n\0\0\0\1x", "no journal event after 0 events"),
     ],
     ids=["newer", "another file", "damaged"],

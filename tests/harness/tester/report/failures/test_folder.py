@@ -110,7 +110,7 @@ def test_the_index_shows_a_verdict_as_text(keep):
 def test_the_command_lists_the_failures(tmp_path, keep):
     none = CliRunner().invoke(app, ["failures", "--root", str(tmp_path)])
     assert none.exit_code == 0
-    assert "no failing run is kept" in none.output
+    assert "no failing run is saved" in none.output
     keep()
     some = CliRunner().invoke(app, ["failures", "--root", str(tmp_path)])
     assert some.exit_code == 1
@@ -134,7 +134,7 @@ def test_the_command_groups_the_failures_that_are_alike(tmp_path, keep):
         "1 run:  too late",
         "seed 3",
         "replay pytest test_x --seed 3",
-        "failures that break the same rule, each with the shortest run as the place to begin:",
+        "failures grouped by rule; begin with the shortest run of each group:",
         "assertion at a.py:1 (1 test, 3 runs; 14 events): pytest test_x --seed 1",
         "assertion at a.py:2 (1 test; 14 events): pytest test_x --seed 3",
         f"all runs: {tmp_path}/.raftlab/failures/index.html",
@@ -151,7 +151,7 @@ def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_pat
         """
     )
     result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5")
-    result.stdout.fnmatch_lines(["to look at: *.raftlab/failures/test_leader-seed-5/timeline.html"])
+    result.stdout.fnmatch_lines(["  timeline  *.raftlab/failures/test_leader-seed-5/timeline.html"])
     [found] = failures.kept(pytester.path)
     assert (found.failure.test, found.failure.seed, found.failure.text) == ("test_leader", 5, "there is a leader")
     (elsewhere := tmp_path / "elsewhere").mkdir()
@@ -162,7 +162,7 @@ def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_pat
     assert (elsewhere / named / "timeline.html").exists()
     monkeypatch.chdir(pytester.path)
     quiet = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "6", "--keep-no-failures")
-    quiet.stdout.no_fnmatch_line("to look at: *")
+    quiet.stdout.no_fnmatch_line("  timeline  *")
     assert len(failures.kept(pytester.path)) == 1
 
 

@@ -156,7 +156,7 @@ def test_mistakes_are_named(show, options, text):
 def test_a_run_without_lines_says_how_to_get_them(show):
     out, err = show(EVENTS[:5])
     assert out == ""
-    for how in ("no lines", "print(...)", "logging", "annotate("):
+    for how in ("printed nothing", "print(...)", "logging", "annotate("):
         assert how in err
     golden(show(EVENTS, grep="no such text")[1])
 

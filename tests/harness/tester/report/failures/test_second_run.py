@@ -27,7 +27,7 @@ def failing(tmp_path):
 
 @pytest.mark.slow
 def test_two_votes_make_two_leaders(failing):
-    assert later_symptoms(failing)[0].startswith("servers 1 and 6 both lead term 2 by their messages")
+    assert later_symptoms(failing)[0].startswith("servers 1 and 6 both act as the leader of term 2")
 
 
 @pytest.mark.slow

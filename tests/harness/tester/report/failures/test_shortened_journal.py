@@ -182,7 +182,7 @@ def test_what_is_kept_is_small_and_opens(stopped, tmp_path):
     done = CliRunner().invoke(app, ["timeline", "test_flood", "--root", str(tmp_path)])
     assert done.exit_code == 0
     assert re.search(r"== [\d,]+ events from 0\.\d+ s to 0\.\d+ s are left out", done.stdout)
-    assert "tester replay with --until T shows any moment" in done.stderr
+    assert "`tester replay --until T` shows any moment" in done.stderr
 
 
 @pytest.mark.slow

@@ -59,7 +59,7 @@ ACTS: dict[str, tuple[Act, Act | None, list[str]]] = {  # kind -> begins it, end
     "lag": (
         lambda n: n.lag(0, 2, to=1),
         lambda n: n.lag(0, 0, to=1),
-        lasting("messages from server 0 to server 1 are 2 s late"),
+        lasting("the test delays messages from server 0 to server 1 by 2 s"),
     ),
 }
 

@@ -149,13 +149,13 @@ def test_the_state_at_the_cursor_is_that_of_its_time(show):
     page = show(read(journal()), "#t=0.24")
     assert states(page)["0"][0] == "-"
     assert states(page)["2"] == ["L", "1", "1 (t1)", "1", "1"]
-    assert page.locator("#states .status").all_inner_texts() == ["⚠ cut off from all others"] * 3
+    assert page.locator("#states .status").all_inner_texts() == ["⚠ disconnected from all others"] * 3
     assert "partition 0 1" in page.locator("#network").inner_text()
     page = show(read(journal()), "#t=0.2005")
     assert page.locator("#states .status").all_inner_texts() == [
-        "⚠ cut off from 2",
-        "⚠ cut off from 2",
-        "⚠ cut off from all others",
+        "⚠ disconnected from 2",
+        "⚠ disconnected from 2",
+        "⚠ disconnected from all others",
     ]
 
 

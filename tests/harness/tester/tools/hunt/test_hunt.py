@@ -277,7 +277,7 @@ def test_a_search_that_the_budget_ends_says_so(project):
     project(tries=1000)
     code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", "30", "--seconds", "0.3")
     assert code == 0, printed
-    assert "NOT finished" in printed
+    assert "search INCOMPLETE" in printed
 
 
 # ------------------------------------------------------------------ watched variables
@@ -296,7 +296,9 @@ def falling_index(pytester):
 
 def listed_warnings(printed):
     """(text, pytest's arguments) of each."""
-    found = re.findall(r"^  (\S.*)\n(?:.* aimed at it\n)? +to see it again: pytest (.*)", printed, re.MULTILINE)
+    found = re.findall(
+        r"^  (\S.*)\n(?:.* tried to turn it into one\n)? +to see it again: pytest (.*)", printed, re.MULTILINE
+    )
     return [(text, shlex.split(command)) for text, command in found]
 
 
@@ -316,7 +318,7 @@ def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pyteste
     code, printed = run_tester("hunt", "test_election_storm", *arguments)
     assert code == 0, printed
     assert any(f"rule {NO_LATE_REQUEST.name}" in text for text, _ in listed_warnings(printed))
-    assert "aimed at it" in printed
+    assert "tried to turn it into one" in printed
 
 
 @pytest.mark.slow
@@ -400,7 +402,7 @@ def test_an_error_of_the_harness_is_no_finding(project, pytester):
     )
     code, printed = run_tester("hunt", "test_shelves.py", "--seed", "7")
     assert code == 3, printed
-    assert "test_shelf under seed 7: " in printed
+    assert "test_shelf with seed 7: " in printed
     assert "the disk is full" in printed
     assert "found after" not in printed
 

@@ -92,7 +92,7 @@ def hunt_in(pytester):
 def test_a_failure_is_found_after_an_undecided_run(hunt_in, processes):
     code, printed = hunt_in("lab_run.seed <= 2", "--seconds", "5", "-n", processes, is_wrong="lab_run.seed == 4")
     assert code == 1, printed
-    assert "fails under seed 4" in printed
+    assert "fails with seed 4" in printed
     assert re.search(r"undecided: [12] runs? of test_counter", printed)
 
 
@@ -103,11 +103,11 @@ def test_the_result_counts_undecided_runs_and_says_how_to_decide_them(hunt_in, p
     assert re.search(r"nothing found in \d+ runs \(\d+ undecided\)", printed), printed
     assert re.search(r"40 of the 41 operations .*\n.*NoEffect", printed)
     replay = run_in_process(pytester, *shlex.split(re.search(r"for longer: pytest (.*)", printed)[1]))
-    assert "unknown whether the history is linearizable" in replay.stdout.str()
+    assert "cannot tell whether the history is linearizable" in replay.stdout.str()
 
 
 @pytest.mark.slow
 def test_a_hunt_that_decides_nothing_does_not_succeed(hunt_in):
     code, printed = hunt_in("True", "--seconds", "0.3")
     assert code == 2, printed
-    assert "no history was decided" in printed
+    assert "no history could be checked" in printed

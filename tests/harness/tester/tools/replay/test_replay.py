@@ -89,7 +89,7 @@ def hash_in(text: str) -> str:
 def test_a_seed_that_passes_says_so_and_is_kept(replay, tmp_path):
     code, text = replay(SHORT, "--seed", "7")
     assert code == 0
-    assert "test_short passes under seed 7" in text
+    assert "test_short passes with seed 7" in text
     folder = tmp_path / ".raftlab" / "replays" / "test_short-seed-7"
     assert f"its journal and timeline are in {folder.relative_to(tmp_path)}" in text
     with (folder / "run.journal").open("rb") as file:
@@ -126,8 +126,8 @@ def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path)
     ("arguments", "expected"),
     [
         (["test_nothing", "--seed", "1"], "there is no graded test test_nothing; name one"),
-        (["test_rejion", "--seed", "1"], "there is no graded test test_rejion; is test_rejoin meant?"),
-        (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is no file"),
+        (["test_rejion", "--seed", "1"], "there is no graded test test_rejion; did you mean test_rejoin?"),
+        (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is not a file"),
         ([SHORT, "--seed", "x"], "--seed x is not a number"),
         ([SHORT], "which run\\? name its seed with --seed N"),
         ([SHORT, "--seed", "1", "--until", "soon"], "--until: soon is not a time"),
@@ -177,7 +177,7 @@ def test_until_shows_every_server_as_its_messages_tell_and_asks_it_nothing(repla
     code, text = replay(SHORT, "--seed", "7", "--until", "0.6")
     assert code == 0
     assert "timeline up to 0.6 s" in text
-    assert re.search(r"server \d: up, leader in term 1 by its messages ", text)
+    assert re.search(r"server \d: up, leader in term 1 according to its messages ", text)
     assert re.search(r"server \d: down ", text)
     assert "election timer sleeps" in text
     assert re.search(r"  Raft: me 0, .*current_term 1, voted_for \d, .*role LEADER|role LEADER", text)
@@ -288,7 +288,7 @@ def test_what_would_wait_at_the_prompt_is_refused(replay):
 def test_quitting_ends_the_run_without_a_traceback(replay, commands):
     code, text = replay(SHORT, "--seed", "7", "--break", "server=1,time=0.3", commands=commands)
     assert code == 0
-    assert re.search(r"test_short under seed 7 was left at 0\.4\d+ s, before its end", text)
+    assert re.search(r"you quit test_short with seed 7 at 0\.4\d+ s, before its end", text)
     assert "Traceback" not in text
     assert "passes" not in text
 
@@ -338,7 +338,7 @@ def test_a_failing_run_stops_once_at_each_break_and_fails_as_it_does(replay, tmp
         ("server=2,time=1,time=2", "", "'time=2' is not one of"),
         ("server=2,at=1", "", "'at=1' is not one of"),
         ("server=clerk 0,time=3", "", Break("c0", 3_000_000_000)),
-        ("server=2nd,time=1", "", "'2nd' is no server; write its number"),
+        ("server=2nd,time=1", "", "'2nd' is not a server; write its number"),
         ("server=2,line=7", "", "7 is not FILE:LINE"),
         ("server=1,time=1", "2", "names server 1, but only server 2"),
     ],
@@ -365,7 +365,7 @@ def test_one_server_alone_does_the_same_again_and_says_what(replay):
     assert "server 0 starts, incarnation 1, with nothing on its disk" in text
     assert re.search(r"0\.\d+  <- Raft\.\w+ \w+Args\(term=1, ", text)
     assert re.search(r"0\.\d+  -> (answers |\d )Raft\.\w+", text)
-    assert re.search(r"every effect is equal to the recorded one: \d+ steps, \d+ messages", text)
+    assert re.search(r"the server behaves exactly as in the recording: \d+ steps, \d+ messages", text)
 
 
 @pytest.mark.slow
@@ -382,7 +382,7 @@ def test_every_incarnation_is_replayed(replay):
     texts = [replay(SHORT, "--seed", "7", "--server", str(server))[1] for server in range(3)]
     [crashed] = [text for text in texts if "is gone, incarnation 1" in text]
     assert re.search(r"server \d starts, incarnation 2, with \d+ bytes of state and 0 of snapshot on its disk", crashed)
-    assert all("every effect is equal" in text for text in texts)
+    assert all("behaves exactly as in the recording" in text for text in texts)
 
 
 @pytest.mark.slow
@@ -398,7 +398,7 @@ def test_print_statements_do_not_change_it_and_other_changes_are_named(replay, t
     code, text = replay(*arguments)
     assert code == 0
     assert re.search(r"0\.\d+  \| steps down into 1\n", text)
-    assert "every effect is equal" in text
+    assert "behaves exactly as in the recording" in text
 
     file.write_text(source.replace("self.voted_for = args.candidate_id", "self.voted_for = 5 + args.candidate_id"))
     code, text = replay(*arguments)
@@ -418,10 +418,10 @@ def test_one_server_alone_under_pdb(replay):
         )
         assert code == 0
         assert "(Pdb) 1\n" in text
-        assert re.search(r"every effect is equal to the recorded one up to 0\.9 s: \d+ steps", text)
+        assert re.search(r"the server behaves exactly as in the recording up to 0\.9 s: \d+ steps", text)
     code, text = replay(SHORT, "--seed", "7", "--server", "1", "--break", "time=0.3", commands="q\n")
     assert code == 0
-    assert "left before its end" in text
+    assert "you quit the replay before its end" in text
 
 
 @pytest.mark.slow
@@ -429,7 +429,7 @@ def test_a_run_of_another_world_is_recorded_anew(replay):
     replay(SHORT, "--seed", "7", "--server", "1")
     _, text = replay(SHORT, "--seed", "7", "--server", "1", "--schedule", "none")
     assert "recorded with the repository's code, not the repository's code, schedule none; recording it again" in text
-    assert "every effect is equal" in text
+    assert "behaves exactly as in the recording" in text
 
 
 @pytest.mark.slow
@@ -439,7 +439,7 @@ def test_a_damaged_inbox_is_told_and_can_be_made_anew(replay, tmp_path):
     file.write_bytes(file.read_bytes()[:-9])
     code, text = replay(SHORT, "--seed", "7", "--server", "1")
     assert code == 2
-    assert re.search(r"is cut short after \d+ records; --record records it again", text)
+    assert re.search(r"is truncated after \d+ records; --record records it again", text)
     assert replay(SHORT, "--seed", "7", "--server", "1", "--record")[0] == 0
 
 
@@ -533,14 +533,17 @@ def test_of_long_saves_only_a_digest_is_kept(lab, tmp_path):
 @pytest.mark.parametrize(
     ("damage", "expected"),
     [
-        (lambda data: b"", "is no recorded inbox"),
-        (lambda data: b"raftlab-journal 1\n" + data, "is no recorded inbox"),
-        (lambda data: b"\xff\xfe\n" + data, "is no recorded inbox"),
-        (lambda data: data.replace(b'"version":1', b'"version":2', 1), "is of version 2; this raftlab reads up to"),
+        (lambda data: b"", "is not a recorded inbox"),
+        (lambda data: b"raftlab-journal 1\n" + data, "is not a recorded inbox"),
+        (lambda data: b"\xff\xfe\n" + data, "is not a recorded inbox"),
+        (
+            lambda data: data.replace(b'"version":1', b'"version":2', 1),
+            "has format version 2; this raftlab reads up to",
+        ),
         (lambda data: data.replace(b'"seed":1', b'"seed":"x"', 1), "has a damaged first line"),
-        (lambda data: data[:-3], "is cut short after"),
-        (lambda data: data[: len(data) // 2], "is cut short after"),
-        (lambda data: data + b"x", "goes on after its end"),
+        (lambda data: data[:-3], "is truncated after"),
+        (lambda data: data[: len(data) // 2], "is truncated after"),
+        (lambda data: data + b"x", "has extra data"),
         (lambda data: data.partition(b"\n")[0] + b"\n\0\0\0\2ab\0\0\0\0", "has no record after 0 records"),
     ],
     ids=["empty", "journal", "binary", "newer", "head", "no-end", "torn", "longer", "record"],

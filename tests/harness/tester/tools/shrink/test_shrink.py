@@ -328,19 +328,21 @@ def test_decisions_are_told_in_sentences_with_their_times():
         Decision("host/1/1/disk/sync", 1, 2_000_000, 6_000_000_000, ""),
     ]  # fmt: skip
     assert [(sentence.at / 1e9, sentence.text) for sentence in describe(decisions, [[], []])] == [
-        (0.3, "server 2 crashes in place of the effect that is number 3 from now"),
-        (0.485, "the test cuts off server 0"),
+        (0.3, "server 2 crashes during its next sends and saves, just before number 3"),
+        (0.485, "the test disconnects server 0"),
         (0.902, 'server 1\'s thread "Raft.append" is stalled for 3.1 ms at raft/raft.py:2'),
         (1.0, "the test gives server 4 command 'x'"),
-        (2.0, "server 1 crashes, and of its saves that were pending 2 survive"),
+        (2.0, "server 1 crashes, and keeps 2 of its pending saves"),
         (3.0, 'server 1\'s thread "Raft.append" gives way to one of higher priority at raft/raft.py:2'),
-        (4.0, 'server 1\'s thread "ticker" goes ahead of "Raft.append", "worker"'),
+        (4.0, 'server 1\'s thread "ticker" runs before "Raft.append", "worker"'),
         (5.0, "an asynchronous save of server 1 takes 2 ms"),
         (6.0, "a synchronous save of server 1 takes 2 ms"),
     ]
     assert remaining_text(decisions * 3, decisions) == "2 faults, 1 command and 6 decisions of 27 remain"
     assert remaining_text(decisions, decisions[:1]) == "1 fault of 9 remains"
-    assert remaining_text(decisions, []) == "nothing of 9 remains: the run fails without any fault, delay or stall"
+    assert (
+        remaining_text(decisions, []) == "none of 9 decisions remains: the run fails without any fault, delay or stall"
+    )
 
 
 def test_what_befell_a_message_is_told_with_its_number_and_name():
@@ -353,7 +355,7 @@ def test_what_befell_a_message_is_told_with_its_number_and_name():
     patterns = (
         r"message \d+, server \d's vote request to server \d, takes [\d.]+ (ms|µs) longer",
         r"message \d+, server \d's answer to server \d's (heartbeat|append of \d+), ",
-        r"server \d learns [\d.]+ ms later that nothing comes of message \d+, server \d's heartbeat to server \d",
+        r"message \d+, server \d's heartbeat to server \d, gets no reply, and its sender learns that [\d.]+ ms later",
     )
     for pattern in patterns:
         assert any(re.fullmatch(f"{pattern}.*", text) for text in texts), pattern
@@ -378,7 +380,7 @@ def test_a_shrunk_run_is_written_and_read(tmp_path):
         ("{", "is not JSON"),
         ("[]", "`object`"),
         (json.dumps({**GOOD, "format": "other"}), 'its "format" must be "raftlab-shrunk"'),
-        (json.dumps({**GOOD, "version": 2, "new": 1}), "its version is 2; this raftlab reads version 1"),
+        (json.dumps({**GOOD, "version": 2, "new": 1}), "unsupported format version 2 (expected 1)"),
         (json.dumps({**GOOD, "extra": 2}), "unknown field `extra`"),
         (json.dumps({**GOOD, "seed": -1}), r">= 0 .*\.seed"),
         (json.dumps({**GOOD, "seed": True}), r"`bool`.*\.seed"),
@@ -466,10 +468,10 @@ def test_a_test_s_own_claim_is_not_shrunk_into_one_that_a_correct_raft_breaks(ru
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["--shrink", "--shrink-budget", "soon"], "a budget of soon makes no sense; write it as 60s, 2m or 200runs"),
+        (["--shrink", "--shrink-budget", "soon"], "cannot read the budget soon; write it as 60s, 2m or 200runs"),
         (["--shrunk", "nowhere.json"], "--shrunk nowhere.json: No such file"),
-        (["--shrunk", "GOOD", "--seed", "4"], "is of seed 3, not 4; leave --seed out"),
-        (["--shrunk", "GOOD", "--runs", "4"], "does not go with --runs 4"),
+        (["--shrunk", "GOOD", "--seed", "4"], "was recorded with seed 3, not 4; leave --seed out"),
+        (["--shrunk", "GOOD", "--runs", "4"], "leave out --runs 4"),
     ],
     ids=["budget", "no-file", "seed", "runs"],
 )
@@ -502,12 +504,12 @@ def test_a_shrunk_run_is_of_one_test(run_pytest, pytester):
     [
         (
             ["test_initial_election", "--seed", "1"],
-            "test_initial_election does not fail under seed 1: there is nothing to",
+            "test_initial_election does not fail with seed 1: there is nothing to",
         ),
         (["test_nothing", "--seed", "1"], "there is no graded test test_nothing"),
-        (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is no file"),
+        (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is not a file"),
         (["test_re_election", "--seed", "x"], "--seed x is not a number"),
-        (["test_re_election", "--seed", "1", "--budget", "x"], "a budget of x makes no sense"),
+        (["test_re_election", "--seed", "1", "--budget", "x"], "cannot read the budget x"),
     ],
     ids=["passes", "no-test", "no-file", "seed", "budget"],
 )
