@@ -166,12 +166,17 @@ def _mark_second_votes(rows: Iterable[Row]) -> None:
                 row.earlier = (earlier.order,)
 
 
+def _is_from_the_leader(message: Message) -> bool:
+    """Whether `message` is a leader's request, and its receiver was not yet in a later term."""
+    return not message.reply_to and message.method in (APPEND, INSTALL) and message.sender_term >= message.receiver_term
+
+
 def _roles(trace: RunTrace) -> Iterator[Row]:
     """Yields the changes of roles. Where the messages leave a server's own role open, the row says what they show."""
     before: dict[str, str] = {}
     sizes = Counter(map(group_of, trace.servers))
     boots = {note.order for note in trace.notes if note.kind == "boot"}  # a restart may take no time
-    heard = _arrivals(trace, lambda message: not message.reply_to and message.method in (APPEND, INSTALL))
+    heard = _arrivals(trace, _is_from_the_leader)
     for span in trace.roles:
         was = before.get(span.lane, "F")
         before[span.lane] = span.role
@@ -182,9 +187,7 @@ def _roles(trace: RunTrace) -> Iterator[Row]:
             text = f"{'asks for votes in' if span.was_told else 'starts an election for'} term {span.term}"
             row = Row(span.start, span.order, span.lane, text, DETAIL, term=span.term)
             if leader := _latest(heard.get(span.lane, ()), span.order):
-                row.text += (
-                    f", {(span.start - leader.at) / 1e9:.3f} s after a request from leader {leader.message.source}"
-                )
+                row.text += f", {(span.start - leader.at) / 1e9:.3f} s after hearing leader {leader.message.source}"
                 row.earlier = (leader.order,)
             yield row
         elif span.role == "L":
