@@ -1,4 +1,4 @@
-# docs/metrics.md, "Alerts", says what each alert means and what to do.
+# docs/service/metrics.md, "Alerts", says what each alert means and what to do.
 #
 # A cluster is the targets that share the labels `job` and `cluster`, so every aggregation keeps both.
 # A node is a target of the job "kvraft", or any target that has shown raft_role within a day.

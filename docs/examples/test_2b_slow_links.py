@@ -1,4 +1,4 @@
-"""Part 2B: slow links. A worked example of docs/extending.md."""
+"""Part 2B: slow links. A worked example of docs/teaching/extending.md."""
 
 from __future__ import annotations
 

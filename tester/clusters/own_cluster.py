@@ -5,7 +5,7 @@
     cluster.client(Client).write("x")        an operation: the same, on a client's host, and kept in the history
     cluster.assert_linearizable(Register)
 
-docs/guides/own-servers.md is the guide.
+docs/simulator/index.md is the guide.
 """
 
 from __future__ import annotations

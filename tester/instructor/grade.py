@@ -84,7 +84,7 @@ class GradeRequest:
       tester grade hand-ins/ --parts 2A,2B --runs 20 \\
           --hidden-seed-file secret --out grades
 
-    You can store the options in course.toml, as docs/guides/instructor.md
+    You can store the options in course.toml, as docs/teaching/index.md
     explains. In the folder of that file, the command is then just:
 
       tester grade --parts 2A
@@ -190,7 +190,7 @@ class GradeRequest:
     scheduler: Annotated[
         str | None,
         typer.Option(
-            help="Run the tests on the Dask cluster at this address, tcp://HOST:PORT. See docs/grading-at-scale.md.",
+            help="Run the tests on the Dask cluster at this address, tcp://HOST:PORT. See docs/teaching/grading-a-class.md.",
             show_default=False,
         ),
     ] = None

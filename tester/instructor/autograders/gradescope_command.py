@@ -82,7 +82,7 @@ def gradescope_command(
     """Create the autograder zip file for Gradescope.
 
     Upload the zip file on Gradescope's page "Configure Autograder".
-    docs/course-systems.md describes the other settings on Gradescope.
+    docs/teaching/gradescope.md describes the other settings on Gradescope.
 
     The zip file contains raftlab, the graded tests with their data files, and the
     course's rules, but no solution. Do not share the zip file, because it

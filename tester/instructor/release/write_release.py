@@ -289,7 +289,7 @@ def release_command(
     they run tester check, it applies these rules. If you have added parts of your
     own in course.toml, students get those parts. They also get your tests from
     the folder tests/labs beside course.toml, with the data files that only public
-    tests read (see docs/extending.md).
+    tests read (see docs/teaching/extending.md).
 
     A test that is marked @pytest.mark.secret is graded but not released, so
     students learn only its name, its part and its points. A wrong mark, such as
@@ -308,7 +308,7 @@ def release_command(
       tester release ../lab-2026 --git
       tester update ../lab-2026
 
-    You can store the options in course.toml, as docs/guides/instructor.md
+    You can store the options in course.toml, as docs/teaching/index.md
     explains. In the folder of that file, the command is then just:
 
       tester release

@@ -383,7 +383,7 @@ def gradebook_command(
 
       tester gradebook worksheet.csv --grades grades --parts 2A --out upload.csv
 
-    You can store the options in course.toml, as docs/guides/instructor.md
+    You can store the options in course.toml, as docs/teaching/index.md
     explains. In the folder of that file, the command is then just:
 
       tester gradebook --parts 2A

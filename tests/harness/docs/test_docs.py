@@ -7,6 +7,7 @@ import getpass
 import importlib.util
 import io
 import re
+import runpy
 import shlex
 import shutil
 import sys
@@ -109,12 +110,12 @@ def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton)
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["README.md:*"])
 def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
-    """Only the first block of own-servers.md may start workers: that takes longer than the runs."""
+    """Only the first block of the tutorial may start workers: that takes longer than the runs."""
     name, _, diff = block.said.partition(", ")
     folder = Path(shutil.copytree(DOCS / "examples" / name, tmp_path / "project"))
     if diff:
         assert run(ROOT, f"git apply {diff}", folder=folder) == ("", 0)
-    is_first = block == next(each for each in of_kind("console", "project") if each.page.name == "own-servers.md")
+    is_first = block == next(each for each in of_kind("console", "project") if each.page == DOCS / "simulator/index.md")
     check(ROOT, block, folder=folder, added={} if is_first else {"PYTEST_ADDOPTS": "-n 0"})
 
 
@@ -287,7 +288,9 @@ def test_each_function_is_counted_for_one_part(stories):
 @pytest.mark.parametrize("part", PARTS)
 def test_a_handout_tells_of_every_graded_test_and_its_points(part):
     text = (DOCS / "handouts" / f"{part.lower()}.md").read_text(encoding="utf-8")
-    told = {name: int(points) for name, points in re.findall(r"^- `(test_\w+)` \((\d+) points?\):", text, re.MULTILINE)}
+    told = {
+        name: int(points) for name, points in re.findall(r"^[-|] `(test_\w+)` (?:\(|\| )(\d+) ", text, re.MULTILINE)
+    }
     assert told == {test.name: test.points for test in graded_tests(part)}
 
 
@@ -335,6 +338,14 @@ def test_files_that_a_page_names_exist(page):
     )
     made = {path for path in named if "_build" in path or path == "tester/material/"}  # by `make docs` and a build
     assert [path for path in sorted(named - examples - made) if not (ROOT / path).exists()] == []
+
+
+@pytest.mark.parametrize(
+    "page", [page for page in PAGES if "<!-- table: " in page.read_text(encoding="utf-8")], ids=lambda page: page.name
+)
+def test_generated_tables_are_up_to_date(page):
+    text = page.read_text(encoding="utf-8")
+    assert runpy.run_path(str(DOCS / "tables" / "fill.py"))["filled"](text) == text, "run: make tables"
 
 
 def anchors_of(page: Path) -> list[str]:

@@ -63,7 +63,7 @@ def nodes(tmp_path_factory) -> Iterator[str]:
 @pytest.mark.exhaustive
 def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
-    script = "".join(block.text for block in of_kind("bash") if block.page.name == "operator.md")
+    script = "".join(block.text for block in of_kind("bash") if block.page == DOCS / "service" / "index.md")
     for port in (7100, 7101, 7102):
         script = script.replace(f":{port}", f":{unused_port()}")
     (tmp_path / "guide.sh").write_text(script)
@@ -75,7 +75,7 @@ def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
             os.killpg(shell.pid, signal.SIGKILL)
     printed = (tmp_path / "printed").read_text()
     assert code == 0, printed
-    shown = re.findall(r"prints `(.+?)`", (DOCS / "guides" / "operator.md").read_text())
+    shown = re.findall(r"prints `(.+?)`", (DOCS / "service" / "index.md").read_text())
     assert len(shown) == 3
     assert [line for line in shown if line not in printed] == []
 

@@ -66,8 +66,8 @@ def section(page: str, heading: str) -> str:
 
 
 def rows_of(pattern: str, heading: str) -> list[list[int]]:
-    """Returns the numbers that `pattern` captures in each table row below `heading` in docs/quality.md."""
-    return [list(map(int, row)) for row in re.findall(pattern, section("docs/quality.md", heading))]
+    """Returns the numbers that `pattern` captures in each table row below `heading` in docs/about/quality.md."""
+    return [list(map(int, row)) for row in re.findall(pattern, section("docs/about/quality.md", heading))]
 
 
 def test_the_headline_figures_of_bugs_are_those_of_their_page():
@@ -88,5 +88,5 @@ def test_the_headline_figures_of_real_solutions_are_those_of_their_page():
     rows = rows_of(r"\| (\d+) of (\d+)" + points, "Earlier samples")
     lost = [100 * (bugs + stated) / run for passed, tests, run, bugs, stated, _ in rows if passed == tests]
     assert re.search(rf"the {len(lost)} Raft solutions .* lost {min(lost):.0f} to {max(lost):.0f}% ", readme)
-    [in_part_5] = re.findall(r"lost (\d+) points", section("docs/quality.md", "The latest sample of later parts"))
+    [in_part_5] = re.findall(r"lost (\d+) points", section("docs/about/quality.md", "The latest sample of later parts"))
     assert f"lost {in_part_5} points for a harmless request" in readme

@@ -126,7 +126,7 @@ def test_pages_fit_and_their_runs_are_drawn(site, browser, width, color_scheme):
     page = context.new_page()
     said: list[str] = []
     page.on("pageerror", lambda error: said.append(str(error)))
-    for name in ("index", "handouts/3a", "gallery/double-vote", "reference/porcupine", "crosswalk", "guides/operator"):
+    for name in ("index", "handouts/3a", "gallery/double-vote", "reference/porcupine", "crosswalk", "service/index"):
         page.goto((site / f"{name}.html").as_uri())
         wider = page.evaluate("document.documentElement.scrollWidth - window.innerWidth")
         assert wider <= 0, f"{name} is {wider} px wider than {width} px"

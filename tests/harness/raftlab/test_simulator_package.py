@@ -23,7 +23,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import DOCS, blocks_of, check
 from tests.harness.raftlab.test_packages import built, files_in, project, run, uv  # noqa: F401
 
-GUIDES = DOCS / "guides"
+GUIDES = DOCS / "simulator"
 EXAMPLE = DOCS / "examples" / "own_servers"
 
 OWN_SETTINGS = """
@@ -172,7 +172,7 @@ def test_a_server_in_the_projects_own_raft_is_tested(wheel, tmp_path):
 @pytest.mark.parametrize("source", ["git", "wheel"])
 def test_the_guide_works_as_written(source, layout, wheel, clone, tmp_path):
     own = OwnProject(tmp_path, layout, wheel)
-    guide = GUIDES / "own-servers.md"
+    guide = GUIDES / "index.md"
     [line] = re.findall(r"^    pip install (.+)$", guide.read_text(), re.MULTILINE)
     own.install("pip", *(shlex.split(line.replace("URL", clone.as_uri())) if source == "git" else [wheel]))
     assert own.installed() == code_in(wheel)

@@ -26,7 +26,7 @@ FINAL = {"UNAUTHENTICATED", "PERMISSION_DENIED", "INVALID_ARGUMENT", "UNIMPLEMEN
 
 
 class StubClient:
-    """Follows "Clients in other languages" in docs/service.md, with longer limits for a busy machine.
+    """Follows "Clients in other languages" in docs/service/clients.md, with longer limits for a busy machine.
 
     Attributes:
         attempts: how each attempt has ended, as the name of an `Err` or of a gRPC status.

@@ -78,7 +78,7 @@ def test_runs_of_a_slow_test_cost_more():
 def test_the_manual_plans_with_the_hours_of_a_dry_run(setting):
     rules = course(f"runs = {setting}", parts=[part.name for part in LAB_PARTS if not part.elective])
     plain, polling = (round(100 * cpu_seconds(rules, polls=polls) / 3600) for polls in (False, True))
-    assert f"| `{setting}` | {plain} hours | {polling} hours |" in (ROOT / "docs" / "course.md").read_text()
+    assert f"| `{setting}` | {plain} hours | {polling} hours |" in (ROOT / "docs/teaching/course.md").read_text()
 
 
 @pytest.mark.parametrize(

@@ -105,7 +105,7 @@ def test_what_is_no_part_of_the_project_is_to_be_moved_not_given(project):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("file", ["raft/rules.py", "docs/mutants.md", "README.md"])
+@pytest.mark.parametrize("file", ["raft/rules.py", "docs/about/quality.md", "README.md"])
 def test_a_file_that_is_gone_stops_the_release(project, file):
     (project / file).unlink()
     with pytest.raises(UsageError, match=f"no file matches {file} any more"):
@@ -303,7 +303,7 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
 @pytest.mark.parametrize(
     "text",
     [
-        "see docs/architecture.md", "`tester.instructor.gallery` has", "from tests/correct/", "raft.rules says",
+        "see docs/about/architecture.md", "`tester.instructor.gallery` has", "from tests/correct/", "raft.rules says",
         "in benchmarks/echo_server.py", "tester/instructor/release/release.toml", "in {root}",
     ],
 )  # fmt: skip
