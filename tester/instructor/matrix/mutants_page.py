@@ -1,6 +1,6 @@
 """Renders the results of `tester mutants`: a table for the terminal, and a Markdown page for `--out`.
 
-The same results always give the same text. docs/about/quality.md is such a page, without the sections that list each mutant.
+The same results always give the same text. benchmarks/mutant_list.md is such a page.
 """
 
 from __future__ import annotations

@@ -272,7 +272,7 @@ WORKING = {
     "timeline": ([], 0, "take(1)"),
     "export": (["--out", "run.jsonl"], 0, "run.jsonl"),
     "logs": ([], 0, "the servers printed nothing"),
-    "check-history": ([GUIDES / "history.edn", "--model", "cas-register"], 1, "ILLEGAL"),
+    "check-history": ([DOCS / "guides" / "history.edn", "--model", "cas-register"], 1, "ILLEGAL"),
     "dialogues": (["2A", "--solution", ROOT, "--runs", "1", "--seed", "1"], 0, "no rule broken"),
 }
 """The arguments, the exit code and a piece of the output of each command that needs no reference."""

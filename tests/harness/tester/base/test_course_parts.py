@@ -1,4 +1,4 @@
-"""Parts: those of the table, and those that a course declares. docs/teaching/extending.md follows one through all commands."""
+"""Parts: those of the table, and those that a course declares."""
 
 from __future__ import annotations
 
