@@ -3,8 +3,9 @@
 docs/**/*.md --on_source adds what only a browser can show--> Sphinx --> docs/_build/html
 docs/timelines.py --> timelines/NAME.html, in iframes        docs/_build/handouts, if made --> print/
 
-The build fails if a file has lines of the solutions. Only the pages in `QUOTING` may have a few, and the site for
-students (`make students-site`, which sets the tag `students`) leaves those pages empty.
+The build fails if a file has lines of the solutions. Only the pages in `QUOTING` may have a few. The site for
+students (`make students-site`, which sets the tag `students`) has only the pages that release.toml gives them, and
+their README is its front page.
 """
 
 from __future__ import annotations
@@ -26,9 +27,12 @@ DOCS = Path(__file__).parent
 sys.path.insert(0, str(DOCS))
 sys.path.insert(0, str(DOCS.parent))
 
-import timelines  # noqa: E402  (found by the lines above)
+import navigation  # noqa: E402  (found by the lines above)
+import timelines  # noqa: E402
 
 from tester.instructor.release.page_checks import leaks_in_pages  # noqa: E402
+from tester.instructor.release.release_rules import load_manifest  # noqa: E402
+from tester.instructor.release.students_tree import front_page  # noqa: E402
 
 # The trees of all pages live until the end. By default, searching them for garbage takes a sixth of the time.
 gc.set_threshold(200_000)
@@ -87,13 +91,21 @@ _GALLERY_PICTURE = re.compile(r"^!\[[^\]]*\]\((?P<name>[\w-]+)\.svg\)$", re.MULT
 _STORY = re.compile(r"<!-- story: (?P<name>[\w-]+)/report -->\n.*?<!-- end -->\n", re.DOTALL)
 
 
+def on_config(app: Any, config: Any) -> None:
+    """Leaves the pages that students do not receive out of their site."""
+    if app.tags.has("students"):
+        released = {"docs/index.md", *load_manifest(DOCS.parent).released()}
+        pages = (page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md"))
+        config.exclude_patterns += [page for page in pages if f"docs/{page}" not in released]
+
+
 def on_source(app: Any, docname: str, source: list[str]) -> None:
-    """Adds to a page what its Markdown cannot have on other sites: interactive runs, and links to the PDFs."""
+    """Adds what a page of Markdown cannot have elsewhere: the navigation, interactive runs and links to the PDFs."""
     text = source[0]
     frame = functools.partial(_frame, Path(app.outdir) / "timelines")
-    if app.tags.has("students") and QUOTING.fullmatch(docname):
-        text = f"{text.partition(chr(10))[0]}\n\nThis page quotes the solution, so only your instructor has it.\n"
-    elif docname == "gallery/README":
+    if app.tags.has("students") and docname == "index":
+        text = front_page(load_manifest(DOCS.parent)).replace("](docs/", "](") + "\n<!-- print -->\n"
+    if docname == "gallery/README":
         pages = "\n".join(re.findall(r"^\| \d+ \| \[[^\]]+\]\(([\w-]+)\.md\)", text, re.MULTILINE))
         text += f"\n```{{toctree}}\n:hidden:\n\n{pages}\n```\n"
     elif docname.startswith("gallery/"):
@@ -106,7 +118,7 @@ def on_source(app: Any, docname: str, source: list[str]) -> None:
     elif docname == "index" and (HANDOUTS / "all.pdf").exists():
         link = '<a href="print/all.pdf">all handouts as one PDF</a>, <a href="print/index.html">each of them</a>'
         text = text.replace("<!-- print -->", f'<p class="print">To print: {link}.</p>')
-    source[0] = text
+    source[0] = text + navigation.toctree(docname, [page.removesuffix(".md") for page in app.config.exclude_patterns])
 
 
 def _frame(folder: Path, name: str, title: str) -> str:
@@ -165,7 +177,7 @@ def _with_literal_blocks(lines: list[str]) -> Iterator[str]:
 def on_start(app: Any) -> None:
     """Writes the pages of runs, unless RAFTLAB_NO_TIMELINES is set, which saves a third of the time."""
     if app.builder.name == "html" and not os.environ.get("RAFTLAB_NO_TIMELINES"):
-        timelines.write(Path(app.outdir) / "timelines")
+        timelines.write(Path(app.outdir) / "timelines", with_gallery=not app.tags.has("students"))
 
 
 def on_finished(app: Any, error: Exception | None) -> None:
@@ -187,6 +199,7 @@ def on_finished(app: Any, error: Exception | None) -> None:
 
 
 def setup(app: Any) -> None:
+    app.connect("config-inited", on_config)
     app.connect("builder-inited", on_start)
     app.connect("source-read", on_source)
     app.connect("autodoc-process-docstring", on_docstring, priority=400)  # napoleon has 500

@@ -6,14 +6,15 @@
     python docs/printing.py --html FOLDER  without the PDFs, which need WeasyPrint and Pango
 
 Each page is one file that contains its pictures and loads nothing. Paper has no dark scheme and no links, so
-pictures are light, and a link to a page that is not printed becomes that page's path. The same handouts give the same
-HTML.
+pictures are light, and a link to a page that is not printed becomes that page's path, if students receive that page.
+The same handouts give the same HTML.
 """
 
 from __future__ import annotations
 
 import argparse
 import base64
+import functools
 import re
 import sys
 import tomllib
@@ -29,6 +30,8 @@ from pygments.util import ClassNotFound
 
 from labrpc.errors import UsageError
 from tester.instructor.release.page_checks import leaks_in_pages
+from tester.instructor.release.release_rules import load_manifest
+from tester.instructor.release.students_tree import without_dead_links
 from tester.instructor.release.tree_checks import stop_if_wrong
 
 __all__ = ["HANDOUTS", "all_html", "handout_html", "light", "names", "write"]
@@ -73,9 +76,14 @@ nav a::after { content: leader(". ") target-counter(attr(href), page); color: #5
 """
 
 
+@functools.cache
+def _released() -> list[str]:
+    return load_manifest(DOCS.parent).released()
+
+
 def names() -> list[str]:
     """The handouts in the order of the course, and then their pages for look-up."""
-    return sorted(page.stem for page in HANDOUTS.glob("*.md"))
+    return sorted(page.stem for page in HANDOUTS.glob("*.md") if f"docs/handouts/{page.name}" in _released())
 
 
 def handout_html(name: str, *, alone: bool = False) -> str:
@@ -161,7 +169,7 @@ def _body(name: str, link: Callable[[str], str] | None) -> str:
     markdown.add_render_rule("softbreak", lambda *_: " ")
     text = (HANDOUTS / f"{name}.md").read_text(encoding="utf-8")
     text = re.sub(r"^<!-- .*? -->\n", "", text, flags=re.MULTILINE)
-    html = markdown.render(text)
+    html = markdown.render(without_dead_links(f"docs/handouts/{name}.md", text, _released()))
     html = re.sub(r'<img src="([^"]+)" alt="([^"]*)" />', _picture, html)
     html = re.sub(r'<a href="([^"]+)">(.*?)</a>', lambda found: _linked(found, link), html, flags=re.DOTALL)
     return html.replace("</h1>", f"</h1>{_version()}", 1)

@@ -37,14 +37,14 @@ ROOT = DOCS.parent
 GALLERY = DOCS / "gallery"
 
 
-def write(folder: Path) -> None:
+def write(folder: Path, *, with_gallery: bool = True) -> None:
     """Writes the pages of all runs into `folder`.
 
     Raises:
         HarnessError: a run no longer fails.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    for name in names():
+    for name in names() if with_gallery else [story.name for story in stories.load_stories()]:
         with _failing(name) as made, TemporaryDirectory() as kept:
             test, seed = made.test.name, made.run.seed
             facts = {"test": test, "seed": str(seed)}
@@ -79,7 +79,7 @@ def _failing(name: str) -> Iterator[Attempt]:
         with attempt(test, run) as made:
             if not isinstance(made.error, AssertionError):
                 said = f"does not fail as it is told; {made.error!r}"
-                raise HarnessError(f"{name}: {test.name} under seed {run.seed} {said}")
+                raise HarnessError(f"{name}: {test.name} with seed {run.seed} {said}")
             yield made
 
 

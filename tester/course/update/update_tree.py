@@ -28,7 +28,8 @@ from tester.parts import part_of
 __all__ = ["register", "update_tree"]
 
 _DRIFT, _DATA = "tester.instructor.release.drift", "tester.instructor.release.students_data"
-"""The modules that compare a lab with its course, and that choose the tests' data. Students do not have them."""
+_TREE = "tester.instructor.release.students_tree"
+"""The modules that compare a lab with its course, choose the tests' data and check links. Students lack them."""
 
 
 def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
@@ -51,6 +52,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     release = current_release(course)
     # This needs the instructor's course, which `_course_warnings` replaces with that of the tree.
     about_data = [*importlib.import_module(_DATA).students_data().warnings()] if course else []
+    about_links = [*importlib.import_module(_TREE).link_warnings(release.files)] if course else []
     if is_small(folder):
         before = read_tree(folder, released=["pyproject.toml"], student=())
         release = small_lab(release, has_setup=stays_with_setuptools(before.base, before.files))
@@ -65,7 +67,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
         say(console, line)
     is_new = changes.written or changes.removed or changes.beside
     behind = [] if course else _behind_course(folder)
-    warn(console, *behind, *about_data)
+    warn(console, *behind, *about_data, *about_links)
     if not is_new and not behind:
         say(console, f"{folder} is up to date with the lab in {LAB}")
     elif is_new and dry_run:

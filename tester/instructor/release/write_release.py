@@ -33,7 +33,7 @@ from tester.instructor.release.project_files import is_package
 from tester.instructor.release.pytest_marks import name_of
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_data import students_data
-from tester.instructor.release.students_tree import Tree, make_tree
+from tester.instructor.release.students_tree import Tree, link_warnings, make_tree
 from tester.instructor.release.tree_checks import check_tree, leaks, secret_lines, stop_if_wrong
 from tester.instructor.release.wheel_checks import check_wheel
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
@@ -77,7 +77,7 @@ def write_release(
     if git and shutil.which("git") is None:
         raise UsageError("--git needs git, which is not installed")
     tree = checked_tree(root, course)
-    warn(console, *check_course_tests(course), *students_data().warnings())
+    warn(console, *check_course_tests(course), *students_data().warnings(), *link_warnings(tree))
     packed = None if wheel is None else _checked_wheel(root, tree)
     write_tree(tree, out, earlier)
     commit = _commit(out, {*earlier, *tree}) if git else ""
@@ -223,7 +223,7 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
             console, f"students get the tests with your own marks ({marks}), because only the mark secret hides a test"
         )
     if own := ", ".join(filter(_is_courses_own, tree)):
-        say(console, f"it also contains your course's packages, without the lines marked as solution: {own}")
+        say(console, f"it also contains your course's files, without the lines marked as solution: {own}")
     if data := [*filter(is_test_data, tree)]:
         say(console, f"it also contains the data files of your public tests: {some(data, 20)}")
     if commit:

@@ -19,6 +19,8 @@ from labrpc.errors import UsageError
 from tester.base.pages.document import chart_page
 from tester.base.pages.markup import Markup
 from tester.instructor.release.page_checks import leaks_in_pages
+from tester.instructor.release.release_rules import load_manifest
+from tester.instructor.release.students_tree import dead_links, front_page
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.pages import IN_LIGHT_AND_DARK, Page
 
@@ -37,11 +39,14 @@ def script(folder: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> ModuleTy
 @pytest.fixture(scope="module")
 def site(tmp_path_factory) -> Path:
     """The site, as `make docs` makes it."""
+    return built(tmp_path_factory.mktemp("site"))
+
+
+def built(out: Path, *options: str) -> Path:
     for module in ("sphinx", "furo", "myst_parser"):
         pytest.importorskip(module, reason=f"there is no {module} here: pip install 'raftlab[docs]'")
-    out: Path = tmp_path_factory.mktemp("site")
     made = subprocess.run(
-        [sys.executable, "-m", "sphinx", "-q", "-n", "-W", "--keep-going", "-b", "html", str(DOCS), str(out)],
+        [sys.executable, "-m", "sphinx", "-q", "-n", "-W", "--keep-going", "-b", "html", *options, str(DOCS), str(out)],
         env={**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path])},
         capture_output=True,
         text=True,
@@ -84,6 +89,35 @@ def test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere(sit
             if not is_there:
                 wrong.append(f"{page.relative_to(site)}: {target}")
     assert not wrong
+
+
+@pytest.mark.exhaustive
+def test_the_sidebar_has_one_section_for_each_reader(site):
+    assert (site / "index.html").read_text(encoding="utf-8").count('class="toctree-l1') == 5
+
+
+@pytest.mark.exhaustive
+def test_the_students_site_has_exactly_their_pages(tmp_path):
+    out = built(tmp_path, "-t", "students")
+
+    pages = {f"docs/{page.relative_to(out).with_suffix('.md').as_posix()}" for page in out.rglob("*.html")}
+    released = {file for file in load_manifest(ROOT).released() if re.fullmatch(r"docs/.*\.md", file)}
+    assert {page for page in pages if (ROOT / page).exists()} == {"docs/index.md", *released}
+    assert "install.py" in (out / "index.html").read_text(encoding="utf-8")
+    assert not {page.stem for page in out.glob("timelines/*")} & {page.stem for page in DOCS.glob("gallery/*.json")}
+
+
+def test_no_page_leads_students_to_a_solution_or_to_a_page_that_they_lack():
+    manifest = load_manifest(ROOT)
+    released = manifest.released()
+    pages = {file: manifest.text(file) for file in released if file.endswith(".md")} | {
+        "README.md": front_page(manifest)
+    }
+    of_the_project = re.compile(r"make (?:demo|lab)\b|raftlab\.new|tester (?:demo|plant)")
+
+    assert of_the_project.search(manifest.text("README.md"))
+    assert [(file, found) for file, text in pages.items() for found in of_the_project.findall(text)] == []
+    assert [(file, link[0]) for file, text in pages.items() for link in dead_links(file, text, released)] == []
 
 
 @pytest.mark.exhaustive
@@ -246,10 +280,14 @@ def test_a_picture_is_printed_in_its_light_colours(printing):
     assert "#0d1117" not in printed
 
 
-def test_what_is_not_printed_is_named(printing):
+def test_what_is_not_printed_is_named_only_if_students_have_it(printing, monkeypatch):
     page = printing.handout_html("2a")
-    assert 'Voting twice <span class="where">(docs/gallery/double-vote.md)</span>' in page
-    assert "gallery/double-vote.md" not in "".join(Links(page).targets)
+    assert '<span class="where">(docs/test-details.md)</span>' in page
+    assert "test-details.md" not in "".join(Links(page).targets)
+
+    fewer = {*printing._released()} - {"docs/test-details.md"}
+    monkeypatch.setattr(printing, "_released", lambda: fewer)
+    assert "test-details.md" not in printing.handout_html("2a")
 
 
 def test_a_handout_that_is_handed_out_alone_links_to_no_other_file(printing):

@@ -12,6 +12,7 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
+from tests.harness.conftest import ROOT
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 
@@ -91,3 +92,12 @@ def test_a_students_workflow_follows_the_course():
     assert not Path("ann/kept-edits").exists()
     command("update ann")
     assert "--parts 2B" in Path("ann", workflow).read_text(), "a package without a workflow leaves hers alone"
+
+
+def test_a_dead_link_in_a_courses_handout_is_named_by_release_and_update():
+    handout = shutil.copytree(ROOT / "docs/examples/own_part", Path("own")) / "docs/handouts/7a.md"
+    handout.write_text("# 7A\n\nSee [the rules](../rules.md) and [the gallery](../gallery/README.md).\n")
+
+    for action in ("release", "update"):
+        printed = command(f"{action} own-lab --course own/course.toml")
+        assert ("../gallery/README.md" in printed, "../rules.md" in printed) == (True, False)
