@@ -18,27 +18,26 @@ INDEX = "README.md"
 _PLANTED = ".raftlab/planted"
 _FOLDER = "docs/gallery"
 
-_LEGEND = (
-    "The picture above is the *timeline* of the run. Time runs downwards, and each server has a column. A Raft server "
-    "has a label with its role and its term, such as F2 for a follower in term 2. C stands for candidate, and L for "
-    "leader. The tester infers these labels from the server's messages. The label `-` means that the server is down. "
-    "An arrow shows a message at the time when it is sent. A `*` marks the events that the verdict refers to."
-)
-
 _INDEX = """\
 # A gallery of {count} common mistakes
 
-This gallery shows mistakes that are easy to make in Raft and in the services that are built on it. Use the gallery to
-learn how each mistake looks in a failing test, or to find examples for a lecture. The pages quote the *reference
-solution* (the model answer), so they are not among the files that students receive.
-
-Each page shows a *mutant*, which here is the reference solution with one deliberate mistake. The page follows one run
-of a graded test in which the mutant fails. The run has been *shrunk*, which means that the tester has removed the
-faults and delays that are not needed for the failure. To practise debugging, first read the *verdict*, which is the
-tester's description of the failure. Then look for the cause in the *timeline*, the page's picture of the run, before
-you read the explanation.
+This gallery shows how common mistakes in Raft and its services look in a failing test. The pages quote the reference
+solution, so students do not receive them.
 
 {table}
+
+## Reading a page
+
+Each page shows a *mutant*, which is the reference solution with one deliberate mistake, and follows one failing run of
+a graded test. The run has been *shrunk*: the tester has removed the faults, commands and random decisions that are not
+needed for the failure, and the page lists those that remain. The [glossary](../glossary.md) explains the other terms.
+
+In the timeline, time runs downwards, and each server has a column. A Raft server is labelled with the role (F for
+follower, C for candidate, L for leader) and the term that its messages show, or with `-` if it is down. Arrows show
+messages at the time of sending, and a `*` marks the events that the verdict refers to. To practise debugging, look
+for the cause there before you read the explanation.
+
+The three commands at the end of a page create the mutant, repeat the original run, and repeat the shrunk run.
 
 ## Updating the gallery
 
@@ -47,31 +46,12 @@ The pages are generated from the runs that are saved in this folder's `.json` fi
 `--search` to search for new failing runs, or `--check` to only list the pages that are out of date.
 """
 
-_INTRODUCTION = (
-    "This page describes a common mistake in part {part}. It shows how a test reports the mistake, and how to fix it. "
-    "Students make this mistake when they wrongly believe the following:"
-)
-
-_MISTAKE = (
-    "The diff below adds this mistake to the *reference solution*, which is the correct model answer. The resulting "
-    "faulty version {title}. For background, see {section}."
-)
-
-_CAUGHT = (
-    "The test `{test}` fails with seed {seed}. (The *seed* is the number that decides all the random choices in a "
-    "run.) The *verdict*, which is the first line of the report, says what went wrong:"
-)
-
-_SHRUNK = (
-    "To make the failure easier to understand, the tester has *shrunk* the run. The original run was shaped by "
-    "faults, commands and random decisions (such as delays). The tester removed those that are not needed for the "
-    "failure. The following summary shows which of them remain:"
-)
+_MISTAKE = "With the following change, the solution {title} (see {section})."
 
 _PAGE = """\
 # {name}
 
-{introduction}
+This mistake in part {part} comes from a wrong belief:
 
 > “{misconception}”
 
@@ -83,7 +63,7 @@ _PAGE = """\
 
 ## What the tester reports
 
-{caught}
+With seed {seed}, `{test}` reports:
 
 > **{verdict}**
 {more}
@@ -92,8 +72,6 @@ _PAGE = """\
 {story}
 
 ![The timeline of the shrunk run]({mutant}.svg)
-
-{legend}
 
 **What to look for.** {look}
 
@@ -107,10 +85,7 @@ $ pytest {nodeid} --solution {solution} --seed {seed}
 $ pytest {nodeid} --solution {solution} --shrunk {kept}
 ```
 
-The first command writes a copy of the reference solution that contains the mistake. The second command repeats the
-original failing run, with nothing removed. The third command repeats the shrunk run that this page shows.
-
-[All mistakes](README.md)
+[All mistakes, and how to read this page](README.md)
 """
 
 
@@ -124,16 +99,15 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
     page = _PAGE.format(
         name=entry.name,
         misconception=mutant.misconception,
-        introduction=_wrapped(_INTRODUCTION.format(part=mutant.part)),
+        part=mutant.part,
         mistake=_wrapped(_MISTAKE.format(title=mutant.title, section=_source(mutant))),
         difference=difference,
-        caught=_wrapped(_CAUGHT.format(test=kept.test, seed=kept.seed)),
+        test=kept.test,
         seed=kept.seed,
         verdict=escaped(exhibit.verdict),
         more=_details(exhibit),
         story=_story(exhibit),
         mutant=mutant.name,
-        legend=_wrapped(_LEGEND),
         look=_wrapped(entry.look, "**What to look for.** "),
         mend=_wrapped(entry.mend, "**How to fix it.** "),
         solution=f"{_PLANTED}/{mutant.name}",
@@ -145,10 +119,10 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
 
 
 def index(exhibits: Sequence[Exhibit]) -> str:
-    rows = ["| | Mistake | Part | Verdict |", "|--:|---|---|---|"]
+    rows = ["| | Mistake | Part |", "|--:|---|---|"]
     for number, exhibit in enumerate(exhibits, start=1):
         link = f"[{exhibit.entry.name}]({exhibit.mutant.name}.md)"
-        rows.append(f"| {number} | {link} | {exhibit.mutant.part} | {escaped(exhibit.verdict)} |")
+        rows.append(f"| {number} | {link} | {exhibit.mutant.part} |")
     count = len(exhibits)
     return _INDEX.format(count=count, table="\n".join(rows))
 
@@ -180,7 +154,7 @@ def _source(mutant: Mutant) -> str:
 def _story(exhibit: Exhibit) -> str:
     """Returns the Markdown that says what remains of the run after shrinking."""
     lines = [exhibit.left, *(f"{sentence.at / 1e9:9.4f} s  {sentence.text}" for sentence in exhibit.story)]
-    return "\n".join([_wrapped(_SHRUNK), "", "```text", *lines, "```"])
+    return "\n".join(["After the run has been shrunk:", "", "```text", *lines, "```"])
 
 
 def _wrapped(text: str, heading: str = "") -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import runpy
 
+from labrpc.base.verdict import RULES
 from tests.harness.conftest import ROOT
 
 
@@ -15,8 +16,7 @@ def test_the_page_is_up_to_date_and_lists_every_rule_once():
     declared = [
         name for file in files for name in re.findall(r'^\w+ = Rule\(\s*"([\w-]+)"', file.read_text("utf-8"), re.M)
     ]
-    lists, _, evidence = page.partition("## What the safety rules rest on")
-    lists = lists.partition("## Risks")[0]
+    lists = page.partition("## Risks")[0]
     assert sorted(re.findall(r"^\| `([\w-]+)`", lists, re.M)) == sorted(declared)
-    safety = re.findall(r"^\| `([\w-]+)` .* \| safety \|", lists, re.M)
-    assert re.findall(r"^\| `([\w-]+)` \| \w", evidence, re.M) == safety, "a safety rule says what it observes"
+    unexplained = [name for name in declared if RULES[name].kind == "safety" and not RULES[name].observes]
+    assert unexplained == [], "a safety rule says what it observes"
