@@ -1,5 +1,11 @@
 """Reads the first visible sheet of an Excel workbook as the text that it shows.
 
+- Hidden rows are read too, and a value in merged rows applies to each of them.
+- A number is rounded as displayed. A percentage such as `10%` is not accepted as a number of days or points.
+- Only the displayed part of a date or time is read, so a deadline must show its time of day.
+- A duration includes its whole days in the format `[h]:mm:ss`, but not in the format `h:mm:ss`.
+- A formula is read as its saved result. A command stops if a column that it needs has `#N/A` or no saved result.
+
 The time taken depends only on the number of non-empty cells in that sheet. Other sheets are read only far enough to
 tell whether they are empty.
 """

@@ -4,7 +4,9 @@
 
 Canvas names a team's file with the ID of one member. A report for a student must be uploaded under the same name as the
 student's downloaded file.
-Source: `Tardiness` and `apply_late_policy` in Canvas's app/models/submission.rb.
+Source: `Tardiness` and `apply_late_policy` in Canvas's app/models/submission.rb. The formats follow
+abstract_assignment.rb, content_zipper.rb, gradebook_exporter.rb and gradebook_importer.rb. All these files are in
+https://github.com/instructure/canvas-lms.
 """
 
 from __future__ import annotations

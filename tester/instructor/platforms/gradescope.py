@@ -3,7 +3,8 @@
     submission_439103359     a folder of the export; the file `METADATA` names its students
 
 `tester.instructor.results.results_json` writes the results in Gradescope's format.
-Source: Gradescope's documentation of autograders, "Autograder Specifications" and "Submission Metadata".
+Source: Gradescope's documentation of autograders, "Autograder Specifications" and "Submission Metadata", as of January
+2025 (https://github.com/gradescope/autograder_samples).
 """
 
 from __future__ import annotations

@@ -5,7 +5,9 @@
 Moodle numbers teams and participants separately, so a team and a student can have the same number. When it imports a
 worksheet, Moodle skips any grade above the maximum.
 Source: `process_import_grades` in Moodle's mod/assign/feedback/offline/locallib.php, `get_user_grade` and
-`update_grade` in mod/assign/locallib.php, and `col_status` and `col_team` in mod/assign/gradingtable.php.
+`update_grade` in mod/assign/locallib.php, and `col_status` and `col_team` in mod/assign/gradingtable.php. The uploads
+follow offline/importgradeslib.php and file/importziplib.php in mod/assign/feedback/. All these files are in
+https://github.com/moodle/moodle.
 """
 
 from __future__ import annotations

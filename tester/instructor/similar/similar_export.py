@@ -5,6 +5,8 @@
               dolos.zip                        info.csv, and each submission as one file, since Dolos compares files
 
 The reference is never exported.
+Sources: the README of https://github.com/jplag/JPlag, lib/src/lib/dataset.ts in https://github.com/dodona-edu/dolos,
+and MOSS's submission script.
 """
 
 from __future__ import annotations
