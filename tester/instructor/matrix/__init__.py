@@ -2,7 +2,7 @@
 
     tests/mutants --> worker processes run tests × seeds --> .raftlab/mutants/runs.jsonl, one line for each run
                                                                  |
-                              table, JSON, docs/about/quality.md <-----+
+                    table, JSON, benchmarks/mutant_list.md <-----+
 
 A mutant is a correct solution (the reference, or a design in tests/correct) with one deliberate mistake. It belongs to
 one part of the lab, and counts as caught if a test of that part fails under some seed. Results are cached under a hash

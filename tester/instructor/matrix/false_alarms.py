@@ -121,24 +121,19 @@ With small jobs, all designs progress evenly, and all workers finish at about th
 _PAGE = """\
 # False positives: the graded tests on correct solutions
 
-A graded test must never fail a correct solution. Such a failure would be a *false positive*. This page shows
-instructors and contributors how we look for false positives. We run the graded tests on the *reference solution* (the
-model answer) and on the other correct solutions in `tests/correct`, which cover a wide range of designs. Each run of a
-test has a *seed*, a number that determines all the random choices in that run.
+A graded test must never fail a correct solution. To look for such failures, we run the graded tests on the reference
+solution and on the other correct solutions in `tests/correct`.
 
 {seeds} {verdict}
 
 {measurement}
 
 Whenever one of these solutions failed a test, we corrected the test. The result above is therefore better than you
-should expect for new code. [How good the tests are](quality.md) gives the results for solutions that we did not use to
-develop the tests. If you have changed the tests, you can generate a page like this one by running the command above
-with `--out FILE`.
+should expect for new code. The manual's page `docs/about/quality.md` gives the results for solutions that we did not
+use to develop the tests.
 
-Most solutions implement only some *parts* (assignments). If a solution implements only Raft, it runs with the reference
-solution's key/value store. If it implements only the store, it runs with the reference solution's Raft. In the table, a
-*ticker* is a thread that checks the election timer, and a *clerk* is the client library of the store. A server of the
-store calls `submit` to add a client's request to the Raft log and wait for the result.
+If a solution implements only Raft or only the key/value store, the reference solution supplies the other. In the table,
+a *ticker* is a thread that checks the election timer.
 
 {solutions}
 {lacks}"""

@@ -26,10 +26,7 @@ _MOST_TESTS = 3
 _PAGE = """\
 # {count} mutants, and how many the tests catch
 
-This page helps instructors and contributors to judge how thorough the graded tests are. A *mutant* is a correct
-solution in which one small bug has been planted. Each mutant belongs to one *part* (assignment). The mutant is *caught*
-if it fails a test of that part. Each run of a test has a *seed*, a number that determines all the random choices in
-that run.
+A *mutant* is a correct solution with one planted bug. It is *caught* if it fails a test of its own part.
 
 {how}
 
@@ -38,11 +35,8 @@ that run.
 {measurement}
 
 Whenever the tests missed a mutant, we tried to improve the tests. The table therefore overstates the share of bugs that
-the tests catch in new code. [How good the tests are](quality.md) measures that share with bugs that we did not use to
-develop the tests.
-
-If you have changed the tests, you can measure them by running the command above with `--out FILE`. The command writes a
-page like this one, followed by a list of all mutants and the tests that catch them.
+the tests catch in new code. The manual's page `docs/about/quality.md` measures that share with bugs that we did not use
+to develop the tests.
 
 Each mutant is defined by a file in `tests/mutants`. To try one yourself, run `tester plant NAME DIR`, which writes a
 solution with the bug of the mutant `NAME` to the folder `DIR`.

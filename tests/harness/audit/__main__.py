@@ -1,4 +1,11 @@
-"""`make audit`: compares the failure reports of the mutants with their runs."""
+"""`make audit`: compares the failure reports of the mutants with their runs.
+
+The audit examines each mutant for which benchmarks/mutant_list.md lists a failing run. It fails if a check fails, or if
+a listed run gives no report. In the second case, update the list with `make mutants`.
+
+It checks only what checks.py lists, and compares with recorded variables only if it knows their names in that solution.
+If a run is so long that its report leaves out events, the inferred values and the verdict are not checked.
+"""
 
 from __future__ import annotations
 

@@ -15,6 +15,8 @@ from tester.instructor.matrix.report_figures import printed_report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
+QUALITY = "docs/about/quality.md"
+
 
 @pytest.mark.slow
 def test_the_readme_shows_the_whole_report_of_the_demo():
@@ -65,28 +67,51 @@ def section(page: str, heading: str) -> str:
     return " ".join(text.partition("\n#")[0].split())
 
 
-def rows_of(pattern: str, heading: str) -> list[list[int]]:
-    """Returns the numbers that `pattern` captures in each table row below `heading` in docs/about/quality.md."""
-    return [list(map(int, row)) for row in re.findall(pattern, section("docs/about/quality.md", heading))]
+def table_rows(page: str, heading: str) -> list[list[str]]:
+    """Returns the cells of the first table below `heading`, without the table's header."""
+    text = (ROOT / page).read_text().split(f"# {heading}\n")[1]
+    table = next(each for each in text.split("\n\n") if each.lstrip().startswith("|"))
+    return [[cell.strip() for cell in row.split("|")[1:-1]] for row in table.strip().splitlines()[2:]]
 
 
-def test_the_headline_figures_of_bugs_are_those_of_their_page():
+def summary_row(anchor: str) -> list[str]:
+    """Returns the row of the summary of quality whose question links to `anchor`."""
+    [row] = [row for row in table_rows(QUALITY, "How good the tests are") if f"(#{anchor})" in row[0]]
+    return row
+
+
+def test_the_headline_counts_and_their_commits_are_those_of_their_page():
+    anchors = [
+        "real-bugs",
+        "bugs-that-their-authors-had-not-noticed",
+        "how-many-runs-are-needed",
+        "real-solutions",
+        "reports",
+    ]
+    shown = re.findall(r"(\d+ of \d+) .*?\(commits? (.+?)\)", section("README.md", "How well it works"))
+    assert shown == [(result, commit) for _, result, _, _, commit in map(summary_row, anchors)]
+
+
+def test_the_headline_figures_of_wrongly_denied_points_follow_from_the_ports():
+    ports = table_rows(QUALITY, "Raft")
+    [unlisted] = re.findall(r"Another (\d+) ports", section(QUALITY, "Raft"))
+    denied = [int(row[-1]) for row in ports if row[-1] != "0"]
+    assert summary_row("real-solutions")[1] == f"{len(denied)} of {len(ports) + int(unlisted)}"
+    assert f"denied {min(denied)} to {max(denied)} points" in section("README.md", "How well it works")
+
+
+def test_the_headline_figures_of_strictness_are_those_of_their_page():
     readme = section("README.md", "How well it works")
-    found = r"\| (\d+) of (\d+) \|"
-    _, (tested, sample), (hunted, _) = rows_of(found, "Bugs that their authors had fixed")
-    assert re.search(rf"recreated {sample} bugs .* caught {tested} of them, .* raised that to {hunted}\.", readme)
-    (tested, sample), _ = rows_of(found, "Bugs that their authors had not noticed")
-    assert re.search(rf"of {sample} bugs that the authors had \*not\* noticed, [^.]* caught {tested}\.", readme)
+    passed = [row for row in table_rows(QUALITY, "Raft") if re.fullmatch(r"(\d+)/\1", row[2])]
+    lost = [100 * (int(bugs) + int(stated)) / int(tested) for *_, tested, bugs, stated, _ in passed]
+    [commit] = {row[1] for row in passed}
+    assert re.search(rf"The {len(lost)} ports [^.]* lost {min(lost):.0f} to {max(lost):.0f}% [^.]* {commit}", readme)
+    [cost] = re.findall(r"request costs (\d+) points", section(QUALITY, "The other parts"))
+    assert re.search(rf"harmless request [^.]* cost {cost} points", readme)
 
 
-def test_the_headline_figures_of_real_solutions_are_those_of_their_page():
-    readme = section("README.md", "How well it works")
-    points = r" \| (\d+)" * 4
-    wronged = [row[-1] for row in rows_of(points, "The latest sample of Raft solutions")]
-    [each] = set(wronged) - {0}
-    assert re.search(rf"ported {len(wronged)} public Raft .* {wronged.count(each)} was .* denied {each} points", readme)
-    rows = rows_of(r"\| (\d+) of (\d+)" + points, "Earlier samples")
-    lost = [100 * (bugs + stated) / run for passed, tests, run, bugs, stated, _ in rows if passed == tests]
-    assert re.search(rf"the {len(lost)} Raft solutions .* lost {min(lost):.0f} to {max(lost):.0f}% ", readme)
-    [in_part_5] = re.findall(r"lost (\d+) points", section("docs/about/quality.md", "The latest sample of later parts"))
-    assert f"lost {in_part_5} points for a harmless request" in readme
+def test_the_headline_figures_of_speed_are_those_of_their_page():
+    place = "docs/about/speed.md", "Running the tests"
+    ours = sum(int(seconds) for part, seconds, *_ in table_rows(*place) if part.startswith("2"))
+    [(mit, commit)] = re.findall(rf"takes {ours} s\. .* take (\d+) s,.* measured at commit (\w+)", section(*place))
+    assert f"{ours} s (commit {commit}), compared with {mit} s" in section("README.md", "How well it works")
