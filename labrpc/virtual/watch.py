@@ -5,6 +5,13 @@
 `current_term`, `commit_index` and `last_applied` never fall, and a vote that was cast stays until the term changes.
 An assignment under a lock is judged when its thread releases the lock, waits or ends. An assignment in an event loop is
 judged at the loop's next iteration. Values in between do not count. Any other assignment is judged at once.
+Waiting for a second lock does not count, and waiting for the disk counts only for the term and the vote. Assignments in
+a constructor or after `kill()` are not judged.
+
+Only a server's own state is watched: an object that has `@rpc` handlers, or `voted_for`, or both `commit_index` and
+`last_applied`. The `last_applied` of an object that contains the Raft, such as an RSM, is watched too. Messages,
+objects inside a list, tuple or dict, and a second copy of one of the Raft's variables are not watched.
+
 The watch does not affect the run: it takes no virtual time, and calls none of the code under test.
 
 Deviation: `match_index` is not watched. A leader that lets a late reply lower it is slower, but correct.

@@ -18,6 +18,10 @@ _MAY_IMPORT_ANYTHING = re.compile(
     rb"__import__|builtins|importlib|pkgutil|runpy|pydoc|pickle|marshal|logging\.config|import +config|mock"
     rb"|\b(?:exec|eval|compile)\b"
 )
+"""Matches the names of features that can import any module, even in a comment.
+
+If a part can import code that has such a word, its cached runs are repeated after a change to any file.
+"""
 
 _CLUSTER_OF_FILE = {
     "test_1a_mapreduce.py": "mapreduce_cluster",

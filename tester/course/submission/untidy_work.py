@@ -4,6 +4,9 @@
     raft (1).py                 loose files         -->  raft/raft.py
     lab.tar.gz                  an inner archive    -->  its contents
 
+Only one inner archive is opened, and the limits on size and entries apply to both archives together. A single loose
+file with an unknown name is identified by comparing its classes and functions with the starter code.
+
 Every candidate is returned. `tester.course.submission.one_of_several` decides whether one of them is graded.
 """
 

@@ -8,6 +8,9 @@ The event that breaks a rule usually only announces an earlier decision, often o
     an applied snapshot               <--  the writes that installed it, and that made it
     an exception                      <--  the writes of the fields that the failing line computed with
     a wait that never ends            <--  what the thread that should have ended it did instead
+
+The role, term, log, commit index and snapshot are recognised by their usual names. With other names, the report begins
+with the call that handled or created the verdict's message.
 """
 
 from __future__ import annotations
