@@ -45,16 +45,21 @@ class ClientMetrics:
 
     def __init__(self, registry: CollectorRegistry, *, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
-        latency = Histograms("kv_request_latency_seconds", "From a call to its end, retries included.", ["method"])
-        requests = Counters("kv_client_requests_total", "Operations begun.", ["method"])
-        retries = Counters("kv_client_retries_total", "Times that one was sent again.", ["method"])
+        latency = Histograms("kv_request_latency_seconds", "The duration of a call, including retries.", ["method"])
+        requests = Counters("kv_client_requests_total", "Operations that were started.", ["method"])
+        retries = Counters("kv_client_retries_total", "Repeated attempts.", ["method"])
         failures = Counters(
-            "kv_client_failures_total", "Operations that did not do what was asked.", ["method", "reason"]
+            "kv_client_failures_total",
+            "Failed operations. The reasons `version`, `no_key` and `maybe` are results of `put` requests. "
+            "`unavailable`, `refused`, `closed` and `cancelled` mean that there was no answer.",
+            ["method", "reason"],
         )
-        in_flight = Gauges("kv_client_in_flight", "Operations begun and not ended.")
-        version = Gauges("kv_observed_version", "Of the key last read or written.", ["method"])
+        in_flight = Gauges("kv_client_in_flight", "Operations in progress.")
+        version = Gauges("kv_observed_version", "The version of the key that was last read or written.", ["method"])
         failovers = Histograms(
-            "kv_failover_duration_seconds", "From sending what finds no leader to the next answer.", ["event"]
+            "kv_failover_duration_seconds",
+            "The time from the first attempt that finds no leader to the next answer. The event is `client`.",
+            ["event"],
         )
         self._latency = [latency.of(method) for method in _METHODS]
         self._requests = [requests.of(method) for method in _METHODS]

@@ -100,91 +100,108 @@ class NodeMetrics(Listener):
         GCCollector(registry=self.registry)
 
     def _define(self, me: str, peers: list[str]) -> None:
-        link = ["method", "from", "to", "ok"]
         self.rpc_seconds = Histograms(
-            "raft_rpc_duration_seconds", "From sending a request to its reply or loss.", link, shows_empty=False
+            "raft_rpc_duration_seconds",
+            "The time from sending a request to a peer until its reply or loss.",
+            ["method", "from", "to", "ok"],
+            shows_empty=False,
         )
         self.rpcs = CountsOf(
-            self.rpc_seconds, "raft_rpc_total", "Requests to a peer that were answered (ok) or lost with the stream."
+            self.rpc_seconds,
+            "raft_rpc_total",
+            "Requests to peers. `ok` is false for those that were lost because their gRPC stream broke.",
         )
         self.handler_seconds = Histograms(
             "raft_appendentries_handler_duration_seconds",
-            "From an AppendEntries to its reply, the wait for the disk included.",
+            "The time to answer an AppendEntries request, including the wait for the disk.",
             ["node"],
         )
         self.commit_seconds = Histograms(
-            "raft_commit_latency_seconds", "From an entry's append on the leader to its commitment.", ["node"]
+            "raft_commit_latency_seconds", "The time from appending an entry on the leader to committing it.", ["node"]
         )
         self.election_seconds = Histograms(
             "raft_election_duration_seconds",
-            "From the first request for votes or pre-votes to leadership, on the winner.",
+            "The duration of the elections that this node won, including the pre-vote.",
             ["node"],
             _ELECTION_SECONDS,
         )
         self.queued_seconds = Histograms(
             "raft_persist_enqueue_wait_seconds",
-            "From a save's handing over until the disk's thread takes it.",
+            "The time from queueing a change until the disk thread receives it.",
             ["node"],
         )
         self.done_seconds = Histograms(
             "raft_persist_done_wait_seconds",
-            "From a save's handing over until it is acknowledged as durable.",
+            "The time from queueing a change until it is reported as durable.",
             ["node"],
         )
         self.persist_seconds = Histograms(
-            "raft_persist_duration_seconds", "Encoding, writing and fsync of all saves that came together.", ["node"]
+            "raft_persist_duration_seconds", "The time to encode, write and sync a batch of changes.", ["node"]
         )
-        self.fsync_seconds = Histograms("raft_fsync_duration_seconds", "Each fsync of the log.", ["node"])
+        self.fsync_seconds = Histograms("raft_fsync_duration_seconds", "The time to sync the log.", ["node"])
         self.batch_sizes = Histograms(
             "raft_batch_size",
-            "Operations in an entry (propose), entries in a message (append), saves in an fsync (persist), "
-            "operations of an entry applied (apply).",
+            "Operations per new entry (`propose`) or applied entry (`apply`), entries per AppendEntries "
+            "request (`append`), and changes per fsync (`persist`).",
             ["node", "type"],
             SIZES,
         )
         self.elections = Counters("raft_elections_started_total", "Elections that this node started.", ["node"])
         self.victories = Counters("raft_leader_elected_total", "Elections that this node won.", ["node"])
         self.snapshots_under_way = Gauges(
-            "raft_snapshot_in_progress", "Snapshots being taken, sent to a peer, or received.", ["node", "kind"]
+            "raft_snapshot_in_progress",
+            "Snapshots that are being created (`take`), sent (`send`) or received (`install`).",
+            ["node", "kind"],
         )
         self.snapshot_seconds = Histograms(
-            "raft_snapshot_duration_seconds", "Of taking, sending, or receiving one.", ["node", "kind"], _LONG_SECONDS
+            "raft_snapshot_duration_seconds",
+            "The time to create, send or receive a snapshot.",
+            ["node", "kind"],
+            _LONG_SECONDS,
         )
-        kind = ["node", "kind"]
-        self.disk_writes = Counters("raft_disk_writes_total", "Records (log), new logs, snapshots written.", kind)
-        self.disk_bytes = Counters("raft_disk_bytes_total", "Bytes written to the log, in snapshots.", kind)
+        self.disk_writes = Counters(
+            "raft_disk_writes_total",
+            "Writes of log records (`log`), new log files (`new_log`) and snapshots.",
+            ["node", "kind"],
+        )
+        self.disk_bytes = Counters(
+            "raft_disk_bytes_total", "Bytes written to the log and to snapshots.", ["node", "kind"]
+        )
         self.round_seconds = Histograms(
-            "raft_read_round_duration_seconds", "Until a majority has confirmed the leader to gets.", ["node"]
+            "raft_read_round_duration_seconds",
+            "The time that a majority takes to confirm the leader for `get` requests.",
+            ["node"],
         )
         self.reads = Counters(
-            "raft_reads_total", "Gets confirmed by a round (index) or on the lease.", ["node", "mode"]
+            "raft_reads_total", "Reads that bypassed the log, in the mode `index` or `lease`.", ["node", "mode"]
         )
         self.submit_seconds = Histograms(
             "kv_submit_latency_seconds",
-            "From an operation's arrival to its answer.",
+            "The time from an operation's arrival to its answer.",
             ["method", "status", "reason"],
             shows_empty=False,
         )
         self.operations = CountsOf(
             self.submit_seconds,
             "kv_ops_total",
-            "Clients' operations answered by this node. ok: done, a get of no key too; conflict: refused by the store; "
-            "error: not done here.",
+            "Answered operations. The status is `ok` (even for reading a missing key), `conflict` (with the "
+            "reason `version` or `no_key`) or `error` (`wrong_leader`, `busy` or `invalid`).",
         )
         self.failover_seconds = Histograms(
             "kv_failover_duration_seconds",
-            "Since the old leader was last heard: until this node was elected, until it served.",
+            "The time from the last contact with the old leader until this node won (`elected`) or committed "
+            "its first entry (`serving`).",
             ["event"],
             _ELECTION_SECONDS,
         )
         self.snapshots = Counters("kv_snapshot_total", "Snapshots of the store that this node took.")
         self.network = Counters(
             "kv_network_bytes_total",
-            "Bytes of messages, without gRPC's own, from and to peers and clients' streams.",
+            "Bytes exchanged with peers and clients, excluding gRPC's overhead and single `Get` and `Put` calls.",
             ["node", "party", "direction"],
         )
         self.refused = Counters(
-            "kv_refused_calls_total", "Calls turned away, by gRPC's status code.", ["node", "caller", "code"]
+            "kv_refused_calls_total", "Refused calls from clients or peers, by gRPC status.", ["node", "caller", "code"]
         )
 
         # Look up the labelled series once, and not at each event.

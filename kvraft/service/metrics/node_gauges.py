@@ -86,71 +86,95 @@ class NodeGauges(Collector):
         sickness = node.health.sickness
         sick = {(me, reason): float(sickness is not None and sickness.reason == reason) for reason in REASONS}
         found = [
-            gauge("raft_sick", "1 for the reason why its writes do not become durable.", ["node", "reason"], sick),
-            gauge("raft_role", "1 for the role that the node has.", ["node", "role"], roles),
-            mine("raft_current_term", "The latest term it has seen.", raft.current_term),
-            mine("raft_start_index", "The last entry of its log.", log.last_index),
-            mine("raft_commit_index", "Up to where it knows its log to be committed.", raft.commit_index),
-            mine("raft_last_applied", "Up to where the store has applied the log.", node.store.index),
+            gauge(
+                "raft_sick",
+                "1 while the node cannot make writes durable. The reason is `disk`, `folder` or `commit`.",
+                ["node", "reason"],
+                sick,
+            ),
+            gauge("raft_role", "1 for the node's current role.", ["node", "role"], roles),
+            mine("raft_current_term", "The current term.", raft.current_term),
+            mine("raft_start_index", "The index of the last log entry.", log.last_index),
+            mine("raft_commit_index", "The index of the last committed entry.", raft.commit_index),
+            mine("raft_last_applied", "The index of the last applied entry.", node.store.index),
             mine("raft_log_len", "Entries in the log after the snapshot.", log.last_index - log.last_included_index),
-            mine("raft_log_size_bytes", "Their bytes.", log.size),
-            mine("raft_raftstate_bytes", "Bytes of the log's file: term, vote and log.", store.log_bytes),
-            mine("raft_snapshot_index", "The last entry that the snapshot stands for.", log.last_included_index),
-            mine("raft_snapshot_bytes", "Bytes of the snapshot in force.", snapshot),
+            mine("raft_log_size_bytes", "The size of the log in memory.", log.size),
+            mine("raft_raftstate_bytes", "The size of the log file.", store.log_bytes),
+            mine("raft_snapshot_index", "The last index that the current snapshot covers.", log.last_included_index),
+            mine("raft_snapshot_bytes", "The size of the current snapshot.", snapshot),
             mine(
                 "raft_snapshot_size_bytes",
-                "Bytes of the latest snapshot taken or received by this process, 0 if none was.",
+                "The size of the latest snapshot that this process has taken or received, or 0.",
                 self.last_snapshot_bytes,
             ),
             gauge(
                 "raft_replication_lag_entries",
-                "Entries of the leader's log that a peer is not known to have; on the leader only.",
+                "Entries that a peer has not acknowledged. Only the leader reports this.",
                 ["leader", "peer"],
                 lags,
             ),
             gauge(
                 "raft_member_is_learner",
-                "1 for a member that was added and does not vote yet, 0 for a voter; on the leader only.",
+                "1 for a learner, and 0 for a voter. Only the leader reports this.",
                 ["leader", "peer"],
                 learners,
             ),
             gauge(
                 "raft_channel_depth",
-                "What waits: operations for an entry (batch), a round (reads), the applier (apply); entries committed "
-                "and not applied; saves for the disk (persist); requests for replies (flights).",
+                "The length of each queue. Operations wait for the log (`batch`), for confirmation of the leader "
+                "(`reads`) or to be applied (`apply`). Entries wait to be applied (`committed`), changes wait for "
+                "the disk (`persist`), and requests to peers wait for replies (`flights`).",
                 ["node", "name"],
                 {(me, name): float(depth) for name, depth in depths.items()},
             ),
-            gauge("raft_peer_connected", "Whether there is a stream to that peer.", ["node", "peer"], links),
-            gauge("kv_pending_ops", "Clients' operations taken and not answered.", [], {(): float(node.under_way)}),
+            gauge("raft_peer_connected", "1 while a gRPC stream to the peer is open.", ["node", "peer"], links),
+            gauge("kv_pending_ops", "Unanswered operations.", [], {(): float(node.under_way)}),
             gauge(
                 "kv_queue_depth",
-                "Of them, those that wait for an entry of the log or a round.",
+                "Operations that wait for the log or for confirmation of the leader.",
                 [],
                 {(): float(depths["batch"] + depths["reads"])},
             ),
-            gauge("kv_apply_queue_depth", "Entries committed and not applied.", [], {(): float(depths["committed"])}),
+            gauge(
+                "kv_apply_queue_depth",
+                "Committed entries that have not been applied.",
+                [],
+                {(): float(depths["committed"])},
+            ),
             gauge("kv_state_entries", "Keys in the store.", [], {(): float(len(node.store))}),
-            gauge("kv_snapshot_bytes", "Bytes of the store's snapshot in force.", [], {(): float(snapshot)}),
+            gauge("kv_snapshot_bytes", "The size of the current snapshot.", [], {(): float(snapshot)}),
         ]
         found += _of_budget(node.intake.budget)
         if self._server is not None:
-            text = "The longest pause of the event loop in the last minute."
-            found.append(mine("kv_longest_pause_seconds", text, self._server.pauses.longest))
+            pause = self._server.pauses.longest
+            found.append(
+                mine(
+                    "kv_longest_pause_seconds",
+                    "The event loop's longest pause in the last minute, accurate to 20 ms. On a leader, a pause of "
+                    "almost the election timeout causes an election.",
+                    pause,
+                )
+            )
             streams = {
                 (me, "clients"): float(len(self._server.clients.streams)),
                 (me, "peers"): float(len(self._server.peers.streams)),
             }
-            found.append(gauge("kv_streams", "gRPC streams that are open here.", ["node", "party"], streams))
+            found.append(
+                gauge("kv_streams", "Open gRPC streams from `clients` or `peers`.", ["node", "party"], streams)
+            )
         return found
 
 
 def _of_budget(budget: Budget) -> list[Metric]:
     held = {(pool,): float(size) for pool, size in budget.held().items()}
     return [
-        gauge("kv_waiting_bytes", "Bytes that wait: requests, replies, peers, backlog.", ["pool"], held),
-        gauge("kv_waiting_limit_bytes", "The budget for all of them: --max-waiting.", [], {(): float(budget.limit)}),
-        CounterMetricFamily("kv_dropped_readers_total", "Slow readers dropped to keep the budget.", budget.dropped),
+        gauge("kv_waiting_bytes", "Bytes in each pool of the memory budget.", ["pool"], held),
+        gauge("kv_waiting_limit_bytes", "The memory budget (`--max-waiting`).", [], {(): float(budget.limit)}),
+        CounterMetricFamily(
+            "kv_dropped_readers_total",
+            "Slow clients that were dropped to stay within the memory budget.",
+            budget.dropped,
+        ),
     ]
 
 

@@ -1,4 +1,13 @@
-"""The members of the cluster as one node knows them: their addresses, and the changes that operators ask for."""
+"""The members of the cluster as one node knows them: their addresses, and the changes that operators ask for.
+
+After a membership change, the log contains the members' addresses. In a copy of a data directory, these still belong to
+the original cluster, so a node that recognises a copy neither connects to them nor gives them to clients. A founder
+recognises a copy if `--peers` gives a new address to every founder that is still a member. For an added node, see
+`Seen.is_copy`.
+
+If a copy is started with the original addresses, its peers reject it because a different process answers at the address
+that it claims (net/authentication.py). This works only while the original node is running.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,14 @@
-"""`kvraft serve`: runs one node until it gets a signal, fails, or is removed from the cluster."""
+"""`kvraft serve`: runs one node until it gets a signal, fails, or is removed from the cluster.
+
+To run a node in your own program, await `serve`. You can then observe the node or inject faults:
+
+- A `Listener` (consensus/events.py) is told of role changes, entries, disk writes, RPCs, operations and snapshots. Pass
+  it in `listeners`, or append it to `node.listeners`. `node.status()` returns the current state.
+- `files` replaces the disk. It may return any `labrpc.storage.files.Files` object.
+- `--dial 2=proxy:port` (`Settings.dial`) makes the node connect to node 2 through a proxy. Connections that node 2
+  opens do not use the proxy. For a client, use `Client(…, dial={address: proxy})`.
+- If all nodes run in one process, you can give each `Node` your own `Transport` (consensus/transport.py).
+"""
 
 from __future__ import annotations
 

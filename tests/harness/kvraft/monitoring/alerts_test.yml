@@ -90,7 +90,11 @@ tests:
         alertname: KvraftLearnerStuck
         exp_alerts:
           - exp_labels: {severity: warning, peer: "3"}
-            exp_annotations: {summary: "Node 3 was added, and has not caught up, so it does not vote."}
+            exp_annotations:
+              summary: Node 3 was added, and has not caught up, so it does not vote.
+              description: >-
+                A new member has not caught up after five minutes. Check that it is reachable and was started with the
+                command that `kvraft member add` printed. Then check its disk and CPU, or remove it.
 
   - name: nobody can be seen at all
     interval: 5s
@@ -101,4 +105,8 @@ tests:
         alertname: KvraftNoLeader
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "No node leads, so nothing is read or written."}
+            exp_annotations:
+              summary: There is no leader, so clients can neither read nor write.
+              description: >-
+                No node that Prometheus can reach is the leader. Check that a majority is running and connected. If the
+                dashboard shows elections that nobody wins, votes are split or the nodes cannot reach each other.
