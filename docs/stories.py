@@ -27,7 +27,7 @@ import sys
 import tokenize
 import tomllib
 import traceback
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -65,6 +65,10 @@ SEEDS = 60
 """How many seeds `--search` tries."""
 
 _PLACE = re.compile(r"(<!-- (story|lines|demo): ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+_FACT = re.compile(r" *(test|rule|seed|virtual time|journal|code|replay)  \S")
+_CONTINUATION = re.compile(r"[ ┃]{11}")
+"""Matches the later lines of a wrapped timeline row, which leave the column of times empty."""
+
 _COMMENTS = (tokenize.COMMENT, tokenize.NL, tokenize.NEWLINE, tokenize.INDENT, tokenize.DEDENT, tokenize.ENDMARKER)
 
 
@@ -82,6 +86,8 @@ class Block:
         picture: whether to draw the rows as a picture.
         shrunk: whether the report is that of `--shrink`. Such a block must be the story's last.
         only: leaves out the rows that do not match this pattern.
+        facts: whether a report keeps its list of facts, from the test's name to the replay command.
+        diagram: whether a report keeps its diagram of roles, logs or operations.
     """
 
     name: str
@@ -94,6 +100,8 @@ class Block:
     picture: bool = False
     shrunk: bool = False
     only: str = ""
+    facts: bool = False
+    diagram: bool = False
 
     def shows(self, row: str) -> bool:
         return bool(re.search(self.only, row)) and not (self.without and re.search(self.without, row))
@@ -176,7 +184,7 @@ def told(story: Story) -> dict[str, str]:
             if error is None or not _fails(story, error):
                 said = "passes" if error is None else f"says: {Verdict.of(error).text}"
                 raise UsageError(
-                    f"story {story.name}: {story.test} under seed {story.seed} {said}; "
+                    f"story {story.name}: {story.test} with seed {story.seed} {said}; "
                     "find another seed with: python docs/stories.py --search"
                 )
             trace = read(run.clusters[-1].journal)
@@ -218,13 +226,28 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     after = len(clauses(Verdict.of(error).text))
     lines.insert(after + lines[after].startswith("in "), "…")  # after the line that names the round, if there is one
     begins = next(number for number, each in enumerate(lines) if each.startswith("timeline: "))
-    head, rows = lines[: begins + 2], lines[begins + 2 :]
-    left = ["…"] if len(rows) > (block.rows or 0) else []
-    kept = rows[-block.rows :] if block.rows else []
-    if not block.rows:
-        head, left = lines[: begins - 1], ["…"]
-    shown = (line if block.shows(line) else "…" for line in (*head, *left, *kept))
-    return _console(command, ["…", *shown, *(() if story.is_program else picture), "…"])
+    head = ["…" if _FACT.match(line) and not block.facts else line for line in lines[: begins - 1]]
+    timeline = ["", *_last_rows(lines[begins:], block.rows)] if block.rows else ["…"]
+    shown = (line if block.shows(line) else "…" for line in (*head, *timeline))
+    return _console(command, ["…", *shown, *(picture if block.diagram else ()), "…"])
+
+
+def _last_rows(timeline: Sequence[str], count: int) -> list[str]:
+    """Returns the headings of a report's timeline and its last `count` rows, of which the legend is one."""
+    headings = 2 if timeline[1].endswith("what happens") else 1  # a timeline without lanes has only a title
+    rows = _whole_rows(timeline[headings:])
+    return [*timeline[:headings], *(["…"] if len(rows) > count else []), *rows[-count:]]
+
+
+def _whole_rows(lines: Iterable[str]) -> list[str]:
+    """Joins the lines of each wrapped row, so that an excerpt has either all of them or none."""
+    rows: list[str] = []
+    for line in lines:
+        if rows and _CONTINUATION.match(line):
+            rows[-1] += f"\n{line.rstrip()}"
+        else:
+            rows.append(line.rstrip())
+    return rows
 
 
 def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str:
@@ -234,7 +257,7 @@ def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
         lines = report_text(replace(report, picture=None), place="").splitlines()
     begins = next(number for number, each in enumerate(lines) if " remain" in each)
-    shown = [line if block.shows(line) else "…" for line in lines[begins:]]
+    shown = [row if block.shows(row) else "…" for row in _whole_rows(lines[begins:])]
     return _console(f"pytest {test.file}::{story.test} --seed {story.seed} --shrink -v", ["…", *shown, "…"])
 
 
@@ -252,18 +275,15 @@ def _rows(trace: RunTrace, error: Exception, block: Block) -> list[Any]:
 
 
 def _timeline(trace: RunTrace, error: Exception, block: Block) -> str:
-    shown = ["…"]
-    for row in _rows(trace, error, block):
-        if not block.shows(row.plain):
-            shown += [] if shown[-1] == "…" else ["…"]
-        else:
-            shown.append(row.plain.rstrip())
-    return _console(block.command, shown)
+    rows = _whole_rows(line.plain for line in _rows(trace, error, block))
+    return _console(block.command, ["…", *(row if block.shows(row) else "…" for row in rows)])
 
 
 def _console(command: str, lines: Sequence[str]) -> str:
     shown: list[str] = []
     for line in lines:
+        if line == "…" and shown[-1:] == [""]:
+            shown.pop()
         if line != "…" or shown[-1:] != ["…"]:
             shown.append(line.rstrip())
     return "\n".join(["```console", f"$ {command}", *shown, "```", ""])
@@ -325,7 +345,7 @@ def readme() -> dict[Path, str]:
     test = graded_test("test_many_elections")
     report = printed_report(solution, test, "--seed=2", planted_in=".raftlab/demo/double-vote")
     if not report:
-        raise UsageError(f"the demo's mutant passes {test.name} under seed 2")
+        raise UsageError(f"the demo's mutant passes {test.name} with seed 2")
     made, page = {"report": f"```text\n{report}\n```\n"}, ROOT / "README.md"
     made["logs"] = _picture(next(story for story in load_stories() if story.name == "no-consistency-check"))
     return {page: _PLACE.sub(lambda place: _filled(place, made), page.read_text(encoding="utf-8"))}
@@ -337,7 +357,7 @@ def _picture(story: Story) -> str:
         with attempt(test_of(story), run) as ended:
             picture = ended.error and Report.of(Evidence(run, ended.error, story.test)).picture
     if picture is None:
-        raise UsageError(f"story {story.name}: {story.test} under seed {story.seed} has no picture")
+        raise UsageError(f"story {story.name}: {story.test} with seed {story.seed} has no picture")
     return "\n".join(["```text", picture.title, *(line.plain.rstrip() for line in picture.lines), "```", ""])
 
 
