@@ -12,12 +12,14 @@ def test_a_run_that_nobody_holds_stays_until_it_is_closed():
     before = set(UNFINISHED)
     cluster = RaftCluster(Run(1), 3)
     cluster.one("x", 3)
-    held = weakref.ref(cluster)
+    held = weakref.ref(cluster.coordinator)
     assert cluster.coordinator in UNFINISHED
 
     del cluster
     gc.collect()
 
-    assert held().one("y", 3) > 1
-    held().run.close()
+    events = len(held().journal)
+    held().sleep(1_000_000_000)
+    assert len(held().journal) > events, "its servers still send heartbeats"
+    held().close()
     assert not UNFINISHED - before  # the collection may have closed runs of earlier tests
