@@ -1,4 +1,4 @@
-"""Part 2B: slow links. A worked example of docs/teaching/extending.md."""
+"""Part 2B: slow links. A worked example of docs/about/architecture.md."""
 
 from __future__ import annotations
 

@@ -68,9 +68,9 @@ class LogMatching(Check):
             if first.previous_term != before:
                 who = f"servers {first.sender} and {server}" if first.sender != server else f"server {server} twice"
                 text = (
-                    f"logs agree at index {index} (term {term}), but not before it; {who} sent terms "
-                    f"{first.previous_term} and {before} for the previous entry (§5.3, Log Matching: logs that agree "
-                    "at an entry agree on all before it)"
+                    f"logs agree at index {index} (term {term}), but not before it; {who} sent that entry, once after "
+                    f"an entry of term {first.previous_term} and once after one of term {before} (§5.3, Log Matching: "
+                    "logs that agree at an entry agree on all before it)"
                 )
                 self.fail(SAME_PREFIX, text, server, first.sender, term=term, index=index)
             if first_term != term:

@@ -157,7 +157,7 @@ class Storm:
             handlers_return: False for servers whose handlers may block forever.
         """
         if not self._is_over:
-            raise UsageError("call rage() before settle")
+            raise UsageError("call rage() before settle()")
         cluster = self._cluster
         messages = cluster.coordinator.messages
         calm.converge(cluster)
@@ -195,7 +195,7 @@ class Storm:
             UsageError: the storm is not over.
         """
         if not self._is_over:
-            raise UsageError("call rage() before with_late_requests")
+            raise UsageError("call rage() before with_late_requests()")
         checks = [check for job in jobs for check in self._late.rounds(job)]
         self._late.end()
         if checks:
@@ -216,7 +216,7 @@ class Storm:
             UsageError: the storm is not over.
         """
         if not self._is_over:
-            raise UsageError("call rage() before with_streaks")
+            raise UsageError("call rage() before with_streaks()")
         if self._theme == STREAKS:
             Streaks(self._cluster, self._bears, self._roles).run(operations, total, check)
         return self._theme == STREAKS

@@ -25,7 +25,7 @@ from tester.judge.graded_rules import FAST_PUTS, RIGHT_COUNT
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.journal_reader import read
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
-from tests.harness.verdicts import assert_breaks, breaks, golden
+from tests.harness.verdicts import assert_breaks, breaks, golden, golden_error
 
 
 @pytest.fixture
@@ -135,7 +135,7 @@ def test_a_client_does_one_thing_at_a_time(run):
     with KVCluster(run) as cluster:
         clerk = cluster.clerk()
         cluster.spawn(lambda: clerk.get("k"))
-        with pytest.raises(UsageError, match="clerk c0 is in an operation"):
+        with golden_error():
             cluster.spawn(lambda: clerk.get("k")).join()
 
 

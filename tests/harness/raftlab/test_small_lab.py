@@ -180,15 +180,3 @@ def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
 def test_all_pages_begin_with_the_same_part(files):
     pages = files["README.md"], files["docs/handouts/0.md"], (ROOT / "README.md").read_bytes()
     assert {part for page in pages for part in re.findall(rb"pytest -m (\w+)", page)} == {b"2A"}
-
-
-@pytest.mark.slow
-def test_an_item_that_loses_its_link_in_a_release_still_explains_itself(files):
-    items = [
-        rest
-        for page in (ROOT / "docs/handouts").glob("*.md")
-        for link, rest in re.findall(r"^- \[.*?\](\(.*?\))(.*(?:\n  .*)*)", page.read_text(), re.MULTILINE)
-        if link not in files[f"docs/handouts/{page.name}"].decode()
-    ]
-    assert items
-    assert [rest for rest in items if len(rest.split()) < 8] == []

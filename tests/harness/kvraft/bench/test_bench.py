@@ -201,7 +201,7 @@ def test_a_bad_token(local, tmp_path):
         (None, "cannot read"),
         ("words", "is not JSON"),
         ("[1]", "holds no result"),
-        ('{"format": "kvraft load", "version": 2}', "of version 2; this program reads version 1"),
+        ('{"format": "kvraft load", "version": 2}', "format version 2 (expected 1)"),
         ('{"format": "kvraft load", "version": 1}', "damaged"),
     ],
     ids=["missing", "text", "other", "version", "damaged"],

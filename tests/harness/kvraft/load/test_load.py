@@ -120,7 +120,7 @@ def test_results_survive_json():
     ("change", "message"),
     [
         ({"format": "else"}, "holds no result"),
-        ({"version": 2}, "of version 2; this program reads version 1"),
+        ({"version": 2}, r"format version 2 \(expected 1\)"),
         ({"kinds": {"put": {}}}, "damaged: KeyError"),
         ({"load": {"colour": 1}}, "settings of the load are invalid"),
     ],

@@ -291,7 +291,7 @@ def test_the_file_names_its_format_and_version() -> None:
 @pytest.mark.parametrize("version", [2, 10, 999])
 def test_a_newer_journal_is_refused(version: int, partial: bool) -> None:
     newer = b"raftlab-journal %d\n" % version + framed(b"what nobody knows yet")
-    with pytest.raises(ValueError, match=f"of version {version}; this raftlab reads up to version 1: update it"):
+    with golden_error(ValueError):
         Journal.read(io.BytesIO(newer), partial=partial)
 
 
@@ -361,7 +361,7 @@ def test_a_flipped_bit_gives_a_journal_or_a_value_error(place: int, bit: int) ->
     try:
         Journal.read(io.BytesIO(data))
     except ValueError as error:
-        assert re.search("after|no journal|of version", str(error))  # noqa: PT017
+        assert re.search("after|not a journal|format version", str(error))  # noqa: PT017
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="this system has no /dev/full")

@@ -407,7 +407,7 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
         (lambda shop, build: build({"server1": shop.Node}), "put a _ before its number"),
         (lambda shop, build: build(shop.Node).server(0).ask(3), "Node has no method ask"),
         (lambda shop, build: build(shop.Node).network.duplicate(0.1), "write 100"),
-        (lambda shop, build: setattr(build(shop.Node).network, "unreliable", True), "is reliable meant"),
+        (lambda shop, build: setattr(build(shop.Node).network, "unreliable", True), "did you mean reliable"),
     ],
 )
 def test_misuse_is_named(shop, build, misuse, text):

@@ -34,7 +34,7 @@ class RaftWire:
         self.count = 0
         self.warnings: list[str] = []
         self.waiver = lambda rule: "is advice" if rule in _NEVER_GRADED else ""
-        self.waived, self.warning_listeners = {}, []
+        self.waived, self.waived_texts, self.warning_listeners = {}, {}, []
         self.journal, self.disturbance = Journal(), FixedDisturbance()
         self.group = RaftGroup(self, self, servers, group)  # type: ignore[arg-type]
 

@@ -113,7 +113,7 @@ def test_the_verdict_the_culprit_and_the_explanation_are_in_it():
 def test_the_explanation_gives_times_as_the_axis_does(base):
     history = [write(0, 1, base, base + 10**7), read(1, 2, base + 2 * 10**7, base + 3 * 10**7)]
     explanation = data_of(visualize_html(register_model(), checked(history), time_unit="ns"))["explanation"]
-    assert "called at 0.020000000 s, returned at 0.030000000 s" in explanation
+    assert "called at 0.020 s, returned at 0.030 s" in explanation
 
 
 def test_every_partial_linearization_and_the_states_along_it_are_in_it():

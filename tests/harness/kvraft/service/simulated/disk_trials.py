@@ -10,13 +10,17 @@ from tester.judge.convergence import CONVERGES
 from tester.porcupine import KvInput
 from tests.harness.kvraft.service.simulated.simulated_service import DISK_TIMEOUT, SimulatedService
 
-HEALTHY_COMMITS = Rule("healthy-commits", "A cluster that reports itself healthy commits.", "docs/service/clients.md")
+HEALTHY_COMMITS = Rule(
+    "healthy-commits", "A cluster that reports itself healthy commits.", "docs/service/operations.md"
+)
 SICK_RETIRES = Rule(
     "sick-retires",
     "A node that cannot save says so, acknowledges nothing, and lets another lead.",
-    "docs/service/clients.md",
+    "docs/service/operations.md",
 )
-CATCHES_UP_FIRST = Rule("catches-up-first", "A transfer to a node that lags stops no write.", "docs/service/clients.md")
+CATCHES_UP_FIRST = Rule(
+    "catches-up-first", "A transfer to a node that lags stops no write.", "docs/service/operations.md"
+)
 
 NOTICE_SECONDS = 3 * DISK_TIMEOUT + 0.3
 """Two periods of the probe, the limit, and a heartbeat that tells the leader."""

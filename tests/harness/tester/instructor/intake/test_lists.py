@@ -149,7 +149,7 @@ def test_what_is_ambiguous_stops_with_its_line_and_the_remedy(tmp_path, content,
 
 def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
     with pytest.raises(
-        UsageError, match=r"line 3: there is no submission of asmit \(did you mean asmith\?\), so nobody knows"
+        UsageError, match=r"line 3: there is no submission of asmit \(did you mean asmith\?\), so these late days"
     ):
         late(tmp_path / "late.csv", "name,days_late\njdoe,1\nasmit,2\n")
     with pytest.raises(UsageError, match="there is no submission of Jörg"):

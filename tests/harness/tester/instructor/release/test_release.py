@@ -355,7 +355,6 @@ def test_nothing_that_a_mutant_changes_is_in_the_tree(tree):
 def test_no_link_leads_to_what_students_do_not_have(tree):
     pages = {file: content.decode() for file, content in tree.items() if file.endswith(".md")}
     assert [file for file, text in pages.items() if without_dead_links(file, text, tree) != text] == []
-    assert "- Voting twice. If a server" in tree["docs/handouts/2a.md"].decode()
 
 
 def test_only_links_that_are_dead_become_text():

@@ -24,12 +24,14 @@ from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
 from tests.harness.tester.base.test_course_parts import course as own_course  # noqa: F401
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
+from tests.harness.verdicts import golden_error
 
 TESTS = "tests/labs/test_7a_register.py"
 
 SECRET = """
 
 import pytest
+from tests.harness.verdicts import golden_error
 
 HUSH = 10_000
 
@@ -58,6 +60,7 @@ def released(folder: Path, source: str) -> str:
 MIXED = '''\
 """More tests."""
 import pytest
+from tests.harness.verdicts import golden_error
 import json as hush_json, math
 from tester.parts import part
 
@@ -139,7 +142,7 @@ def test_a_corrected_tree_gives_a_wheel_of_another_version():
 
 def test_a_tree_whose_lab_has_no_tester_new_is_to_be_updated_first(tmp_path):
     (tmp_path / "release.json").write_bytes(marker_of((), {}).text())
-    with pytest.raises(UsageError, match="too old for a wheel; run tester update"):
+    with golden_error():
         write_release(Console(), out=tmp_path, force=False, git=False, wheel=tmp_path / "dist")
 
 

@@ -130,7 +130,7 @@ def test_who_gets_no_points_is_named(tmp_path):
             {"column": "Lab 2B (4712)"},
             r"'Lab 2B \(4712\)' is out of 40 points, but the points are out of 30: .* --of 40",
         ),
-        ({"grades": Path("none")}, "none has no results of tester grade"),
+        ({"grades": Path("none")}, "none has no results of `tester grade`"),
     ],
 )
 def test_a_mistake_of_the_user_is_told(tmp_path, options, expected):

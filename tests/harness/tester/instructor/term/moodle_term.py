@@ -3,7 +3,7 @@
     students save drafts and hand in; the teacher reopens, extends, overrides and reveals --> downloads --> uploads
 
 The model knows who is who. An upload must have each student's true points. It may leave a student out only for a reason
-that docs/teaching/uploads.md gives. The instructor uploads only some of the files, and in some assignments each grade
+that docs/teaching/moodle.md gives. The instructor uploads only some of the files, and in some assignments each grade
 reopens the student's submission.
 """
 

@@ -1,6 +1,6 @@
 """A plain model of a course system's gradebook, which knows what really happened to each file and each grade.
 
-The tester sees only the exports. From them it must apply the rules in docs/teaching/uploads.md: write every grade that
+The tester sees only the exports. From them it must apply the rules in docs/teaching/moodle.md: write every grade that
 is missing, repeat none that has arrived in Moodle, and keep what the teacher has entered.
 """
 

@@ -175,7 +175,7 @@ def test_a_truncated_journal_gives_its_whole_events_and_a_warning(tmp_path):
 @pytest.mark.parametrize(
     ("data", "message"),
     [
-        (b"raftlab-journal 7\n", "of version 7; this raftlab reads up to version 1: update it"),
+        (b"raftlab-journal 7\n", "format version 7; this raftlab reads up to version 1: update it"),
         (b"hello\n", "not a journal: it begins with b'hello"),
         (b"raftlab-journal 1\n\0\0\0\1x", "no journal event after 0 events"),
     ],

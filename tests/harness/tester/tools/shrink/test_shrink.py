@@ -35,6 +35,7 @@ from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant
+from tests.harness.verdicts import golden_error
 
 LABS = ROOT / "tests" / "labs"
 
@@ -138,7 +139,7 @@ def test_a_budget_is_read(text: str, seconds: float, runs: int) -> None:
 
 @pytest.mark.parametrize("text", ["", "x", "-1s", "0s", "0runs", "1.5runs", "1h"])
 def test_a_budget_that_makes_no_sense_is_refused(text: str) -> None:
-    with pytest.raises(UsageError, match="a budget of"):
+    with golden_error():
         parse_budget(text)
 
 
@@ -380,7 +381,7 @@ def test_a_shrunk_run_is_written_and_read(tmp_path):
         ("{", "is not JSON"),
         ("[]", "`object`"),
         (json.dumps({**GOOD, "format": "other"}), 'its "format" must be "raftlab-shrunk"'),
-        (json.dumps({**GOOD, "version": 2, "new": 1}), "unsupported format version 2 (expected 1)"),
+        (json.dumps({**GOOD, "version": 2, "new": 1}), r"unsupported format version 2 \(expected 1\)"),
         (json.dumps({**GOOD, "extra": 2}), "unknown field `extra`"),
         (json.dumps({**GOOD, "seed": -1}), r">= 0 .*\.seed"),
         (json.dumps({**GOOD, "seed": True}), r"`bool`.*\.seed"),
