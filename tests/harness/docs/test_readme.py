@@ -94,9 +94,9 @@ def test_the_headline_counts_and_their_commits_are_those_of_their_page():
 
 def test_the_headline_figures_of_wrongly_denied_points_follow_from_the_ports():
     ports = table_rows(QUALITY, "Raft")
-    [unlisted] = re.findall(r"Another (\d+) ports", section(QUALITY, "Raft"))
+    unlisted = sum(map(int, re.findall(r"Another (\d+) ports", (ROOT / QUALITY).read_text())))
     denied = [int(row[-1]) for row in ports if row[-1] != "0"]
-    assert summary_row("real-solutions")[1] == f"{len(denied)} of {len(ports) + int(unlisted)}"
+    assert summary_row("real-solutions")[1] == f"{len(denied)} of {len(ports) + unlisted}"
     assert f"denied {min(denied)} to {max(denied)} points" in section("README.md", "How well it works")
 
 
