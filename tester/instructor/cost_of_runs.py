@@ -46,8 +46,9 @@ def choices_table(course: Course, submissions: int) -> Table:
     shown.caption_justify = "left"
     shown.caption = (
         f"CPU time is an estimate for {submissions} correct submission{'s' * (submissions != 1)} like the reference. "
-        "Most students' Rafts poll, with a loop that sleeps for 10 ms or less. A mutant is caught "
-        f"if a run fails. A rare failure occurs in {100 * _RARE:.0f} % of one test's runs."
+        "Most students' Rafts poll, with a loop that sleeps for 10 ms or less. A mutant, a solution with one "
+        f"deliberate bug, is caught if a run fails. A rare failure is one that occurs in {100 * _RARE:.0f} % of one "
+        "test's runs."
     )
     for name, rules in {"this grading": course, **{str(row): with_runs(course, row) for row in _CHOICES}}.items():
         runs = [rule.runs for rule in rules.tests]

@@ -60,7 +60,7 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
         for name in (needed_name for needed_name in needed if not options[needed_name]):
             file = options["course"] or f"the {FILE} of this folder or of --course"
             other = f', or write {keys[name]} = "…" under [{INSTRUCTOR}] in {file}' if name in keys else ""
-            raise UsageError(f"{spelled[name]} is missing; give it{other}")
+            raise UsageError(f"{spelled[name]} is missing; give it on the command line{other}")
         command(**options)
 
     first = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)

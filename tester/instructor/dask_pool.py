@@ -103,9 +103,10 @@ def _check_suite(suite: str) -> None:
     code_fingerprint.forget()  # a Dask worker may outlive many versions of the tests
     if grading_options.suite_digest(with_data=False) != suite:
         raise UsageError(
-            f"{platform.node()} has another version of raftlab than the machine where the grading began; install the "
-            f"same version on both; if the course has tests of its own, copy the course's whole folder {LABS} and "
-            f"the data that those tests read, and set {VARIABLE} there to its course.toml"
+            f"{platform.node()} has another version of raftlab or of the tests than the machine that runs `tester "
+            "grade`; install the same version on both; if the course has tests of its own, copy the course's whole "
+            f"folder {LABS} and the data that those tests read, and set {VARIABLE} on the worker to the path of its "
+            "course.toml"
         )
 
 

@@ -95,7 +95,7 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
     _title(console, f"1. Part 2A on the reference Raft, each test with {runs} seed{'s' * (runs > 1)}")
     spread = ["--runs", str(runs), "-n", str(workers if workers > 1 else 0)]
     if _pytest(console, here, [*seeded, *spread, *reference]) != 0:
-        return _give_up(console, "the reference failed: please report this bug, with the seed above")
+        return _give_up(console, "the reference solution failed: please report this bug, with the seed above")
 
     _title(console, f"2. A Raft that {mutant.title}")
     console.print(Text(f"“{mutant.misconception}” ({mutant.section} says otherwise)"))
@@ -111,7 +111,9 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
         return _give_up(console, f"the run is not deterministic: first {caught}, then {replayed or 'no failure'}")
     console.print()
     console.print(Text(f"The bug was caught and replayed: {caught.test} with seed {caught.seed}.", style="bold green"))
-    console.print(Text(f"Both runs have the journal hash {caught.journal_hash}.", style="bold green"))
+    console.print(
+        Text(f"Both runs recorded the same events, with the journal hash {caught.journal_hash}.", style="bold green")
+    )
     return 0
 
 

@@ -422,8 +422,8 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
     why_not = grading_options.why_not_sandboxed()
     if why_not and not allow_unsandboxed:
         raise UsageError(
-            f"submissions would not be sandboxed ({why_not}); grade on Linux on x86_64 or ARM, or accept with "
-            "--allow-unsandboxed that they run with your user's rights"
+            f"submissions would not be sandboxed ({why_not}); grade on Linux on x86_64 or ARM, or add "
+            "--allow-unsandboxed to run them with your own permissions"
         )
     if why_not:
         warn(err, f"not sandboxed: {why_not}")
@@ -442,16 +442,14 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     """
     added = course.added_since(earlier)
     if added:
-        text = (
-            f"these tests were added after the first results in this folder, so they are left out: {', '.join(added)}; "
-        )
+        text = f"these tests were added after their part was first graded, so they are left out: {', '.join(added)}; "
         warn(err, f"{text}to include them, use another --out")
     if course.keeps_full_cost(earlier):
         warn(
             err,
-            "an earlier release created this results folder, so a run that only risks harm still costs all its "
-            "points, although students' updated labs deduct only a fifth; to choose for everybody, write risk_cost = "
-            f"1 or risk_cost = 0.2 in {FILE}",
+            "an earlier release created this results folder, so a violation that only risks harm still costs all of a "
+            "test's points here, but only a fifth in students' updated labs; to use one rule for both, write "
+            f"`risk_cost = 1` or `risk_cost = 0.2` in {FILE}",
         )
     return course.as_begun(earlier)
 
@@ -473,7 +471,10 @@ def _print_kept(err: Console, facts: Facts, course: Course, keys: Collection[str
         text = f"earlier results are kept for: {some(others, _MOST_NAMES)} (drop them with --only)"
         say(err, text)
     if others and changed:
-        text = f"{', '.join(changed)} was graded by other rules before, but the new rules now apply to all: "
+        text = (
+            f"{', '.join(changed)} was graded by other rules before, but the new rules now apply to the earlier "
+            "results too: "
+        )
         text += "use the earlier --course and --runs, or grade everybody again"
         warn(err, text)
     if parts:
@@ -550,7 +551,8 @@ def _conclude(err: Console, store: Store, course: Course, refusals: Sequence[Ref
     lost = len(needed_jobs(store, course.tests))
     if lost:
         text = (
-            f"{lost} runs failed twice through no fault of the submissions; run the same command again to repeat them"
+            f"{lost} runs could not be completed in two attempts, through no fault of the submissions; run the same "
+            "command again to repeat them"
         )
         say(err, text, "red")
     return _UNFINISHED if refusals or lost else 0

@@ -115,7 +115,10 @@ class InstructorTable:
         for key in (name for name in _PATHS if lab and name not in ("lab", "wheel", "seeds")):
             for path in filter(None, (self._value(key, part) for part in PARTS)):
                 if path.resolve().is_relative_to(lab.resolve()):
-                    raise UsageError(f"{self._path}: {key} is in {lab}, which students get; move {path} out of it")
+                    raise UsageError(
+                        f"{self._path}: {key} names a path in the folder {lab}, which students get; move {path} out "
+                        "of that folder"
+                    )
 
 
 def _values(table: CourseTable) -> dict[str, Any]:
@@ -124,7 +127,10 @@ def _values(table: CourseTable) -> dict[str, Any]:
     `false` means that a key is unset.
     """
     if "hidden_seed" in table.data:
-        raise table.wrong("hidden_seed", "must not be in this file; put the secret into a hidden_seed_file")
+        raise table.wrong(
+            "hidden_seed",
+            "must not be in this file; put the secret into a file of its own, and set `hidden_seed_file` to its path",
+        )
     found = {key: table.data[key] is not False and _checked(table, key) for key in KEYS if key in table.data}
     table.done(*KEYS)
     for keys in _ALTERNATIVES:

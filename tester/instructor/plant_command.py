@@ -60,7 +60,7 @@ def plant(
     with on_os_error(f"cannot write into {folder}"):
         mutant.plant(reference_root(), folder)
     base = f"the design {mutant.of}" if mutant.of else "the reference"
-    say(console, f"{folder} holds {base} with one mistake: it {mutant.title}")
+    say(console, f"{folder} now contains {base} with one deliberate bug: it {mutant.title}")
     labs = "" if Path(LABS).is_dir() else f"{quoted(relative(material_root() / LABS))} "
     command = f"pytest {labs}-m {mutant.part} --runs 20 --solution={quoted(folder)}"
     say(console, f"to catch it: {command}")

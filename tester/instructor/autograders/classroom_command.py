@@ -112,4 +112,8 @@ def classroom_command(
 def _warn_of_others(tree: Path, written: Path) -> None:
     for other in (tree / PLAIN_WORKFLOW, tree / WORKFLOW):
         if other != written and other.exists():
-            typer.echo(f"{other} also grades each push, which costs twice the minutes: remove one of the two", err=True)
+            typer.echo(
+                f"{other} also grades each push, which costs twice the minutes of GitHub Actions: remove one of the "
+                "two files",
+                err=True,
+            )

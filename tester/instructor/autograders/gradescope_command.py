@@ -118,7 +118,11 @@ def gradescope_command(
             f"{DEFAULT_BYTES >> 20} MB; choose a larger container there, or leave out --workers",
         )
     if left_out := sorted(name for name, _ in data_of_tests() if not is_packed(name)):
-        warn(console, f"a test may read {some(left_out)}, which cannot be packed; copy what it needs into {LABS}/")
+        warn(
+            console,
+            f"a test may read {some(left_out)}, which cannot be packed into the zip file; copy the data that the test "
+            f"needs into {LABS}/",
+        )
     if allow_unsandboxed:
         text = "without a sandbox, a submission can read the secret and write its own result"
         warn(console, text)
@@ -129,8 +133,8 @@ def _say_time_needed(console: Console, course: Course, minutes: int) -> None:
     needed, for_one_run = _minutes_for(course, DEFAULT_CPUS), _minutes_for(with_runs(course, 1), DEFAULT_CPUS)
     say(
         console,
-        f"for a typical correct submission, these settings need a limit of about {needed} minutes with Gradescope's "
-        f"default of half a CPU, or {_minutes_for(course, 1)} with a whole CPU",
+        f"for a typical correct submission, these settings need a time limit of about {needed} minutes with "
+        f"Gradescope's default of half a CPU, or {_minutes_for(course, 1)} with a whole CPU",
     )
     if for_one_run > minutes:
         warn(

@@ -54,7 +54,7 @@ _TAKEN = {
 }  # fmt: skip
 """The files and folders of the autograder, which a test's data must neither replace nor shadow."""
 _PLACEHOLDER = b'"""Marks the folder of this program; the graded code is in the submission."""\n'
-_INCOMPLETE = "this command needs the project itself, as a checkout or a package"
+_INCOMPLETE = "this command needs the instructors' version of raftlab, as a checkout or a package"
 _KILLED = "the autograder was killed before it had a result; it may have run out of memory or time"
 
 

@@ -65,7 +65,7 @@ def due_of(course: Course, option: str) -> datetime.datetime:
     """
     due = course.due_date()
     if due is None:
-        raise UsageError(f"{option} needs the due date: write due = … in course.toml")
+        raise UsageError(f"{option} needs the due date: write `due = …` in course.toml")
     return due
 
 
@@ -90,8 +90,8 @@ def extension_in(
         until, dates = _timestamp(text, row.where, course.timezone), {course.due_at(part) for part in parts}
         if len(dates) > 1 or (due := dates.pop()) is None:
             raise UsageError(
-                f"{row.where}: a new deadline needs one due date for {', '.join(parts)}: write due = … in course.toml, "
-                "or give the extension in days"
+                f"{row.where}: an extension that is given as a date needs one due date for {', '.join(parts)}: write "
+                "`due = …` in course.toml, or give the extension in days"
             )
         days = 0.0 if until >= due or is_known(until) else -1
     if days < 0:
@@ -115,12 +115,15 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
 
     warnings = []
     if drafts := names(moodle.is_draft):
-        warnings.append(f"Moodle has the work of {drafts} as a draft; it counts unless other work was submitted before")
+        warnings.append(
+            f"Moodle has the work of {drafts} as a draft; a draft is graded unless the student submitted other work "
+            "before"
+        )
     if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(canvas.DEDUCTED))):
         text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
         warnings.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
     if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(canvas.UNCOUNTED))):
-        text = f"Canvas has the status Late for {marked}, but no days, so nothing is deducted"
+        text = f"Canvas has the status Late for {marked}, but no number of late days, so nothing is deducted"
         warnings.append(f"{text}; enter the days beside that status, and save the list again")
     return warnings
 
@@ -244,7 +247,7 @@ def _number(text: str, where: str, unit: str, most: float) -> float:
     except ValueError:
         number = math.nan
     if not -most <= number <= most:
-        raise UsageError(f"{where}: {text[:40]!r} is not a number of {unit} in 0..{most:g}")
+        raise UsageError(f"{where}: {text[:40]!r} is not a number of {unit} from 0 to {most:g}")
     return number
 
 
@@ -261,7 +264,7 @@ def _timestamp(text: str, where: str, zone: datetime.tzinfo | None) -> float:
         found = re.match(r"(\d\d?)[/.-](\d\d?)[/.-]\d{2,4}\b", text)
         if found and max(first := int(found[1]), second := int(found[2])) <= 12 and first != second:
             raise UsageError(
-                f"{where}: in {text[:40]!r}, {first} and {second} may be day or month; {example}"
+                f"{where}: in {text[:40]!r}, either {first} or {second} could be the month; {example}"
             ) from None
         raise UsageError(f"{where}: {text[:40]!r} cannot be read as a date and a time; {example}") from None
     if at.tzinfo is not None:

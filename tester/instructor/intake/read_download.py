@@ -113,9 +113,9 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
     for submission in taken:
         if not submission.owners and Path(submission.among).name != "submissions":
             among.setdefault(submission.among, []).append(submission.original)
-    hint = "if it is one student's work, grade the folder that contains it"
+    hint = "if that path is really one student's work, pass its parent folder to `tester grade`"
     return [
-        f"{place} is graded as a class: {', '.join(names)}; {hint}"
+        f"{place} is treated as a whole class, with these submissions: {', '.join(names)}; {hint}"
         for place, names in among.items()
         if place and (len(names) == 1 if Path(place).is_dir() else len(names) < _FEW)
     ]

@@ -162,7 +162,9 @@ def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) ->
             continue
         for name in filter(None, map(row.cells.get, WHO.intersection(table.columns) - {student})):
             if found.names.setdefault(alike(name), whose) != whose:
-                raise UsageError(f"{row.where}: {name} is {whose}, but {found.names[alike(name)]} in an earlier line")
+                raise UsageError(
+                    f"{row.where}: {name} is assigned to {whose}, but to {found.names[alike(name)]} in an earlier line"
+                )
         # These ids have kinds of their own, so that a list with another address for the student still matches by name.
         ids = ((kind if kind == CANVAS else f"{kind} in --names", value) for kind, value in identity_in(row).ids)
         found.ids.setdefault(whose, []).extend(ids)

@@ -44,7 +44,9 @@ def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
             f"{row.first(['first name'])} {row.first(['last name'])}".strip(),
         )
         if account and name and names.setdefault(account, name) != name:
-            raise UsageError(f"{row.where}: {account} is {name}, but {names[account]} in an earlier line")
+            raise UsageError(
+                f"{row.where}: {account} is assigned to {name}, but to {names[account]} in an earlier line"
+            )
     all_names = [alike(name) for name in names.values()]
     return {
         account: name if all_names.count(alike(name)) == 1 else f"{name} ({account})" for account, name in names.items()
@@ -77,8 +79,14 @@ def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
     words = zip(*(name.split("-")[:-1] for name in names), strict=False)
     assignment = "-".join(column[0] for column in takewhile(lambda column: len(set(column)) == 1, words))
     return [
-        plain(f"no name is known from earlier results, so {min(names)} and {min(earlier)} count as two students")
-        + "; if these are the same students, grade each part again with --only, and either with --names or from a "
+        plain(
+            f"none of these submissions' names occurs in earlier results, so, for example, {min(names)} and "
+            f"{min(earlier)} count as two students"
+        )
+        + (
+            "; if these are the same students, grade each part again with --only; either match the names with "
+            "--names, or put each download in a "
+        )
         + f"folder named after the common prefix of its repositories: {plain(assignment) or 'ASSIGNMENT'}-submissions"
     ]
 

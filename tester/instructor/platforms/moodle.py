@@ -247,12 +247,15 @@ def steps(
     downloaded, and uploading reports saves a grade for each student who had none.
     """
     found = [
-        has_deductions and "if the assignment has 'Grade penalties', set them to No, or late work is charged twice",
+        has_deductions
+        and "if the assignment has 'Grade penalties', set them to No; otherwise late work is penalised twice",
         has_comments
         and has_grades
-        and "the upload replaces each comment by plain text, without its links and lists. If attempts are granted "
-        "automatically, it also empties the grade of each student whom it reopens. If either matters, leave out "
-        "--comments",
+        and (
+            "the upload replaces each comment by plain text, without its links and lists. If attempts are granted "
+            "automatically, the upload can also reopen a submission, which erases that student's grade. If either "
+            "matters, leave out --comments"
+        ),
         has_grades
         and "choose 'Upload grading worksheet'. Before you correct any grades later, download the worksheet again, so "
         "that this command sees which grades Moodle has",

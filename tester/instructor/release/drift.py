@@ -48,7 +48,7 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
         tree = read_tree(lab, released=(), student=())
         given = whole_tree(tree.files)
     except UsageError as error:
-        return [f"{lab} was not compared with what is graded: {error}"]
+        return [f"{lab} was not compared with the files that `tester grade` uses: {error}"]
     tests = {f"{LABS}/{file.name}": file for file in (material_root() / LABS).glob("*.py")} | course_files(LABS)
     tests["tests/conftest.py"] = material_root() / "tests" / "conftest.py"
     differing = {
@@ -68,8 +68,8 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
     warnings += _outdated(lab, course, [path + what for path, what in differing.items()])
     if not warnings and (unrecorded := edited_files(lab, parts)):  # the same edit was made in both places
         warnings.append(
-            f"{some(unrecorded)} in {lab} changed after the release, so `tester check` will tell students to undo "
-            f"that; {_update(lab, course)}"
+            f"{some(unrecorded)} in {lab} changed after the release, so `tester check` will tell students to undo the "
+            f"change; {_update(lab, course)}"
         )
     return warnings
 
@@ -100,11 +100,13 @@ def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:
         for path, content in students_data().given.items()
         if not ((lab / path).is_file() and same_content(path, content, (lab / path).read_bytes()))
     ]
-    return [f"{lab} differs from what is graded: {some(what)}; {_update(lab, course)}"] if what else []
+    return (
+        [f"{lab} differs from the files that `tester grade` uses: {some(what)}; {_update(lab, course)}"] if what else []
+    )
 
 
 def _update(lab: Path, course: Path) -> str:
-    return f"run `tester update {quoted(lab)} --course {quoted(course)}`, and hand out the result"
+    return f"run `tester update {quoted(lab)} --course {quoted(course)}`, and give students the updated lab"
 
 
 def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> dict[str, str]:

@@ -135,7 +135,7 @@ def without_solution(file: Path) -> tuple[str, list[str]]:
         ast.parse(text)
     except SyntaxError as error:
         raise UsageError(
-            f"{file} is not Python without its solution ({error.msg}); where a whole body is left out, "
-            "give its mark a text, as in: # BEGIN SOLUTION 7A: count the votes"
+            f"{file} is not valid Python once its solution is removed ({error.msg}); if the solution is a function's "
+            "whole body, describe the task in its mark, as in: # BEGIN SOLUTION 7A: count the votes"
         ) from None
     return f"{text.rstrip()}\n" if hidden else text, hidden

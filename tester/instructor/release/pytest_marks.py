@@ -69,7 +69,7 @@ def _unknown(name: str, registered: Mapping[str, str]) -> str:
     guess = f" (did you mean {near[0]}?)" if near else ""
     return (
         f"the unknown mark {name}{guess}; to keep a test from students, mark it with @pytest.mark.secret; to release "
-        "it with a mark of your own, add that mark to the setting markers in a pytest.ini beside course.toml"
+        "it with a mark of your own, add that mark to the setting `markers` in a pytest.ini beside course.toml"
     )
 
 

@@ -46,8 +46,8 @@ def without_secret_tests(file: Path) -> bytes:
         content = "\n\n\n".join(filter(None, (_without(file, secret), listing))).encode()
     if secret_tests_left({str(file): content}, secret):
         raise UsageError(
-            f"{file} has a secret test that cannot be taken out; put @pytest.mark.secret directly on a function "
-            "test_NAME at the top level of the file"
+            f"{file} has a secret test that cannot be removed from the students' copy; put @pytest.mark.secret "
+            "directly on a function test_NAME at the top level of the file"
         )
     return content
 
@@ -67,7 +67,7 @@ def secret_tests_left(files: Mapping[str, bytes], names: Collection[str]) -> lis
         try:
             nodes = ast.walk(ast.parse(content))
         except (SyntaxError, ValueError) as error:
-            raise UsageError(f"{file} is not Python ({error}); correct that file of graded tests") from None
+            raise UsageError(f"{file} is not valid Python ({error}); correct that file of graded tests") from None
         for node in nodes:
             match node:
                 case ast.Attribute(attr="secret", value=ast.Attribute(attr="mark") | ast.Name(id="mark")):
@@ -104,7 +104,9 @@ def _without(file: Path, secret: Collection[str]) -> str:
     theirs = _needed_by(hidden, pieces)
     kept = _needed_by({*pieces} - theirs | {*tests} - {*hidden}, pieces)
     if used := sorted(name for piece in hidden if piece in kept for name in piece.defines):
-        raise UsageError(f"{file}: code that students get uses the secret {used[0]}; move what they share to a helper")
+        raise UsageError(
+            f"{file}: code that students get uses the secret test {used[0]}; move the shared code to a helper function"
+        )
     lines = source.split("\n")
     gone = {piece.statement for piece in pieces} - {piece.statement for piece in kept}
     for before, statement in zip([None, *body], body, strict=False):

@@ -83,7 +83,8 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         for name in names:
             if names.count(name) > 1:
                 raise UsageError(
-                    f"release.toml, {self.file}: {name} is named twice; it must be either given, cut or left out"
+                    f"release.toml, {self.file}: {name} is named twice; list it under only one of `given`, `cut` and "
+                    "`left_out`"
                 )
         for name, cut in self.cut.items():
             if cut.todo and cut.part not in PARTS:
@@ -92,7 +93,7 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
                 )
             if '"' in cut.todo or "\\" in cut.todo:
                 raise UsageError(
-                    f"release.toml, {self.file}, {name}: its todo must not contain a double quote or a backslash"
+                    f"release.toml, {self.file}, {name}: its `todo` must not contain a double quote or a backslash"
                 )
 
     def named(self) -> set[str]:
@@ -224,9 +225,14 @@ class _Module:
         if named - known:
             self._fail(f"{listed(sorted(named - known))} no longer exists; remove it from release.toml")
         if unnamed := sorted(public - named):
-            self._fail(f"{listed(unnamed)} is not mentioned; list it in release.toml as given, cut or left out")
+            self._fail(
+                f"{listed(unnamed)} is not mentioned; list it in release.toml under `given`, `cut` or `left_out`"
+            )
         if self.rules.cut.keys() - cuttable:
-            self._fail(f"{listed(sorted(self.rules.cut.keys() - cuttable))} is not a function, so it cannot be cut")
+            self._fail(
+                f"{listed(sorted(self.rules.cut.keys() - cuttable))} is not a function, so it cannot be listed under "
+                "`cut`"
+            )
 
     def _fail(self, text: str) -> NoReturn:
         raise UsageError(f"release.toml does not fit {self.rules.file}: {text}")
@@ -346,9 +352,7 @@ class _Module:
     def _body_start(self, node: ast.FunctionDef | ast.ClassDef) -> int:
         first = _span(node.body[0])[0]
         if first == node.lineno:
-            self._fail(
-                f"{node.name} has its body on the line of its signature; the starter code needs it on lines of its own"
-            )
+            self._fail(f"{node.name} has its body on the line of its signature; move the body to a line of its own")
         return first
 
     def _cut(self, node: ast.FunctionDef, name: str, indent: str) -> str:
@@ -368,7 +372,7 @@ class _Module:
         if cut.todo:
             text += not_implemented(f"{cut.part}: {cut.todo}", inner)
         if not (cut.keep or cut.code or cut.todo):
-            self._fail(f"{name} would have an empty body; give it a todo or code")
+            self._fail(f"{name} would have an empty body; set `todo` or `code` for it")
         return text
 
     def _kept(self, node: ast.FunctionDef, name: str, wanted: str) -> ast.stmt:

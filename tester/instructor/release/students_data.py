@@ -29,8 +29,11 @@ _PATTERN = re.compile(r"(?:.*[*?].*)?\.\w+")
 """Matches the strings that stand for several file names, such as "case-*.json" and ".json"."""
 _MOST_NAMES = 20
 
-_SECRET = "a secret test may read them; if a public test needs such data, let it name a file of its own"
-_UNNAMED = "no public test names them; if one reads such a file, spell out the file's name in that test"
+_SECRET = (
+    "a secret test may read them; if a public test needs such data, put that data in a separate file, and name the "
+    "file in that test"
+)
+_UNNAMED = "no public test names them; if a public test reads such a file, spell out the file's name in that test"
 _OUTSIDE = f"they are outside tests/; if a public test reads such a file, move the file into {LABS}/"
 
 

@@ -50,7 +50,7 @@ def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     """Returns an error for each file that must not be in the tree, and for each file that is missing from it."""
     allowed = {*manifest.of_kind("given"), *manifest.of_kind("made"), MARKER, SKELETON}
     wrong = [
-        f"{file} is in the lab, but release.toml does not release it"
+        f"{file} would be given to students, but release.toml does not list it under `given` or `made`"
         for file in sorted(tree.keys() - allowed - {COURSE})
     ]
     return wrong + [f"{file} is missing from the lab" for file in sorted(allowed - tree.keys())]

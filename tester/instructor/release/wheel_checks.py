@@ -49,4 +49,4 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
         *leaks(own_secret_lines(), edited),
         *secret_tests_left(tests, {name for file in files_of_tests() for name in secret_tests_in(file)}),
     ]
-    stop_if_wrong(wrong, "no wheel was made; remove these from the lab, or run `tester update`")
+    stop_if_wrong(wrong, "no wheel was made; remove the following from the lab, or run `tester update`")

@@ -68,7 +68,10 @@ def write_release(
         use_course(course)
         path = _checked_wheel(root, _released_files(out)).write(wheel)
         renew = f"tester update {quoted(out)}" + (f" --course {quoted(course)}" if course else "")
-        say(console, f"{out} is an earlier release, and was packed as it is; to correct it, run: {renew}")
+        say(
+            console,
+            f"{out} is an earlier release, and was packed into the wheel unchanged; to update that lab, run: {renew}",
+        )
         _print_wheel_summary(console, path)
         return 0
     earlier = _files_to_replace(out, force=force)
@@ -119,7 +122,7 @@ def _checked_wheel(root: Path, tree: Tree) -> Wheel:
 
 def _print_wheel_summary(console: Console, path: Path) -> None:
     say(console, f"{path}: the students' package; checked: it contains no line of the solution, and no secret test")
-    say(console, f"  pip install {quoted(path)} && tester new lab   as a student would")
+    say(console, f"  pip install {quoted(path)} && tester new lab   # to try it as a student would")
 
 
 def checked_tree(root: Path, course: Path | None = None) -> Tree:
@@ -173,8 +176,8 @@ def _files_to_replace(out: Path, *, force: bool) -> list[str]:
     changed = [file for file, digest in sorted(marker.files.items()) if _is_changed(out / file, digest)]
     if changed:
         raise UsageError(
-            f"{some(changed)} in {out} changed after the release; move them away first, or keep them with: "
-            f"tester update {out}"
+            f"{some(changed)} in {out} changed after the release; move the changed files away first, or update the "
+            f"lab and keep the changes with: tester update {out}"
         )
     return files
 
@@ -214,18 +217,19 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
     )
     tests = sum(content.count(b"\ndef test_") for file, content in tree.items() if file.startswith("tests/"))
     say(console, f"{out}: {len(tree)} files, {functions} functions to write, {tests} graded tests")
-    say(console, "checked: it contains no line of the solution, and only files that release.toml names")
+    say(console, "checked: the lab contains no line of the solution, and only files that release.toml names")
     if secret := [name for file in files_of_tests() for name in secret_tests_in(file)]:
-        say(console, f"secret, so graded but not released: {', '.join(secret)}")
+        say(console, f"secret tests, which are graded but not released: {', '.join(secret)}")
     if markers := tomllib.loads(tree["pyproject.toml"].decode())["tool"]["pytest"]["ini_options"].get("markers"):
         marks = ", ".join(map(name_of, markers))
         warn(
-            console, f"students get the tests with your own marks ({marks}), because only the mark secret hides a test"
+            console,
+            f"students get the tests with your own marks ({marks}), because only @pytest.mark.secret hides a test",
         )
     if own := ", ".join(filter(_is_courses_own, tree)):
-        say(console, f"it also contains your course's files, without the lines marked as solution: {own}")
+        say(console, f"the lab also contains your course's files, without the lines marked as solution: {own}")
     if data := [*filter(is_test_data, tree)]:
-        say(console, f"it also contains the data files of your public tests: {some(data, 20)}")
+        say(console, f"the lab also contains the data files of your public tests: {some(data, 20)}")
     if commit:
         say(console, commit)
     say(console, f"give students the folder {out}; to try it as a student would, run `make setup` in a copy of it")

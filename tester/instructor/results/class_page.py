@@ -208,7 +208,7 @@ def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
         Column("verdict", "words"), Column("submissions", "number"), Column("runs", "number"), Column("tests", "words"),
         Column("of", "names"),
     ]  # fmt: skip
-    caption = "Failures that break one rule at one place are grouped; each row shows an example."
+    caption = "Failures that break the same rule at the same place are grouped; each row shows an example."
     left = len(groups) - _MOST_VERDICTS
     rest = [tag("p", f"And {left} more, each in fewer submissions.", class_="soft")] if left > 0 else []
     return [*_table(caption, columns, rows), *rest]
@@ -227,7 +227,8 @@ def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
         for test in score.unresolved
     ]
     caption = (
-        "Runs that were not made, or in which the harness failed. Run the same grading command again to repeat them."
+        "Test runs that are still missing, or in which raftlab itself failed. Run the same grading command again to "
+        "repeat them."
     )
     return _table(caption, [Column("submission"), Column("test", "names"), Column("", "words")], rows)
 
@@ -254,7 +255,9 @@ def _unrun(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 def _missing(missing: Mapping[str, Sequence[str]]) -> list[Markup]:
     rows = [[plain(name), ", ".join(parts)] for name, parts in missing.items()]
-    return _table("Students who have no work for some parts.", [Column("student"), Column("parts", "words")], rows)
+    return _table(
+        "Students who have submitted nothing for some parts.", [Column("student"), Column("parts", "words")], rows
+    )
 
 
 def _draft_parts(score: SubmissionScore) -> str:
@@ -263,7 +266,7 @@ def _draft_parts(score: SubmissionScore) -> str:
 
 def _drafts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = [[_link(score), parts] for score in scores if (parts := _draft_parts(score))]
-    caption = "Work that Moodle's worksheet listed as a draft. It is graded like any other."
+    caption = "Work that Moodle's worksheet listed as a draft. Drafts are graded like any other submission."
     return _table(caption, [Column("submission"), Column("parts", "words")], rows)
 
 
@@ -273,7 +276,10 @@ def _similar(similar: Mapping[tuple[str, ...], Sequence[Pair]]) -> list[Markup]:
         [f"{pair.first} and {pair.second}", ", ".join(parts), "equal" if pair.is_equal else f"{pair.percent} %"]
         for parts, pair in pairs[:_MOST_PAIRS]
     ]
-    caption = "Pairs with largely the same code. Read both before you draw conclusions. No points are affected."
+    caption = (
+        "Pairs of submissions with largely the same code. Read both before you draw conclusions. No points are "
+        "affected."
+    )
     left = len(pairs) - _MOST_PAIRS
     rest = [tag("p", f"And {left} more, which `tester similar` lists.", class_="soft")] if left > 0 else []
     return [*_table(caption, [Column("pair"), Column("parts", "words"), Column("shared", "number")], rows), *rest]
@@ -313,7 +319,7 @@ def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) ->
     columns = [Column("submission"), Column("total", "number"), *(Column(part.part, "number") for part in parts),
                Column("late", "number"), *(Column(grade, "number") for grade in grades), Column("notes")]  # fmt: skip
     of = ", ".join(f"{part.part} {shown(part.of)}" for part in parts)
-    caption = f"A line for each submission. Points to earn: {of}." if of else "A line for each submission."
+    caption = f"A line for each submission. Maximum points: {of}." if of else "A line for each submission."
     return [table(caption, columns, [row for _, row in sorted(rows.items())])] if rows else []
 
 

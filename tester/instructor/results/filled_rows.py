@@ -23,12 +23,19 @@ from tester.instructor.term.roster import Student
 __all__ = ["FilledRows", "number_in"]
 
 _WHY_HELD = {
-    Held.PRESENT: "left out, because the gradebook already has their grades: {}",
-    Held.EDITED: "not written, because their grades were changed in the gradebook since these points were written: {}",
-    Held.REOPENED: "left out, because Moodle has reopened their submissions since these grades were written, and the "
-    "same grade again would use up the new attempt: {}",
-    Held.NEWER_WORK: "left out, because Moodle has newer work than that which earned these grades, so grade a new "
-    "download: {}",
+    Held.PRESENT: "these students are left out, because the gradebook already has their grades: {}",
+    Held.EDITED: (
+        "these students' grades are not written, because somebody changed them in the gradebook after `tester "
+        "gradebook` last wrote them: {}"
+    ),
+    Held.REOPENED: (
+        "these students are left out, because Moodle has reopened their submissions, and uploading the same grade "
+        "again would use up the new attempt: {}"
+    ),
+    Held.NEWER_WORK: (
+        "these students are left out, because Moodle has newer work than the work that was graded: {}; download the "
+        "submissions again, and grade them"
+    ),
 }
 _ENTER = "enter them yourself if they count"
 _ALL_ROWS = "to write these grades anyway, add --all-rows"
@@ -45,12 +52,12 @@ _UNRECORDED = (
     "file may overwrite grades that were changed by hand: {}; to keep such a grade, delete its line before you upload"
 )
 _REPEATED = (
-    "written again, because this list does not show the grades that were written for them earlier: {}. If you have "
-    "uploaded those grades, export the list again and repeat this command"
+    "these students' grades are written again, because the exported list does not show the grades from the earlier "
+    "upload file: {}. If you have uploaded those grades, export the list again and repeat this command"
 )
 _USES_ATTEMPT = (
-    "these grades go on an attempt that is empty or was not graded, and Moodle may count that attempt as used: {}. If "
-    "Moodle already has one of these grades, delete its line before you upload the file"
+    "these students' grades will be recorded for an attempt that is empty or was not graded, and Moodle may count "
+    "that attempt as used: {}. If Moodle already has one of these grades, delete its line before you upload the file"
 )
 _UNTOLD = (
     "the team's report does not show the deductions or adjustments of these students, because the other members "
@@ -248,8 +255,9 @@ def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[s
     student's name in the roster.
     """
     return [
-        f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
-        "with --teams FILE before you upload, or they get no points and see this student's own report"
+        f"{plain(owner.student)} counts for {name_in(row)} alone, whose Canvas ID is in the file's name; if it is a "
+        "team's submission, name the members with --teams FILE before you upload; otherwise the other members get no "
+        "points and see this student's own report"
         for file in {part.submission.handed_in for part in score.parts}
         if (owner := owner_of(file)).system == "Canvas"
         and handle == owner.student

@@ -143,8 +143,8 @@ def fill(
         of = sum(map(upload.course.points_of, parts), Decimal(0))
         if most is not None and not of:
             raise UsageError(
-                f"{', '.join(parts)} has 0 points, which cannot be scaled to {most:g}; leave out --of, or write "
-                f"of = false under [instructor.{parts[0]}] in course.toml"
+                f"{', '.join(parts)} has 0 points, which cannot be scaled to {most:g}; leave out --of, or write `of = "
+                f"false` under [instructor.{parts[0]}] in course.toml"
             )
         tables = read_tables(gradebook, "", lambda columns: not WHO.isdisjoint(columns), "name, and one for the points")
         with moodle.english_only(gradebook):
@@ -164,8 +164,8 @@ def fill(
             )
         if with_comments and not (is_moodle and moodle.COMMENT in table.columns):
             raise UsageError(
-                f"--comments needs Moodle's grading worksheet with the column Feedback comments, and {gradebook} is "
-                "not that; leave out the option, or give the assignment that type of feedback"
+                f"--comments needs Moodle's grading worksheet with the column Feedback comments, but {gradebook} is "
+                "not such a worksheet; leave out --comments, or enable feedback comments in the assignment's settings"
             )
         upload.store()
         reports = Reports(store, upload, scale, is_moodle=is_moodle) if with_reports else None
@@ -234,7 +234,7 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
     names = [name.strip() for name in table.written]
     if column:
         if names.count(column) != 1:
-            raise UsageError(f"{gradebook} has no column {column!r}; there are {', '.join(filter(None, names))}")
+            raise UsageError(f"{gradebook} has no column {column!r}; its columns are {', '.join(filter(None, names))}")
         return names.index(column)
     if moodle.is_worksheet(table.columns):
         return table.columns.index(moodle.GRADE)
@@ -253,14 +253,17 @@ def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal
     `heads` holds Canvas's row "Points Possible", if the table has one.
     """
     if moodle.is_worksheet(table.columns) and moodle.has_scale(table):
-        raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")
+        raise UsageError(
+            "Moodle grades this assignment on a scale, so it would ignore uploaded points; set the assignment's grade "
+            "type to 'Point'"
+        )
     texts = [row.written[at] for row in heads] or [row.cells.get(moodle.MAXIMUM, "") for row in table.rows[:1]]
     for text in texts:
         most = number_in(text)
         if most is not None and most != of:
             raise UsageError(
-                f"{table.written[at]!r} is out of {shown(most)} points, but the points are out of {shown(of)}: change "
-                f"that in the course system, or scale them with --of {shown(most)}"
+                f"{table.written[at]!r} is out of {shown(most)} points, but raftlab's points are out of {shown(of)}: "
+                f"change the maximum in the course system, or scale the points with --of {shown(most)}"
             )
 
 
@@ -408,11 +411,11 @@ def gradebook_command(
     )
     err = Console(stderr=True, highlight=False)
     if copy := found.write(out):
-        warn(err, f"{out} had other content, which is now in {copy}")
-    say(err, f"{name_of(out)}: {found.column!r} of {found.count} students")
+        warn(err, f"{out} was replaced; its previous content is now in {copy}")
+    say(err, f"{name_of(out)}: wrote the column {found.column!r} for {found.count} students")
     if feedback is not None:
         if copy := found.write_reports(feedback):
-            warn(err, f"{feedback} had other content, which is now in {copy}")
+            warn(err, f"{feedback} was replaced; its previous content is now in {copy}")
         say(err, f"{name_of(feedback)}: {len(found.reports)} reports")
     warn(err, *found.earlier, *found.notes, *found.left_out)
     if found.missing:

@@ -35,9 +35,9 @@ _HOW_TO_READ = (
     "Every test runs with many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
     "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it "
     "is. In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table shows no "
-    "interval after a single run, or where the runs ended as soon as the points were final.",
+    "interval after a single run, or if a test's remaining runs were skipped because they could not change its points.",
     "A replay command repeats a run exactly. Use it in the course's lab folder, with the submitted code in it. "
-    "`tester replay --help` explains how to stop at an instant, or to debug a server with pdb.",
+    "`tester replay --help` explains how to stop the run at a given time, or to debug a server with pdb.",
 )
 
 
@@ -128,7 +128,7 @@ def _notes(score: SubmissionScore) -> Iterator[Markup]:
 def _warnings(score: SubmissionScore) -> Iterator[Markup]:
     if warnings := score.warnings():
         yield tag("h2", "Warnings")
-        yield tag("p", "They cost no points in these runs.", class_="soft")
+        yield tag("p", "These warnings cost no points in these runs.", class_="soft")
     for sentence, command in warnings:
         yield tag("p", plain(sentence), class_="note doubt")
         yield tag("code", command, class_="command", tabindex=0) if command else tag("p", NO_REPLAY, class_="soft")
@@ -153,7 +153,10 @@ def _losses(score: SubmissionScore) -> Iterator[Markup]:
         verdict = tag("p", verdict_of(example.failed[0]), class_="soft")
         rows.append([join([name, f" in {loss.extent}", verdict]), shown(loss.points)])
     if rows:
-        caption = "One bug often fails many tests, so they are grouped by the rule that their reported run violates."
+        caption = (
+            "One bug often fails many tests, so the failed tests are grouped by the rule that was violated in each "
+            "test's report."
+        )
         yield tag("h2", "Where points were lost")
         columns = [Column("rule, with an example", "test"), Column("points lost", "number worth")]
         yield table(caption, columns, rows, stacked=True)
@@ -228,5 +231,5 @@ def _links(failure: Outcome, files: Mapping[str, bytes], *, several: bool) -> Ma
 
 def _report(failure: Outcome, content: bytes) -> Markup:
     text, whole = plain_lines(content, _MOST_REPORT)
-    rest = [] if whole else [tag("p", "The whole report is in its file.", class_="soft")]
+    rest = [] if whole else [tag("p", "This report is truncated. The full text is in report.txt.", class_="soft")]
     return tag("details", tag("summary", f"Report of seed {failure.job.seed}"), tag("pre", text, tabindex=0), *rest)

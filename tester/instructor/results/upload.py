@@ -49,7 +49,9 @@ class Upload:
     def __init__(self, store: Store, parts: Sequence[str], course: Path | None, names: Path | None) -> None:
         self._store, self._parts, self._out, stored = store, parts, store.path.parent, stored_course(store)
         if not parts or not set(parts) <= set(stored.parts):
-            raise UsageError(f"--parts must name some of the parts in {self._out}: {', '.join(stored.parts)}")
+            raise UsageError(
+                f"--parts must name one or more of the parts graded in {self._out}: {', '.join(stored.parts)}"
+            )
         self._facts, known = Facts.load(store), CourseFile.load(store)
         self._path = course or known.find(self._out)
         self._file = known.after(self._path, self._out, parts if course else ())
@@ -90,7 +92,8 @@ class Upload:
         students = matcher.record([*map(identity_in, rows)], enrols=True)
         if teams is None:
             self.notes += [
-                f"{text}; the graded team counts" for text in set_teams(matcher, rows, students, replaces="none")
+                f"{text}; the points follow the teams that were used for grading"
+                for text in set_teams(matcher, rows, students, replaces="none")
             ]
         else:
             self._set_teams(teams, of_teams)
@@ -129,7 +132,7 @@ class Upload:
     def obstacle(self, key: str, part: str) -> str:
         """Returns why a student's points in `part` cannot be uploaded, or "" if they can. `key` is the roster key."""
         if part in self.points.refused.get(key, {}):
-            return "refused, so there are no points"
+            return "the submission was refused, so there are no points"
         is_pending = any(scored.unresolved for scored in self.points.scores[key].parts if scored.part == part)
         return (
             "some points are pending; run `tester grade` again" if is_pending else self._overspent.get((key, part), "")

@@ -110,7 +110,11 @@ def similar_command(
         for pair in pairs:
             say(out, f"  {'equal' if pair.is_equal else f'{pair.percent} %':>5}  {pair.first} and {pair.second}")
     if commands:
-        say(out, f"{export} has the code for JPlag, Dolos and MOSS. MOSS sends it, with the names, to its server.")
+        say(
+            out,
+            f"{export} has the code for JPlag, Dolos and MOSS. The MOSS command uploads the code and the students' "
+            "names to the MOSS server.",
+        )
     for command in commands:
         say(out, f"  {command}")
     warn(Console(stderr=True, highlight=False), *dict.fromkeys(notes))

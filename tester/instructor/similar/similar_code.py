@@ -112,7 +112,9 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
     """
     graded = stored_course(store).parts
     if not set(parts) <= set(graded):
-        raise UsageError(f"--parts must name some of the parts in {store.path.parent}: {', '.join(graded)}")
+        raise UsageError(
+            f"--parts must name one or more of the parts graded in {store.path.parent}: {', '.join(graded)}"
+        )
     facts = Facts.load(store)
     counted, titles = facts.counted(), facts.roster.titles()
     if teams is not None:
@@ -125,7 +127,10 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
     notes = []
     for part in [name for name in graded if name in parts or not parts]:
         if not packages_of(part):
-            notes.append(f"{part} is not compared, since it is a course's own part; add --course FILE")
+            notes.append(
+                f"{part} is not compared, since it is not one of raftlab's parts; to compare a part of your own, add "
+                "--course FILE"
+            )
             continue
         package = packages_of(part)[-1]
         keys = sorted((key for key in titles if part in counted.get(key, ())), key=lambda key: safe_name(titles[key]))
@@ -178,7 +183,7 @@ def similar_line(store: Store, parts: Sequence[str]) -> str:
         return f"submissions were not compared for similar code: {error}"
     count = len({(pair.first, pair.second) for pairs in found.values() for pair in pairs})
     words = ["tester", "similar", "--grades", str(store.path.parent), *(["--parts", ",".join(parts)] if parts else [])]
-    pairs = "1 pair has" if count == 1 else f"{count} pairs have"
+    pairs = "1 pair of submissions has" if count == 1 else f"{count} pairs of submissions have"
     return f"{pairs} largely the same code, which changes no points; see: {command_line(words)}" if count else ""
 
 

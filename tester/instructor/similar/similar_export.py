@@ -35,7 +35,7 @@ def export(comparisons: Sequence[Comparison], folder: Path) -> list[str]:
     commands = []
     with on_os_error(f"--export {folder} cannot be written"):
         if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
-            raise UsageError(f"--export {folder} is in use; name a folder that is empty or does not exist")
+            raise UsageError(f"--export {folder} is not an empty folder; name a folder that is empty or does not exist")
         for comparison in (compared for compared in comparisons if compared.works):
             top = folder / "-".join(comparison.parts)
             given = _write(top / "skeleton", comparison.skeleton)

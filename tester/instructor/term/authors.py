@@ -46,9 +46,12 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
             raise UsageError(f"{clash}; tell them apart {how}")
         if author.key not in before and identity.ids and not (team or author.is_named) and alike(author.name) in known:
             text = (
-                f"{identity.where} has a different ID from the {identity.name} who was graded before, so these are two "
+                f"{identity.where} has a different ID from the {identity.name} who was graded before, so they count "
+                "as two "
             )
-            matcher.notes.append(plain(f"{text}students; if it is the work of a team, name its members with --teams"))
+            matcher.notes.append(
+                plain(f"{text}students; if the file is the work of a team, name its members with --teams")
+            )
         file = taken.handed_in if team else taken.result.handed_in
         result = replace(taken.result, name=author.key, original=identity.name, handed_in=file)
         groups.setdefault(author.key, []).append(replace(taken, result=result))

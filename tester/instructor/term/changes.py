@@ -42,7 +42,8 @@ def recall_shown(facts: Facts, store: Store) -> list[str]:
             if score.is_final and (old := Decimal(str(written[score.name]["score"]))) != score.total:
                 warnings.append(
                     f"{plain(score.original)}: now {shown(score.total)} points in all instead of {shown(old)} in "
-                    "class.json; rounding, penalties and slip days have been corrected, as the changelog says"
+                    "class.json; this version of raftlab corrects how rounding, penalties and slip days are computed "
+                    "(see the changelog)"
                 )
     return warnings
 
@@ -90,8 +91,11 @@ def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:
         work = (works.get(part) for works in facts.work.values())
         late = (entry for entry in work if isinstance(entry, Submission) and entry.days_late)
         if names := [plain(titles[entry.name]) for entry in late if entry.arrival.due_then != now.due_at(part)]:
-            text = f"the due date of {part} has moved, but no list gave the times of {some(names)}, so their late days"
-            warnings.append(f"{text} stay; to change them, grade their work again with a new --submitted")
+            text = f"the due date of {part} has moved, but the late days of {some(names)}"
+            warnings.append(
+                f"{text} are unchanged, because their submission times are unknown; grade their work again with an "
+                "updated list in --submitted"
+            )
     return warnings
 
 
@@ -117,4 +121,4 @@ def _why(old: Shown | None, new: Shown) -> str:
     names = [name for name in now | before if before.get(name) != now.get(name)]
     if names == [_DEDUCTION]:
         return "the rules under [late] have changed"
-    return "; ".join(f"{name}: {now.get(name, 'none')}, before {before.get(name, 'none')}" for name in names)
+    return "; ".join(f"{name}: {now.get(name, 'none')}, previously {before.get(name, 'none')}" for name in names)

@@ -47,7 +47,10 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
     """
     path = _beside(course_file)
     if path is None:
-        kept = "there is no exceptions.csv beside --course, so the exceptions that `tester grade` last used still apply"
+        kept = (
+            "there is no exceptions.csv beside the --course file, so the exceptions that `tester grade` last used "
+            "still apply"
+        )
         return [kept] if facts.exceptions else []
     facts.exceptions, warnings = read_exceptions(path, course, facts)
     return warnings
@@ -101,14 +104,17 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
             meant = names_in(part).meant_by(row)
             if not meant:
                 name = name_in(row)
-                notes.append(f"{row.where} has no effect: no download or list has {name}{near(name, titles.values())}")
+                notes.append(
+                    f"{row.where} has no effect: no submission or list of students has the name "
+                    f"{name}{near(name, titles.values())}"
+                )
             for key in meant:
                 if part not in counted.get(key, {}):
                     team, who = teams_in(part).get(key), plain(titles[key])
                     if team is not None and part in facts.work.get(team.author, {}) and (key, part) not in with_points:
                         notes.append(
-                            f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; name "
-                            "the team, or grade it with --teams"
+                            f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; write "
+                            "the team's name in this line, or grade the part again with --teams"
                         )
                         continue
                     if not row.cells.get(EXTENSION):
@@ -186,12 +192,15 @@ def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stor
         raise UsageError(f"{row.where}: points that you set by hand need a reason, which the student will see")
     if points is not None and not 0 <= points <= course.points_of(part):
         raise UsageError(
-            f"{row.where}: {shown(points)} is not in 0..{shown(course.points_of(part))}, the points of {part}; to add "
-            "or take points, use the column adjustment"
+            f"{row.where}: {shown(points)} is not between 0 and {shown(course.points_of(part))}, the maximum for "
+            f"{part}; to add or deduct points, use the column `adjustment`"
         )
     if is_extended_twice or (points is not None and before.points is not None):
         what = "an extension" if is_extended_twice else "points"
-        raise UsageError(f"{row.where}: an earlier line gives {name_in(row)} {what} for {part}; keep only one of them")
+        raise UsageError(
+            f"{row.where}: an earlier line already gives {name_in(row)} {what} for {part}; keep only one of the two "
+            "lines"
+        )
     return Allowance(
         extension=extension or before.extension,
         until=until or before.until,

@@ -130,7 +130,10 @@ class Facts:
     def check_uncontested(self) -> None:
         """Raises `UsageError` if a student still has two submissions for a part. Call it before saving the facts."""
         for (_, part), both in sorted(self.contested.items()):
-            raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
+            raise UsageError(
+                f"{both}; first grade {part} again with only the submission that should count, and with the same "
+                "--names"
+            )
 
     def merge(self, source: Student, target: Student) -> None:
         """Merges the roster entry `source` into `target`, and removes `source`.

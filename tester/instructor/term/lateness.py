@@ -91,7 +91,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
                 raise UsageError(f"{row.where}: {name_in(row)} occurs twice, and is {both}")
             differ = f"{row.where}: members of {plain(titles[key])} are {both}"
             if not late_list.is_whole_class:
-                raise UsageError(f"{differ}; give them all the same days")
+                raise UsageError(f"{differ}; give them all the same number of late days")
             warnings.append(f"{differ}; the smallest number of days applies to all")  # one of them has an extension
         if days <= late[key]:
             late[key], times[key] = days, (arrival, listed)
@@ -126,7 +126,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         )
     if late_list.is_whole_class and (newer := [plain(titles[key]) for key in is_newer if is_newer[key]]):
         text = f"{path} seems older than the work of {some(newer)}, whose lateness may therefore be wrong"
-        warnings.append(f"{text}; download it again, or give another list with --submitted")
+        warnings.append(f"{text}; download the list again, or give another list with --submitted")
     if unchanged:
         warnings.append(
             f"{path} changes the number of late days for {some(unchanged)}; run `tester grade` on their work again to "
@@ -209,7 +209,7 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
     if course.late.percent_per_day:
         raise UsageError(
             f"submitted late: {some(late)}; the course deducts points for each day, but the names of the files do not "
-            "say how many; give the days with --submitted FILE, a list with the columns name,days_late"
+            "say how many days; give the days with --submitted FILE, a list with the columns name,days_late"
         )
     return [f"submitted late: {some(late)}; the course deducts nothing for that"]
 
@@ -222,8 +222,8 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
     names = [plain(entry.original) for entry in timed if due and (entry.arrival.deadline(due) or due) < due - 3660]
     text = (
         f"the course system seems to count the lateness of {some(names)} from a date before `due` in course.toml. If "
-        "it only uses a different time zone, the points are right. If its due date is earlier, correct that, and "
-        "export the list again"
+        "the course system only uses a different time zone, the points are right. If its due date is really earlier, "
+        "correct that date, and export the list again"
     )
     return [text] if names else []
 
@@ -236,7 +236,7 @@ def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
     if not names or not course.late.percent_per_day:
         return []
     return [
-        f"the late days of {some(names)} depend on summer time, and are counted as 24 hours each: name the course's "
+        f"the late days of {some(names)} depend on summer time, but were counted as 24 hours each: name the course's "
         'time zone in course.toml, like timezone = "America/New_York", and grade again'
     ]
 
@@ -246,7 +246,5 @@ def _future_due_date(course: Course, *, is_anybody_late: bool) -> list[str]:
     due = course.due_date()
     if due is None or due.timestamp() <= time.time():
         return []
-    effect = (
-        "but some work has an even later time, and counts as late" if is_anybody_late else "so everybody is on time"
-    )
+    effect = "but some work is dated even later, and counts as late" if is_anybody_late else "so everybody is on time"
     return [f"part {', '.join(course.parts)} is not due until {due}, {effect}; check `due` in course.toml"]

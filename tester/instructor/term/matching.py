@@ -315,7 +315,7 @@ class Matcher:
                     f"two students are called {row.name}, so {' and '.join(sorted(files))} may have different authors"
                 )
                 how = "with --names FILE, a list with the columns name,student and a line for each of these files"
-                raise UsageError(plain(f"{row.where}: {clash}; settle it {how}"))
+                raise UsageError(plain(f"{row.where}: {clash}; say who submitted each file {how}"))
 
     def _one(self, students: Collection[Student], identity: Identity) -> Student | None:
         if len(students) > 1:
@@ -328,7 +328,7 @@ class Matcher:
         return f"{title} [{marks[0]}]" if marks and marks[0] not in title else title
 
     def _unclear(self, identity: Identity, what: str) -> UsageError:
-        how = "write the name as it is there, or an address, an ID or the name of a file"
+        how = "identify the student by the exact name, an e-mail address, an ID or the name of the submitted file"
         if identity.is_file or identity.marks:
             alias = identity.where if identity.is_file else (*identity.ids, ("", identity.participant))[0][1]
             how = (

@@ -140,15 +140,16 @@ def record_download(
         warnings += lateness.by_system(course, taken)
         if course.late.percent_per_day and not any(owner_of(item.handed_in).system == "Canvas" for item in taken):
             warnings.append(
-                "[late] is not applied: without --submitted or --late-by-commit everybody counts as on time"
+                "the penalty under [late] is not applied: without --submitted or --late-by-commit everybody counts as "
+                "on time"
             )
     warnings += _record_work(facts, download, times, request, course, repairs)
     warnings += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
     teams = [team for part in course.parts for team in facts.roster.teams.get(part, ())]
     if request.teams is not None and not any(team.author or facts.work.keys() & {*team.members} for team in teams):
         raise UsageError(
-            f"--teams {request.teams}: no submission has the name of a team in it, or of a member; name them as the "
-            "files do"
+            f"--teams {request.teams}: none of the teams or students in this file matches a submission; write their "
+            "names as they appear in the names of the submitted files"
         )
     students = facts.roster.students
     met = {who.name for key, who in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
@@ -188,7 +189,7 @@ def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[She
     students = matcher.record([*map(identity_in, of_system)], enrols=True)
     if not of_teams:
         kept = set_teams(matcher, of_system, students, replaces="unshared")
-        matcher.notes += [f"{message}; to change that, use --teams" for message in kept]
+        matcher.notes += [f"{message}; to change the team, use --teams" for message in kept]
     matcher.notes += default_group(of_system or of_teams)
     staff = []
     if request.class_list is not None:
@@ -299,7 +300,11 @@ def _keep_over_drafts(
             download[key], times[key] = replace(taken, result=stored), None
             names += [plain(facts.roster.titles()[key])] * (not is_same)
     text = f"the earlier work of {some(names)} still counts, because the new work is only a draft"
-    return [f"{text}; if it is to count, choose 'Submit for grading' in Moodle, and download again"] if names else []
+    return (
+        [f"{text}; to grade the draft instead, choose 'Submit for grading' in Moodle, and download again"]
+        if names
+        else []
+    )
 
 
 def _timed(

@@ -57,11 +57,14 @@ class Repairs:
                 download[key] = replace(taken, result=kept[0])
                 file = taken.handed_in or taken.original
                 text = (
-                    f"{self._facts.roster.titles()[key]}: {file} has already been replaced by a correction, so "
+                    f"{self._facts.roster.titles()[key]}: {file} has already been replaced by a corrected copy, so "
                     "submission "
                 )
                 messages.append(
-                    plain(f"{text}{kept[0].digest[:8]} still counts; to undo that, grade that file or folder alone")
+                    plain(
+                        f"{text}{kept[0].digest[:8]} still counts; to go back to the original, run `tester grade` on "
+                        "the original alone"
+                    )
                 )
         return messages
 

@@ -52,8 +52,8 @@ _IN_GROUPS = (
     "members; grade each part that has groups again with --teams WORKSHEET"
 )
 _HIDDEN = (
-    "the slip days may be spent in another part, since some marking is anonymous; choose 'Reveal student identities' "
-    "in Moodle, and grade new downloads of those parts"
+    "the slip days may already have been spent in another part, because anonymous marking hides who used them; choose "
+    "'Reveal student identities' in Moodle, and grade new downloads of the anonymous parts"
 )
 
 

@@ -55,12 +55,13 @@ def default_group(rows: Sequence[SheetRow]) -> list[str]:
         for row in rows
         if moodle.is_in_default_group(row) and moodle.state_of(row) not in (None, moodle.State.NONE)
     ]
-    prevent = "To prevent that, set 'Require group to make submission' in Moodle"
+    prevent = "To prevent submissions without a group, set 'Require group to make submission' in Moodle"
     if len(names) < 2:
         return [f"{name} is in no group, and gets the points of {moodle.DEFAULT_GROUP}. {prevent}" for name in names]
     return [
         f"{some(names, len(names))} are in no group, and share the submission of {moodle.DEFAULT_GROUP}. To say whose "
-        f"work it is, give `tester grade --teams` a list with the columns name,team and that team. {prevent}"
+        "work it is, give `tester grade --teams` a list with the columns name,team that puts the authors in "
+        f"{moodle.DEFAULT_GROUP}. {prevent}"
     ]
 
 

@@ -93,7 +93,8 @@ def with_todays_rules(
     is_moved = is_one and {*named, *graded.parts} <= {*stored.parts}
     due = {**whole.due, **{part: at for part, at in today.due.items() if part not in common or is_moved}}
     warnings = [
-        f"{part} stays due at {due[part]}; to move it, write due under [part.{part}] in {path}"
+        f"{part} was already graded, so it keeps its due date, {due[part]}; to change that date, set `due` under "
+        f"[part.{part}] in {path}"
         for part in parts
         if is_one and part in due and due[part] != today.due.get(part, due[part])
     ]
@@ -103,11 +104,13 @@ def with_todays_rules(
         if (now := rules.get(rule.test, rule)).policy not in ("all", rule.policy) and rule.runs < now.runs
     }
     warnings += (
-        f"{part} has a new policy, but fewer runs than {path} now asks for; grade it again" for part in too_few
+        f"{part} has a new scoring policy, but was graded with fewer runs than {path} now asks for; grade it again"
+        for part in too_few
     )
     at_full_cost = {rule.part for rule in stored.tests} - {rule.part for rule in stored.tests if rule.risk_cost < 1}
     warnings += (
-        f"{part} was graded when a risk cost all points; to apply risk_cost to all its results, grade it again"
+        f"{part} was graded without partial credit for violations that only risk harm; to apply `risk_cost` to all "
+        "its results, grade it again"
         for part in parts
         if part in at_full_cost and any(rule.risk_cost < 1 for rule in today.of_part(part))
     )
