@@ -455,7 +455,10 @@ class Network:
 def check_per_thousand(per_thousand: float) -> None:
     """Raises `UsageError` if `per_thousand` looks like a probability, such as 0.1, instead of a count out of 1000."""
     if 0 < per_thousand < 1:
-        raise UsageError(f"{per_thousand} is meant as a count out of 1000; write {round(1000 * per_thousand)}")
+        raise UsageError(
+            f"expected a count out of 1000, but {per_thousand} looks like a probability; write "
+            f"{round(1000 * per_thousand)}"
+        )
 
 
 def _maybe_draw(stream: Stream, number: int, per_thousand: int, most_ns: int) -> int | None:

@@ -312,7 +312,7 @@ class Clerks:
         if found is None:
             text = (
                 "the history is linearizable only if a retried put took effect after it had returned NO_KEY (the "
-                f"result should be MAYBE); otherwise: {broken.why}"
+                f"result should be MAYBE); if that put had no effect: {broken.why}"
             )
             late = [put for put, err in self._retried if err == "NO_KEY"]
             late = [put for put in late if any(op.input.key == put.input.key for op in broken.named)] or late
@@ -352,7 +352,7 @@ class Clerks:
         clauses = [f"{host_title(clerk)}'s {_describe_result(operation, last_put)}, {why}"]
         hosts = [clerk]
         if _ended_in(operation, "NO_KEY") and (operation, "MAYBE") in self._retried:
-            clauses.append("that is the server's answer, for which the clerk returned MAYBE")
+            clauses.append("NO_KEY was the server's answer, which the clerk reported as MAYBE")
         if _ended_in(operation, "MAYBE"):
             cause, fields["sent_again_after"] = story.why_sent_again(operation)
             clauses.append(cause)

@@ -168,14 +168,17 @@ def _demand_versions(cluster: Cluster, observer: Clerk, workers: list[TrafficCli
     ok, maybe = sum(worker.ok for worker in workers), sum(worker.maybe for worker in workers)
     with cluster.examining(key="k"):
         assert ok <= version <= ok + maybe, (
-            f"the key has version {version} after {ok} puts that returned OK and {maybe} that returned "
-            f"MAYBE{observer.source()}"
+            f"the key has version {version} after {ok} puts that returned OK and {maybe} that returned MAYBE (each OK "
+            f"must add 1, and each MAYBE 0 or 1){observer.source()}"
         )
 
 
 def put_alone(clerk: Clerk, key: str, value: str, version: int) -> None:
     """Puts `value` at the key's current `version`, and asserts success. No other client may write to the key."""
-    clerk.demand(clerk.put(key, value, version) in ("OK", "MAYBE"), "though no other client can have changed the key")
+    clerk.demand(
+        clerk.put(key, value, version) in ("OK", "MAYBE"),
+        "expected OK or MAYBE because no other client can have changed the key",
+    )
 
 
 def demand_short_logs(cluster: ReplicatedKVCluster | RSMCluster, most: int) -> None:
@@ -199,13 +202,13 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
     # On the real clock of a busy machine, an answer may arrive only after the clerk has sent its request again.
     good = ("OK", "MAYBE") if cluster.run.options.is_real else ("OK",)
     clerk.demand(
-        clerk.put("x", "0", 0) in good, "though nothing failed", nothing_failed=True
+        clerk.put("x", "0", 0) in good, "expected OK because nothing failed", nothing_failed=True
     )  # by now there is a leader
     began = cluster.now
     for version in range(1, PUTS):
         clerk.demand(
             clerk.put("x", str(version), version) in good,
-            "though nothing failed and no other client puts",
+            "expected OK because nothing failed and no other client writes",
             nothing_failed=True,
         )
     seconds = (cluster.now - began) / (PUTS - 1)
@@ -216,6 +219,6 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
             )
     clerk.demand(
         clerk.get("x") == (str(PUTS - 1), PUTS, "OK"),
-        f"but it has written the key {PUTS} times, and the last value was {PUTS - 1}",
+        f"but the clerk has written the key {PUTS} times, and the last value was {PUTS - 1}",
     )
     cluster.assert_linearizable()

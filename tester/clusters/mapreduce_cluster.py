@@ -106,7 +106,7 @@ class MapReduceCluster(ClassCluster):
         try:
             return [(str(function), str(subject)) for function, subject in self.control(worker, "calls")]
         except (TypeError, ValueError):
-            text = f"{host_title(worker)} has changed the lab's record of its calls"
+            text = f"{host_title(worker)} has changed the tester's record of its map and reduce calls"
             with self.examining():
                 raise RESULT_TYPES.broken(text, worker, call="calls").error(CodeFault) from None
 

@@ -103,7 +103,9 @@ class OwnClient(_Methods):
             NoEffect: raised by the method. The operation is left out of the history.
         """
         if self._busy:
-            raise UsageError(f"{host_title(self.name)} is in an operation; start one client for each task")
+            raise UsageError(
+                f"{host_title(self.name)} is still running another operation; start one client for each task"
+            )
         if not self.is_up:
             return None
         history, clock = self._cluster.history, self._cluster._history_clock
@@ -234,7 +236,10 @@ class ClassCluster(Cluster):
         if not timeout > 0:
             raise UsageError(f"timeout {timeout} is not positive; pass math.inf for no limit")
         if not (self.history or self._has_operations):
-            raise UsageError("the history is empty: only calls of a cluster.client(…) are in it, not those of servers")
+            raise UsageError(
+                "the history is empty: it records only calls made through cluster.client(…), not direct calls to "
+                "servers"
+            )
         if not (callable(model) or isinstance(model, Model)):
             raise UsageError(f"pass the class {type(model).__name__} itself as the model, not an object of it")
         chosen = model if isinstance(model, Model) else class_model(model, key)
@@ -340,7 +345,9 @@ def _by_name(
     """Returns the class of each server, by server name."""
     if isinstance(classes, Mapping):
         if servers is not None or groups:
-            raise UsageError("a dict names every server; leave out the numbers of servers and groups")
+            raise UsageError(
+                "a dict of classes already names every server; leave out the numbers of servers and groups"
+            )
         return dict(classes)
     if isinstance(classes, str) or not isinstance(classes, Sequence):
         classes = [classes] * (1 if servers is None else servers)

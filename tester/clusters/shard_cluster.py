@@ -252,14 +252,14 @@ class ShardCluster(WithClerks, Cluster):
         if found not in expected:
             with self.examining(self.latest_call(), change):
                 raise RIGHT_CONFIGURATION.failed(
-                    f"{when}, current() returned {described(found)}; it must be {' or '.join(map(described, expected))}"
+                    f"{when}, current() returned {described(found)}, expected {' or '.join(map(described, expected))}"
                 )
         for move in self.rules.left_frozen():
             with self.examining(change, latest(Sent, functools.partial(_asks_for, move))):
                 raise NOT_LEFT_FROZEN.failed(
                     f"{when}, no answer shows that group {move.group} has deleted shard {move.shard}, which it froze "
-                    f"for configuration {move.number} (a shard is deleted at its old group before the configuration "
-                    "is published)",
+                    f"for configuration {move.number} (the controller must delete a shard at its old group before the "
+                    "configuration is published)",
                     shard=move.shard,
                 )
         self.configuration = found
@@ -310,4 +310,4 @@ def _asks_for(move: Move, request: Sent) -> bool:
 
 def described(configuration: Configuration) -> str:
     """Describes a configuration for an error message."""
-    return f"configuration {configuration.number} (shards at groups {' '.join(map(str, configuration.shards))})"
+    return f"configuration {configuration.number} (group of each shard: {' '.join(map(str, configuration.shards))})"

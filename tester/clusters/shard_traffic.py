@@ -145,5 +145,7 @@ def force_snapshots(cluster: ShardCluster, clerk: Clerk, shard: int) -> None:
         cluster.sleep(0.002 * (version - first))
     with cluster.examining(latest(Saving, host=lacking[0])):
         raise TAKES_SNAPSHOTS.failed(
-            f"server {lacking[0]} took fewer than 2 snapshots in {_MOST_PUTS} puts of 600 bytes each", lacking[0]
+            f"server {lacking[0]} took fewer than 2 snapshots in {_MOST_PUTS} puts of 600 bytes each; a server must "
+            "take one whenever its Raft state reaches max_raft_state",
+            lacking[0],
         )

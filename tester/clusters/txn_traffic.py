@@ -153,8 +153,8 @@ class Bank:
             waited = cluster.now - deadline + GOES_ON_WITHIN
             with cluster.examining():
                 raise COMMITS_IN_TIME.failed(
-                    f"{host_title(clerk.name)} tried a {kind} for {waited:.1f} s, the last time with {ending}; an "
-                    f"unreachable clerk may block others for at most {GOES_ON_WITHIN:g} s",
+                    f"{host_title(clerk.name)} was blocked for {waited:.1f} s; its last {kind}() returned {ending}; a "
+                    f"commit that the test interrupts may block other clerks for at most {GOES_ON_WITHIN:g} s",
                     clerk.name,
                 )
 
@@ -306,5 +306,5 @@ class CutOffCommit:
         with self._cluster.examining(self._task):
             assert self._outcome == "COMMITTED", (
                 f"{host_title(self._clerk.name)}'s commit() returned {self._outcome}, though no other transaction "
-                "used its keys; a group's silence is not a vote to abort"
+                "used its keys; if a group does not reply, ask again instead of aborting"
             )

@@ -127,7 +127,7 @@ class AppliedLogs(Check):
         if message.index is not None:
             (self._on_snapshot if message.is_snapshot else self._on_command)(server, message.index, message.content)
         elif not message.is_void:
-            text = f"server {server} put {short_repr(message.content)} into apply_ch, not an ApplyMsg"
+            text = f"server {server} put {short_repr(message.content)} into apply_ch, expected an ApplyMsg"
             self.fail(APPLY_MSG, text, server)
         elif server not in self.void:
             self.void.append(server)
@@ -194,7 +194,7 @@ class AppliedLogs(Check):
             last, commands = -1, []
         if not isinstance(commands, list | tuple) or last != index or len(commands) != index:
             text = (
-                f"server {server} applied a snapshot at index {index} whose content is not the state at that index "
+                f"server {server} applied a snapshot at index {index}, but its content is not the state at that index "
                 "(§7: a snapshot is the state at its last included index)"
             )
             self.fail(SNAPSHOT_STATE, text, server, index=index)

@@ -278,7 +278,7 @@ class ClerkRules:
             if only not in (None, rule):
                 continue
             verdict = rule.broken(
-                f"clerk {clerk[1:]}'s {text} at {seconds(self._coordinator.now)}",
+                f"clerk {clerk[1:]}'s {text}; detected at {seconds(self._coordinator.now)}",
                 clerk,
                 events=sorted(filter(None, (*_events_of(rule, attempts), self._returns.get(clerk)))),
                 key=asked.key,
@@ -318,19 +318,26 @@ def _put_violations(
         if result.err not in answers:
             yield TOLD_RESULT, f"{returned}, but no server answered {result.err}"
     elif not answers & {"OK", "VERSION", "NO_KEY"}:
-        yield TOLD_RESULT, f"{returned}, but no server answered VERSION"
+        yield (
+            TOLD_RESULT,
+            f"{returned}, but no server answered VERSION; a clerk must retry until a server accepts or refuses the put",
+        )
     elif not answers & {"VERSION", "NO_KEY"}:
-        yield JUSTIFIED_MAYBE, f"{returned}, though a server answered OK and none refused it"
+        yield JUSTIFIED_MAYBE, f"{returned}, though a server answered OK and none refused the put"
     # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
     elif len(attempts) == 1 and errors[:1] in (["VERSION"], ["NO_KEY"]):
-        yield JUSTIFIED_MAYBE, f"{returned} after its only attempt was refused: it did not take effect"
+        yield (
+            JUSTIFIED_MAYBE,
+            f"{returned} after its only attempt was refused; the put certainly had no effect, so return the server's "
+            "error",
+        )
     elif not attempts:
         yield JUSTIFIED_MAYBE, f"{returned}, though the clerk never sent the request"
     if result.err == "VERSION" and unanswered and _may_take_effect(unanswered[0], asked, gets):
-        why = "an attempt without an answer may have taken effect (the result must be MAYBE)"
+        why = "one attempt got no reply and may have taken effect (the result must be MAYBE)"
         yield CERTAIN_VERSION, f"{returned}, but {why}"
     if result.err == "NO_KEY" and unanswered and _may_take_effect(unanswered[0], asked, gets):
-        why = "an attempt without an answer may still take effect, once the key exists (the result should be MAYBE)"
+        why = "one attempt got no reply and may still take effect, once the key exists (the result should be MAYBE)"
         yield CERTAIN_NO_KEY, f"{returned}, but {why}"
 
 

@@ -65,7 +65,7 @@ class Convergence(Check):
             if name not in following:
                 why = f"does not follow server {prefix}{leader}, the leader of term {term}"
             elif self._applied.lacks(name, index) and name == leader:
-                why = f"has not applied index {index}, which it has committed itself as the leader"
+                why = f"has not applied index {index}, though it is the leader and has committed that index"
             elif self._applied.lacks(name, index):
                 why = f"has not applied index {index}, which leader {prefix}{leader} has committed"
             else:

@@ -40,7 +40,7 @@ def verdict_on(races: Sequence[Race]) -> Verdict:
 
 def describe(race: Race) -> str:
     """Formats `race` as a sentence, followed by an indented line for each access."""
-    who = "the lab sends it" if race.first.by_lab else f"{race.first.function} uses it"
+    who = "raftlab reads it" if race.first.by_lab else f"{race.first.function} uses it"
     why = f"{who} without {race.guard}, which guards it elsewhere" if race.guard else "no lock guards it"
     lines = [f"data race on {race.variable}: {why}", *_lines(race.first), *_lines(race.second, callers=not race.guard)]
     if race.others:
@@ -52,7 +52,7 @@ def describe(race: Race) -> str:
 def _lines(access: Access, *, callers: bool = True) -> list[str]:
     place = f"{access.function} at {access.site}" if access.file else f"thread {access.function}"
     if access.by_lab:
-        return [f"read by the lab, to send a result of {place}; return a copy"]
+        return [f"read by raftlab while sending a result of {place}; return a copy"]
     held = " and ".join(access.locks) or "no lock"
     calls = (f"  called by {caller.function} at {caller.file}:{caller.line}" for caller in access.callers if callers)
     return [f"{'write' if access.writes else 'read'} in {place}, holding {held}", *calls]

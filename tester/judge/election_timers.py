@@ -172,7 +172,7 @@ class ElectionTimers(Check):
 
         has_caught_up = before.earliest > server.resumed_at + AT_ONCE_NS
         if before.seen > server.booted_at and has_caught_up and now - before.earliest < AT_ONCE_NS:
-            why = f"the one in term {before.term}; a candidate waits for a new, random timeout"
+            why = f"its election in term {before.term}; a candidate waits for a new, random timeout"
             check(NEW_TIMEOUT, before.seen, _TWICE_NS, why, earlier=before.event)
         if server.incarnation > 1:
             why = "it restarted; servers start as followers"
@@ -244,7 +244,7 @@ class ElectionTimers(Check):
         text = f"{who} not started an election in a new term for {(now - since) / 1e9:.1f} s"
         term, led = self.servers[first].led
         if is_one and led == since and term:
-            text += f", since it was the leader of term {term}"
+            text += f", ever since it last acted as the leader of term {term}"
         if best in found:
             text += ", though it has the most up-to-date log"
         old = self._outdated.get(first)
@@ -252,7 +252,7 @@ class ElectionTimers(Check):
             text += (
                 f"; meanwhile server {first} has rejected messages from server {old[0]}, the leader of an older term"
             )
-        return list(found), f"{text}; a server that hears no leader must start one (§5.2)"
+        return list(found), f"{text}; a server that hears from no leader must start an election (§5.2)"
 
     def events_behind(self, overdue: Sequence[int]) -> list[int]:
         """Returns the message that a time-out is about, if there is one. `overdue` is a result of `who_is_overdue`.

@@ -78,10 +78,10 @@ class ExpectedOutput:
         lines = [(name, line) for name, (text, _) in sorted(outputs.items()) for line in str(text).split("\n") if line]
         absent = " and no ".join(name for name in self._files if name not in outputs)
         if absent and others:
-            text = f"there is no {absent}; there is {others[0]}, but the output of this job is {', '.join(self._files)}"
+            text = f"there is no {absent}; there is {others[0]}, but this job must write {', '.join(self._files)}"
             return OUTPUT_FILES.broken(text)
         if sorted(line for _, line in lines) == sorted(self._lines.values()):
-            text = f"there is no {absent} (a reduce task without keys writes an empty file)"
+            text = f"there is no {absent} (a reduce task without keys must write an empty file)"
             return OUTPUT_FILES.broken(text) if absent else None
         found: dict[str, tuple[str, str]] = {}
         for name, line in lines:
@@ -93,7 +93,8 @@ class ExpectedOutput:
                 return RIGHT_LINES.broken(text)
             if key in found:
                 text = (
-                    f"key {key!r} is in {found[key][0]} and again in {name} (all its values belong to one reduce task)"
+                    f"key {key!r} is in {found[key][0]} and again in {name} (all values of a key must go to one "
+                    "reduce task)"
                 )
                 return KEY_ONCE.broken(text)
             found[key] = name, line

@@ -54,7 +54,7 @@ class LogMatching(Check):
                 why = (
                     "but terms never decrease along a log (§5.3)"
                     if is_reached
-                    else "though no server has reached that term"
+                    else "though no server has reached the higher term"
                 )
                 self.fail(TERMS_RISE, f"{text}, {why}", server, term=term, index=index)
             first = self.logs.entries[index, term]

@@ -58,7 +58,7 @@ class Check(TraceListener):
             fields["probe"] = evidence
         hosts = dict.fromkeys(f"{group.prefix}{server}" for server in servers)
         events = dict.fromkeys(filter(None, (earlier, self.event)))
-        verdict = rule.broken(f"{text} at {seconds(self.now)}", *hosts, events=events, **fields)
+        verdict = rule.broken(f"{text}; detected at {seconds(self.now)}", *hosts, events=events, **fields)
         group.coordinator.rule_broken(verdict)
 
     def warn(self, text: str) -> None:

@@ -79,7 +79,10 @@ def unrestored(records: dict[int, ReplicaRecord]) -> Verdict | None:
     """Returns a verdict on a replica that skipped the first commands without restoring a snapshot, or None."""
     for server, record in records.items():
         if record.first > 1 and not record.restores and not record.done_before(record.first):
-            text = f"server {server} has restored no snapshot, but its first command was index {record.first}"
+            text = (
+                f"server {server} has restored no snapshot, but its first command was index {record.first}, expected "
+                "index 1"
+            )
             return RIGHT_COUNT.broken(text, server, index=record.first)
     return None
 
@@ -93,8 +96,8 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
     last = max((record.last for record in records.values()), default=0)
     for server, record in records.items():
         if record.last < last:
-            text = f"server {server} has taken no command after index {record.last} out of apply_ch"
-            return RIGHT_COUNT.broken(f"{text}, others index {last}", server, index=record.last)
+            text = f"server {server} has read apply_ch only up to index {record.last}"
+            return RIGHT_COUNT.broken(f"{text}, but another server has reached index {last}", server, index=record.last)
     groups: dict[int, list[int]] = {}
     for server, record in records.items():
         groups.setdefault(record.done, []).append(server)
@@ -110,7 +113,7 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
             had = "fewer" if more else "more"
             text = (
                 f"server {replica} restored a snapshot and continued with index {since}, but server {peer} had "
-                f"executed {had} counter operations before that index"
+                f"executed {had} counter operations before that index than server {replica}"
             )
             return RIGHT_COUNT.broken(text, replica, peer, index=since)
 
@@ -122,9 +125,9 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
         f"({counts[1]})"
     )
     if began:
-        rule = "every server executes each committed command, whether submit() waits for it or not"
+        rule = "every server must execute each committed command, whether submit() waits for it or not"
         if min(record.done_before(since) - record.done_before(since - 1) for record in (one, other)):
-            rule = "each command is executed once"
+            rule = "each command must be executed only once"
         return RIGHT_COUNT.broken(f"{summary}: {rule}", odd, *most, index=since - 1)
     early = [server for server, record in records.items() if record.first == 1 and record.done_before(1)]
     summary += f"; server {early[0]} executed some before any command came out of apply_ch" if early else ""

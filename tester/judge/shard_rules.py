@@ -266,7 +266,7 @@ class ShardRules:
         is_ignored = _is_ignored(move, highest)
 
         def violation(rule: Rule, text: str) -> None:
-            more = "; the group must ignore this request because of its number" * is_ignored
+            more = "; the group must ignore this request because of its configuration number" * is_ignored
             self._violation(NO_STRAY_REQUEST if is_ignored else rule, event, move.shard, text, more)
 
         first, group = self._first_sent.get((move.kind, *change), (event.source, move.group))
@@ -288,8 +288,8 @@ class ShardRules:
                 violation(INSTALLS_WHAT_FROZE, text)
         if move.kind == DELETE and change not in self._installed:
             text = (
-                f"{sent} before any group had answered its install with OK (until then, the old group has the only "
-                "copy)"
+                f"{sent} before any group had answered the shard's install request with OK (until then, the old group "
+                "has the only copy)"
             )
             violation(DELETE_AFTER_INSTALL, text)
 
@@ -300,16 +300,16 @@ class ShardRules:
             self._deleted.add(change)
         if err_of(reply) == "OLD" and self._newest[place] == move.number:
             text = (
-                f"group {move.group} answered the {move} with OLD, though it was sent no newer number for that shard "
-                "(a repeated number is not outdated)"
+                f"group {move.group} answered the {move} with OLD, though it was sent no newer configuration number "
+                "for that shard (a request that repeats the newest number must not get OLD)"
             )
             self._violation(ONLY_OLD_IS_OLD, event, move.shard, text)
         if reply is None or err_of(reply) != "OK":
             return
         if highest is not None and highest.move.number > move.number:
             text = (
-                f"group {move.group} answered the {move} with OK, though it had answered {highest} (an older number "
-                "gets OLD, even after a delete or a restart)"
+                f"group {move.group} answered the {move} with OK, though it had answered {highest} (a request for an "
+                "older configuration must get OLD, even after a delete or a restart)"
             )
             self._violation(OLD_IS_REFUSED, event, move.shard, text, earlier=[highest.event])
             if move.kind == INSTALL and self._judges_answers:
@@ -352,8 +352,8 @@ class ShardRules:
         frozen = operation.frozen.get(group)
         if frozen is not None and self._installs.get((group, shard), 0) <= frozen.move.number:
             text = (
-                f"{answered} {err}, though it had answered {frozen} "
-                "(from a freeze to the next install, gets and puts of the shard get WRONG_GROUP)"
+                f"{answered} {err}, though it had answered {frozen} (a group must answer WRONG_GROUP for a frozen "
+                "shard until it installs that shard again)"
             )
             # VERSION is true if the put's version is spent. If it is false, the history is not linearizable.
             rule = FROZEN_SAYS_SO if err == "VERSION" else FROZEN_REFUSES
@@ -386,7 +386,7 @@ class ShardRules:
         earlier: Sequence[int] = (),
         **facts: Any,
     ) -> None:
-        text = f"{text} at {seconds(self._coordinator.now)}{more}"
+        text = f"{text}{more}; detected at {seconds(self._coordinator.now)}"
         journal = self._coordinator.journal
         request = latest(Sent, message=event.reply_to)(journal) if event.reply_to else []
         events = sorted({*earlier, *request, len(journal)})

@@ -61,8 +61,8 @@ class UpToDate(Check):
         end = self._better_log(reply.source, vote) if vote.granted else None
         if end is not None:
             text = (
-                f"server {reply.source} voted in term {vote.term} for {reply.target}, whose log is outdated; that log "
-                f"ends with index {vote.last_index} of term {vote.last_term}, but the voter has index "
+                f"server {reply.source} voted in term {vote.term} for server {reply.target}, whose log is outdated; "
+                f"that log ends with index {vote.last_index} of term {vote.last_term}, but the voter has index "
                 f"{end.last_index} of term {end.last_term} (§5.4.1: the candidate's log must be at least as up to "
                 "date as the voter's)"
             )

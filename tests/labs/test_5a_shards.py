@@ -59,7 +59,10 @@ def test_store_configuration(shard_cluster):
     third = Configuration(3, first.shards, first.groups)
     is_changed = cluster.controller.change_to(third)
     with cluster.examining(cluster.latest_call(), latest_result("current")):
-        assert not is_changed, "change_to() returned True for configuration 3, while 1 was current"
+        assert not is_changed, (
+            "change_to() returned True for configuration 3, expected False because only configuration 2 can follow "
+            "the current configuration 1"
+        )
     cluster.demand_current([first], "after change_to() has refused configuration 3")
     cluster.change_to(first.moved(0, 1))
 
@@ -71,9 +74,9 @@ def test_one_group(shard_cluster):
     cluster = shard_cluster(groups=1)
     keys = Keys(cluster)
     clerk = keys.clerk
-    clerk.demand(clerk.get("absent") == ("", 0, "NO_KEY"), "but the key was never written")
-    clerk.demand(clerk.put("absent", "x", 1) == "NO_KEY", "but the key was never written")
-    clerk.demand(clerk.put(key_in(0), "x", 0) in ("VERSION", "MAYBE"), "but the key has version 1")
+    clerk.demand(clerk.get("absent") == ("", 0, "NO_KEY"), "expected NO_KEY because the key was never written")
+    clerk.demand(clerk.put("absent", "x", 1) == "NO_KEY", "expected NO_KEY because the key was never written")
+    clerk.demand(clerk.put(key_in(0), "x", 0) in ("VERSION", "MAYBE"), "expected VERSION because the key has version 1")
     for leader in cluster.leaders(1)[:1]:
         cluster.network.partition([leader], [name for name in cluster.group(1) if name != leader])
     keys.check()
@@ -92,7 +95,9 @@ def test_group_joins(shard_cluster):
     cluster.sleep(0.5)
     if waiting.done:
         with cluster.examining(waiting, latest_crash(), key=key_in(11)):
-            raise SHARD_WAITS.failed("a get of shard 11 was answered while its group 2 was down", shard=11)
+            raise SHARD_WAITS.failed(
+                "a get of shard 11 was answered while group 2, which owns that shard, was down", shard=11
+            )
     cluster.start_group(2)
     waiting.join()
 
@@ -114,8 +119,9 @@ def test_moved_shards_are_freed(shard_cluster):
     old, new = (max(len(cluster.snapshot(name)) for name in cluster.group(group)) for group in (1, 2))
     with cluster.examining(latest_snapshot(group=1), latest_result("change_to")):
         assert old + new <= MOST_GROWTH * before, (
-            f"moving shards made the snapshots too large; group 1 had {before} bytes; after half of its keys have "
-            f"moved it has {old}, and group 2 has {new}: together at most {MOST_GROWTH} times as much is allowed"
+            f"moving shards made the snapshots too large; group 1's snapshot had {before} bytes before half of its "
+            f"keys moved; now it has {old} bytes, and group 2's has {new}; their sum may be at most {MOST_GROWTH} "
+            "times the original size"
         )
     for key, value in values.items():
         clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value had been written")
@@ -214,7 +220,8 @@ def test_shards_answer_while_others_move(shard_cluster):
     cluster.wait_until(lambda: staying.done, within=20)
     with cluster.examining(staying, change):
         assert staying.done, (
-            "puts and gets of shards that stay in group 1 did not end within 20 s, while other shards were moving"
+            "put() and get() calls for shards that stay in group 1 did not finish within 20 s; a group must keep "
+            "serving those shards while others move"
         )
     cluster.start_group(2)
     change.join()
@@ -224,7 +231,7 @@ def test_shards_answer_while_others_move(shard_cluster):
 
     cluster = shard_cluster(**FOR_LONG_WAITS)
     keys = Keys(cluster, [7])
-    with long_fault(cluster, "keeps the group that joins down"):
+    with long_fault(cluster, "delays the start of the joining group"):
         new = cluster.moved([7], 2)
         change = cluster.spawn(cluster.change_to, new)
         cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
@@ -293,10 +300,13 @@ def test_shards_move_to_and_fro(shard_cluster):
     keys = Keys(cluster, [full])
     for shard in (full, empty, full, full, empty):
         to_and_fro(cluster, shard)
-        keys.clerk.demand(keys.clerk.put(key_in(full), "x", 0) in ("VERSION", "MAYBE"), "but the key exists")
+        keys.clerk.demand(
+            keys.clerk.put(key_in(full), "x", 0) in ("VERSION", "MAYBE"),
+            "expected VERSION because the key already exists",
+        )
         keys.put()
     keys.check()
-    keys.clerk.demand(keys.clerk.get(key_in(empty))[2] == "NO_KEY", "but the key was never written")
+    keys.clerk.demand(keys.clerk.get(key_in(empty))[2] == "NO_KEY", "expected NO_KEY because the key was never written")
 
 
 @part("5A", points=4)
@@ -365,7 +375,10 @@ def test_waiting_clerk_is_patient(shard_cluster):
     clerk = cluster.misled_clerk(2)
     waiting = cluster.spawn(lambda: clerk.get(key_in(7)))
     cluster.sleep(2)
-    clerk.demand(not waiting.done, "but it asked group 2, which has never had shard 7 and must answer WRONG_GROUP")
+    clerk.demand(
+        not waiting.done,
+        "but the test directed this clerk to group 2, which has never had shard 7 and must answer WRONG_GROUP",
+    )
     with cluster.examining(latest_request(by=clerk.name), waiting):
         assert clerk.requests <= MOST_REQUESTS, (
             f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, but the limit is {MOST_REQUESTS}"
@@ -385,16 +398,16 @@ def test_requests_come_again(shard_cluster):
         if found != err:
             with cluster.examining(latest_answer(cluster.controller.name, found), cluster.latest_call()):
                 raise MOVE_ANSWERS.failed(
-                    f"group {group} answered the {kind} of shard {shard} for configuration {number} with {found}, "
-                    f"expected {err} because {why}",
+                    f"group {group} answered {found} to the test's {kind} request (shard {shard}, configuration "
+                    f"{number}); expected {err} because {why}",
                     shard=shard,
                 )
         return answered
 
     def move(shard: int, number: int, source: int, target: int):
-        state = demand("OK", "it has the shard", source, "freeze", shard, number)
-        demand("OK", "the number is new", target, "install", shard, number, state)
-        demand("OK", "it has frozen the shard", source, "delete", shard, number)
+        state = demand("OK", "the group owns the shard", source, "freeze", shard, number)
+        demand("OK", "the configuration number is new", target, "install", shard, number, state)
+        demand("OK", "the group has frozen the shard", source, "delete", shard, number)
         return state
 
     # Group 1 is left with shard 5 served again, shard 7 frozen, and shard 11 deleted for the second time.
@@ -403,27 +416,29 @@ def test_requests_come_again(shard_cluster):
     five, eleven = move(5, 3, 2, 1), move(11, 3, 2, 1)
     keys.put([5])
     move(11, 4, 1, 2)
-    demand("OK", "it has the shard", 1, "freeze", 7, 4)
+    demand("OK", "the group owns the shard", 1, "freeze", 7, 4)
     force_snapshots(cluster, keys.clerk, 0)
     cluster.restart_group(1)
 
-    demand("OK", "it has installed the shard for this configuration", 1, "install", 5, 3, five)
-    demand("OLD", "it has already accepted configuration 3", 1, "freeze", 5, 2)
-    demand("OLD", "it has already accepted configuration 3", 1, "delete", 5, 2)
+    demand("OK", "the request repeats an install that the group has accepted", 1, "install", 5, 3, five)
+    demand("OLD", "the group has already accepted a request for this shard in configuration 3", 1, "freeze", 5, 2)
+    demand("OLD", "the group has already accepted a request for this shard in configuration 3", 1, "delete", 5, 2)
     keys.check([5])
     writer = cluster.clerk()
     # The frozen shard must refuse these two. They need never end, since this test publishes no configuration.
     keys.check_aside(7)
     cluster.spawn(lambda: put_alone(writer, key_in(7, "new"), "x", 0))
-    demand("OLD", "it has already accepted configuration 4", 1, "install", 11, 3, eleven)
-    demand("WRONG_GROUP", "it has deleted the shard for this configuration", 1, "freeze", 11, 4)
-    demand("OK", "it has deleted the shard for this configuration", 1, "delete", 11, 4)
+    demand(
+        "OLD", "the group has already accepted a request for this shard in configuration 4", 1, "install", 11, 3, eleven
+    )
+    demand("WRONG_GROUP", "the group has already deleted the shard in that configuration", 1, "freeze", 11, 4)
+    demand("OK", "the group has already deleted the shard in that configuration", 1, "delete", 11, 4)
     cluster.sleep(0.2)
     move(7, 4, 1, 2)
     move(7, 5, 2, 1)
     keys.check([7])
 
-    demand("OK", "it has the shard", 1, "freeze", 7, 6)
+    demand("OK", "the group owns the shard", 1, "freeze", 7, 6)
     cluster.spawn(lambda: keys.clerk.put(key_in(7), "x", 0))  # a frozen shard does not even look at the version
     cluster.sleep(0.2)
 

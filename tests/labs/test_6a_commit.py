@@ -135,8 +135,11 @@ def test_other_keys_do_not_wait(txn_cluster):
     for cut in (Cut.REQUEST, Cut.ANSWER):
         for commit in bank.cut_off_commits(cut=cut):
             if (took := time_a_transfer(other)) > OTHERS_WITHIN:
-                when = " while a commit on other keys was interrupted" * commit.steps.is_cut_off
-                text = f"a transfer took {took:.1f} s{when}; {OTHERS_WITHIN} s are allowed"
+                when = (
+                    "; the test had interrupted a commit on other keys, which must not delay this one"
+                    * commit.steps.is_cut_off
+                )
+                text = f"a transfer between accounts took {took:.1f} s, but the limit is {OTHERS_WITHIN} s{when}"
                 with cluster.examining(cluster.latest_call(), latest_fault()):
                     raise COMMITS_IN_TIME.failed(text, other.clerk.name)
             commit.returns()
@@ -148,8 +151,8 @@ def test_other_keys_do_not_wait(txn_cluster):
                 commit.returns()
                 if needs_no_other_group(other):
                     text = (
-                        f"a transfer within one shard took {took:.1f} s beside a commit on other keys that waited for "
-                        f"the other group; {OTHERS_WITHIN} s are allowed"
+                        f"a transfer within one shard took {took:.1f} s, but the limit is {OTHERS_WITHIN} s; a commit "
+                        "on other keys was waiting for the other group, which must not delay this transfer"
                     )
                     with cluster.examining(transfer):
                         raise COMMITS_IN_TIME.failed(text, other.clerk.name)
@@ -199,11 +202,14 @@ def test_contention_ends(txn_cluster):
         left = [contender for contender in tasks if not contender.done]
         with cluster.examining(*left):
             raise COMMITS_IN_TIME.failed(
-                f"{len(left)} clerks have not made {INCREMENTS} increments in {CONTENTION_TIME} s"
+                f"{len(left)} of {CONTENDERS} clerks that compete for the same keys did not commit their {INCREMENTS} "
+                f"increments within {CONTENTION_TIME} s"
             )
     found, count = [cluster.clerk().call("get", key)[0] for key in keys], CONTENDERS * INCREMENTS
     with cluster.examining(latest_result("get", where=lambda got: got[0] != str(count))):
-        assert found == [str(count)] * 3, f"after {count} increments of each key, they have {found}"
+        assert found == [str(count)] * 3, (
+            f"after {count} increments of each key, the values are {found}, expected '{count}' for each"
+        )
 
 
 @part("6A", points=6)

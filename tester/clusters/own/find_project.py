@@ -65,7 +65,7 @@ def find_project(
     _check_imports(settings.imports)
     imports = (*settings.imports, *(_TEST_IMPORTS if settings.test_module in modules else ()))
     if taken := [name for name in (*modules, *dict(scripts)) if is_within(name, imports)]:
-        raise UsageError(f"{taken[0]} has a class under test; take it out of raftlab_imports")
+        raise UsageError(f"{taken[0]} has a class under test; take that module out of raftlab_imports")
     root, folders = settings.root.resolve(), tuple(dict.fromkeys(folder for _, folder in scripts))
     sources: dict[str, Path] = {}
     views = []

@@ -114,7 +114,7 @@ class Storm:
         if self._is_over:
             raise UsageError("this storm is over; make a new Storm, and then a new cluster")
         if not pace > 0:
-            raise UsageError(f"pace {pace} must be more than 0; 1 fits Raft's timeouts")
+            raise UsageError(f"pace {pace} must be more than 0; pace=1 suits Raft's timeouts")
         bears = faults if callable(faults) else lambda host: CLIENTS_BEAR & {*faults} if is_clerk(host) else faults
         if unknown := {name for host in cluster.coordinator.hosts for name in bears(host)} - FAULTS.keys():
             raise UsageError(f"there is no fault {listed(sorted(unknown))}; there are {listed(FAULTS)}")

@@ -125,19 +125,23 @@ def _lag(blow: Blow) -> Fault:
     action = blow.on_each(
         f"lag {to}", partial(network.lag, seconds=late, to=to), partial(network.lag, seconds=0, to=to)
     )
-    return blow.describe(f"messages of {{}}{f' to {host_title(to)}' if to else ''} are {span(late)} late"), action
+    return blow.describe(
+        f"the storm adds a {span(late)} delay to messages from {{}}{f' to {host_title(to)}' if to else ''}"
+    ), action
 
 
 def _echo(blow: Blow) -> Fault:
     network, later = blow.cluster.network, blow.random.seconds(0.001, 4)
     action = blow.on_each("echo", partial(network.echo, seconds=later), partial(network.echo, seconds=0))
-    return blow.describe(f"requests of {{}} arrive again after {span(later)}"), action
+    return blow.describe(f"the storm duplicates requests from {{}} (each copy arrives {span(later)} later)"), action
 
 
 def _lose(blow: Blow) -> Fault:
     network = blow.cluster.network
     begin, end = partial(setattr, network, "reliable", False), partial(setattr, network, "reliable", True)
-    return blow.describe("the network is unreliable"), partial(blow.lasting.add, "lose", begin, end, blow.seconds)
+    return blow.describe("the storm makes the network unreliable"), partial(
+        blow.lasting.add, "lose", begin, end, blow.seconds
+    )
 
 
 def _pause(blow: Blow) -> Fault:
@@ -164,7 +168,7 @@ def _crash(blow: Blow) -> Fault:
         if not is_clerk(host):
             cluster.start(host)
 
-    when = f", {effect - 1} effects later," if effect else ""
+    when = f" (after {effect - 1} more of its actions, such as sends and saves)" if effect else ""
     return blow.describe(f"the storm crashes {{}}{when}"), blow.on_each(
         "crash", lambda host: crash(host, effect), restart
     )
@@ -173,7 +177,9 @@ def _crash(blow: Blow) -> Fault:
 def _slow_disk(blow: Blow) -> Fault:
     disturb, delay = blow.cluster.coordinator.disturb, blow.random.seconds(0.004, 0.06 if blow.is_long else 0.5)
     begin, end = partial(disturb, kind="slow disk", seconds=delay), partial(disturb, kind="slow disk", seconds=0)
-    return blow.describe(f"each save of {{}} takes {span(delay)}"), blow.on_each("slow disk", begin, end)
+    return blow.describe(f"the storm slows the disk of {{}} ({span(delay)} per save)"), blow.on_each(
+        "slow disk", begin, end
+    )
 
 
 def _stall(blow: Blow) -> Fault:
@@ -183,7 +189,7 @@ def _stall(blow: Blow) -> Fault:
     begin = partial(disturb, kind="stall", seconds=delay, choice=2 * blow.random.below(1000) + is_between)
     action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
     where = "between two locks" if is_between else "before each lock"
-    return blow.describe(f"in some functions, threads of {{}} stall {span(delay)} {where}, and keep doing so"), action
+    return blow.describe(f"the storm keeps pausing threads of {{}} ({span(delay)} {where}, in some functions)"), action
 
 
 def race(blow: Blow) -> Fault:
@@ -191,7 +197,9 @@ def race(blow: Blow) -> Fault:
     disturb, delay = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
     begin = partial(disturb, kind="race", seconds=delay, choice=blow.random.below(1000))
     action = blow.on_each("race", begin, partial(disturb, kind="race", seconds=0))
-    return blow.describe(f"threads of {{}} stall {span(delay)} at some steps outside locks, and keep doing so"), action
+    return blow.describe(
+        f"the storm keeps pausing threads of {{}} ({span(delay)} each time, while they hold no lock)"
+    ), action
 
 
 def slow_service(blow: Blow) -> Fault:
@@ -202,13 +210,15 @@ def slow_service(blow: Blow) -> Fault:
         cluster.journal.append(Faulted(cluster.coordinator.now, "slow service", f"{host} {span(blow.seconds)}"))
         cluster.spawn(cluster.server(host).call, "slow_down", delay, blow.seconds)
 
-    return blow.describe(f"the service of {{}} takes {span(delay)} for each message of apply_ch,"), blow.for_each(begin)
+    return blow.describe(
+        f"the storm slows the service of {{}} ({span(delay)} per message from apply_ch)"
+    ), blow.for_each(begin)
 
 
 def _hurry(blow: Blow) -> Fault:
     """Makes the hosts' clocks jump ahead, so that their timers fire early and together."""
     seconds = blow.random.seconds(0.2, 1.6)
-    sentence = f"time jumps {span(seconds)} ahead on {listed(map(host_title, blow.hosts))}"
+    sentence = f"the storm moves the clock of {listed(map(host_title, blow.hosts))} ahead by {span(seconds)}"
     return sentence, blow.for_each(partial(blow.cluster.coordinator.disturb, kind="hurry", seconds=seconds))
 
 
@@ -232,7 +242,10 @@ def fire_timer(blow: Blow) -> Fault:
         blow.cluster.journal.subscribe(note, [Sent])
         jump(host, (0.25, 0.1, 0.1, 0.15, 0.4, 1.0))
 
-    return f"time jumps ahead on {listed(map(host_title, blow.hosts))} until it sends a request", blow.for_each(begin)
+    return (
+        f"the storm moves the clock of {listed(map(host_title, blow.hosts))} ahead until a timer triggers a request",
+        blow.for_each(begin),
+    )
 
 
 FAULTS: dict[str, Callable[[Blow], Fault]] = {

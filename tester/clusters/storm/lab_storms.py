@@ -114,13 +114,15 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
             text = f"an increment at server {server.name} returned {value!r:.40}"
             if value in results:
                 with cluster.examining(cluster.latest_call(), returning(value, count=2)):
-                    raise DISTINCT_RESULTS.failed(f"{text}, as an earlier one did", server.name)
+                    raise DISTINCT_RESULTS.failed(
+                        f"{text}, as an earlier one did; each increment must return a different value", server.name
+                    )
             results.append(value)
             if type(value) is not int or not highest < value <= len(results) + cluster.unsure:
                 with cluster.examining():
                     raise RIGHT_COUNT.failed(
-                        f"{text}, but the counter had reached {highest}, and there were at most "
-                        f"{len(results) + cluster.unsure} increments",
+                        f"{text}, expected more than {highest} (the counter's earlier value) and at most "
+                        f"{len(results) + cluster.unsure} (the number of increments)",
                         server.name,
                     )
 

@@ -79,7 +79,7 @@ class Changes:
     def _record_published(self, found: Configuration, controller: Controller) -> None:
         known = self._published.setdefault(found.number, found)
         if known != found or found not in self._wanted:
-            but = f"{described(known)} was published" if known != found else "nobody has asked for it"
+            but = f"{described(known)} was published" if known != found else "the test never passed it to change_to()"
             text = f"{host_title(controller.name)} says that {described(found)} is published, but {but}"
             with self._cluster.examining():
                 raise RIGHT_CONFIGURATION.failed(text, controller.name)

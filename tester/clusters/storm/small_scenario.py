@@ -131,7 +131,9 @@ class SmallScenario:
         name = f"message {self._message.message}, {host_title(source)}'s {what},"
         late, jump = _LATE * self._pace, _JUMP * self._pace
         if self._is_placed(
-            "hurry", target, f"time jumps {span(jump)} ahead on {host_title(target)} before {name[:-1]}"
+            "hurry",
+            target,
+            f"the test moves the clock of {host_title(target)} {span(jump)} ahead, just before {name[:-1]}",
         ):
             self._coordinator.spawn_after(0, partial(self._coordinator.disturb, target, "hurry", jump))
         if fate.reason:

@@ -53,7 +53,12 @@ class Streaks:
         away: list[str] = []
         for piece in range(_PIECES):
             if piece == _PIECES - 2 and random.one_in(3):
-                away = self._victims("disconnect", number, self._roles(random)[2:3], "disconnects {} during a streak")
+                away = self._victims(
+                    "disconnect",
+                    number,
+                    self._roles(random)[2:3],
+                    "disconnects {} while one operation is repeated many times",
+                )
                 for server in away:
                     cluster.network.disconnect(server)
             if self._happens("work", number * _PIECES + piece, f"runs {operation.__name__} {times} times"):
@@ -69,7 +74,9 @@ class Streaks:
         calm.converge(cluster)
         check()
         if random.one_in(3):
-            servers = self._victims("crash", number, sorted(self._roles(random)), "restarts {} after a streak")
+            servers = self._victims(
+                "crash", number, sorted(self._roles(random)), "restarts {} after one operation was repeated many times"
+            )
             for server in servers:
                 cluster.crash(server)
             for server in servers:

@@ -24,7 +24,7 @@ BACKLOG, COMEBACK, STREAKS = "backlog", "comeback", "streaks"
 THEMES = {
     BACKLOG: "state machines that fall behind",
     COMEBACK: "a leader that is elected again",
-    STREAKS: "streaks of one operation",
+    STREAKS: "repeating one operation many times",
 }
 
 

@@ -59,7 +59,7 @@ def _has_heartbeats(cluster: RaftCluster) -> bool:
 def _await_heartbeats(cluster: RaftCluster) -> None:
     leader = cluster.one_leader()
     if not cluster.wait_until(lambda: _has_heartbeats(cluster), within=10 * ELECTION_TIMEOUT, every=0.5):
-        text = "no leader has repeated a heartbeat (Fig. 2, Leaders)"
+        text = "no leader has repeated a heartbeat (Fig. 2, Leaders: repeat heartbeats during idle periods)"
         raise SUBJECT_OCCURS.failed(text, leader)
 
 

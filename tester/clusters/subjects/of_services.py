@@ -153,9 +153,14 @@ def _delete_a_shard(cluster: ShardCluster) -> None:
     number = cluster.configuration.number
     err, _ = cluster.controller.send(source, FREEZE, _SHARD, number)
     if err == "OK" and not cluster.rules.has_lost_its_state(_SHARD, number):
-        text = f"configuration {number} has moved shard {_SHARD}, but group {source} answers its freeze with OK again"
+        text = (
+            f"configuration {number} has moved shard {_SHARD}, but group {source} still answers a repeated freeze "
+            "request with OK"
+        )
         with cluster.examining(latest_answer(cluster.controller.name, "OK"), cluster.latest_call()):
-            raise SUBJECT_OCCURS.failed(f"{text} (the freeze of a deleted shard gets WRONG_GROUP)", shard=_SHARD)
+            raise SUBJECT_OCCURS.failed(
+                f"{text} (expected WRONG_GROUP, because the shard should be deleted there by now)", shard=_SHARD
+            )
 
 
 def _read_in_commits(cluster: TxnCluster) -> None:
@@ -171,7 +176,7 @@ def _interrupt_a_commit(cluster: TxnCluster) -> None:
     bank, clerk = Bank(cluster, (0, _SHARD), "interrupted"), cluster.clerk()
     CutOffCommit(bank, clerk, 1, cut=Cut.ANSWER).returns()
     if not cluster.has_interrupted_a_commit:
-        text = "commit() returned before any group answered it, so the test could not interrupt it"
+        text = "commit() returned before any group answered it, so the test could not interrupt the commit"
         with cluster.examining(latest_result("commit", host=clerk.name)):
             raise SUBJECT_OCCURS.failed(text, clerk.name)
     bank.check()

@@ -96,7 +96,9 @@ class Topics(NamedTuple):
             return
         for subject in self.subjects:
             if not run.clusters or not isinstance(cluster := run.clusters[-1], Cluster):
-                raise UsageError("the test is about a subject, but has built no cluster; remove its mark `about`")
+                raise UsageError(
+                    "the test's `about` mark names a Subject, but the test has built no cluster; remove the mark"
+                )
             subject.demand(cluster)
         for situation in self.situations:
             situation.play(run)

@@ -193,11 +193,16 @@ FAULTS = (
     ),
     Fault(
         "slow service",
-        "the test slows down the service of {0} for {rest}",
+        "the test makes the service of {0} read apply_ch slowly for {rest}",
         has_hosts=True,
         shown="the service of {0} reads apply_ch slowly for {rest}",
     ),
-    Fault("hurry", "time jumps {rest} ahead on {0}", has_hosts=True, shown="the clock of {0} jumps {rest} ahead"),
+    Fault(
+        "hurry",
+        "the test moves the clock of {0} ahead by {rest}",
+        has_hosts=True,
+        shown="the clock of {0} jumps {rest} ahead",
+    ),
     Fault("clock", "the test sets the clock of {detail}", has_hosts=True, shown="the clock of {0} is set: {rest}"),
 )
 

@@ -231,7 +231,7 @@ def _top_level(value: Any, longest: int) -> str:
     try:
         return repr(value) if type(value) is int else _nested(value, longest)
     except RecursionError:  # a server's process may send a value nested more deeply than `encode` allows
-        return f"a {type(value).__name__} of many levels"
+        return f"a deeply nested {type(value).__name__}"
 
 
 def _nested(value: Any, longest: int) -> str:

@@ -21,12 +21,12 @@ _WORD = re.compile(rb"[ -~]{4,}")
 
 _SENTENCES = {
     "connect": "connects to port {port} of {targets} (connection {number})",
-    "accept": "accepts connection {number} of {targets}",
-    "data": "sends {targets} on connection {number}: {data}",
+    "accept": "accepts connection {number} from {targets}",
+    "data": "sends to {targets} on connection {number}: {data}",
     "window": "has read {port} bytes from {targets} on connection {number}",
     "close": "closes connection {number} to {targets}",
     "reset": "resets connection {number} to {targets}",
-    "datagram": "sends port {port} of {targets} a datagram: {data}",
+    "datagram": "sends a datagram to port {port} of {targets}: {data}",
 }
 
 
