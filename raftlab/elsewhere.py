@@ -119,6 +119,6 @@ def _choose_lab(tests: list[Path]) -> None:
     labs = {lab: None for test in tests if (lab := lab_above(test.parent)) is not None}
     if len(labs) > 1:
         some = " and ".join(map(str, list(labs)[:2]))
-        raise pytest.UsageError(f"there are labs in {some}; run pytest in one of them")
+        raise pytest.UsageError(f"the tests belong to different labs, {some}; run pytest in one of them")
     for lab in labs:
         use_lab(lab)

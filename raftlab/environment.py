@@ -143,7 +143,10 @@ class Environment:
     def _make_anew(self, reason: str) -> None:
         python = find_python(only_this=self._only_this_python)  # first, so that nothing is deleted in vain
         if self.place.is_file():
-            raise SetUpError(f"{self.place} is a file; move it away, and run the same command again")
+            raise SetUpError(
+                f"cannot create the virtual environment, because {self.place} is a file; move it away, and run the "
+                "same command again"
+            )
         if os.name == "nt" and Path(sys.prefix).resolve() == self.place.resolve():
             raise SetUpError(f"cannot recreate {self.place} while it is active; run `deactivate` and try again")
         again = f" again, because {reason}" if os.path.lexists(self.place) else ""

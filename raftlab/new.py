@@ -53,7 +53,7 @@ def main() -> None:
     printed: list[str] = []
     with exit_at_errors():
         if folder.is_relative_to(INSTALLED):
-            raise SetUpError(f"{named} is inside the project; name a folder outside it, such as ../lab")
+            raise SetUpError(f"{named} is inside raftlab's own folder; name a folder outside it, such as ../lab")
         if not (is_lab(folder) or is_free(folder)):
             raise SetUpError(f"{named} is neither empty nor a lab; name a folder that is empty or does not exist yet")
         environment.set_up(lambda: printed.append(_write_lab(named, environment)))

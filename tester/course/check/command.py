@@ -50,7 +50,7 @@ __all__ = ["CheckRequest", "check", "register"]
 _MOST_PASSES = 50_000
 _UNCONFINED = (
     "once a test has passed in the sandbox, its other runs use no sandbox, as in pytest; if this is somebody else's "
-    "code, press Ctrl-C and run `tester check FOLDER` from outside it"
+    "code, press Ctrl-C and run `tester check FOLDER` from another folder, which uses the sandbox for every run"
 )
 
 
@@ -167,7 +167,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     else:
         submission = take_folder(folder, parts=course.parts, without=zip_file or Path(folder, "hand-in.zip"))
     if isinstance(submission, Refusal):
-        raise UsageError(f"{folder} would be refused: {submission.reason}")
+        raise UsageError(f"{folder} would be refused as a submission: {submission.reason}")
     folder = _replayed_from(err, folder, submission)
     source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
     check_runs(course, source)
@@ -294,7 +294,9 @@ def _replayed_from(err: Console, folder: Path, submission: Submission) -> Path:
             if any((root / path).is_file() for path in submission.files):
                 return root
     warn(
-        err, f"replay commands run the code in {reference_root()}, so put the files of {place} into its packages first"
+        err,
+        f"the replay commands below run the code in {reference_root()}; before you use one, copy the files of {place} "
+        "into that lab's packages",
     )
     return reference_root()
 

@@ -41,7 +41,7 @@ class GitHubReport:
             self._output, self._summary = Path(os.environ["GITHUB_OUTPUT"]), Path(os.environ["GITHUB_STEP_SUMMARY"])
         except KeyError as missing:
             raise UsageError(
-                f"--github is for a step of GitHub Actions, which sets {missing.args[0]}; leave it out here"
+                f"--github works only in GitHub Actions ({missing.args[0]} is not set); leave out --github"
             ) from None
         self._in_classroom50 = submission_in(os.environ)
 

@@ -64,10 +64,10 @@ def restore_command(
             with replacing(lab / path) as new:
                 new.write_bytes(content)
     if not edited:
-        say(console, "nothing to restore: the tests, the rules and the harness are as they were released")
+        say(console, "nothing to restore: the tests, the grading rules and the tester are as they were released")
     if found:
         say(console, f"restored {some([*found])}")
     if replaced:
-        say(console, f"your versions are in {lab / KEPT / 'restored'}")
+        say(console, f"your edited versions are saved in {lab / KEPT / 'restored'}")
     if missing := [path for path in edited if path not in found]:
         raise UsageError(f"cannot find the released version of {some(missing)}; {from_a_fresh_copy(lab)}")

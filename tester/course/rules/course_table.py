@@ -55,7 +55,7 @@ class CourseTable:
     def names(self, key: str, known: Mapping[str, object], default: list[str]) -> list[str]:
         value = self._get(key, default)
         if not isinstance(value, list) or not value:
-            raise self.wrong(key, f"is {value!r}, not a list of some of {', '.join(known)}")
+            raise self.wrong(key, f"is {value!r}, not a list of names chosen from {', '.join(known)}")
         for name in value:
             if not isinstance(name, str) or name not in known:
                 raise self.wrong(key, f"names {name!r}, not one of {', '.join(known)}")
@@ -110,7 +110,11 @@ class CourseTable:
         if value.tzinfo is None:
             return in_zone(value, zone, self.at(key))
         if value.utcoffset() and value.utcoffset() != (local := value.astimezone(zone)).utcoffset():
-            raise self.wrong(key, f"is {value}, which is {local:%H:%M} in {zone}: leave out the offset, or correct it")
+            raise self.wrong(
+                key,
+                f"is {value}, which is {local:%H:%M} in {zone}: its UTC offset does not match `timezone`, so remove "
+                "or correct the offset",
+            )
         return value
 
     def table(self, key: str) -> CourseTable:

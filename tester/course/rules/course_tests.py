@@ -26,7 +26,7 @@ from tester.parts import PACKAGES, TABLE, part_of
 
 __all__ = ["check_course_tests", "code_hash"]
 
-_CHANGE_LAB = "to change a test of the lab, edit a clone of raftlab and install that"
+_CHANGE_LAB = "to change a built-in test, edit a clone of raftlab and install that"
 
 
 def check_course_tests(course: Path | None) -> list[str]:
@@ -78,7 +78,7 @@ def _check_files(folder: Path) -> Iterator[str]:
             )
         elif (material_root() / LABS / file.name).exists():
             raise UsageError(
-                f"{relative(file)} differs from the lab's file of that name, and only the lab's is released and "
+                f"{relative(file)} is an edited copy of a built-in test file, and only the original is released and "
                 f"graded; move your own tests to {LABS}/{file.name[:8]}ours.py, and delete the copy; set points in "
                 f"{FILE}; {_CHANGE_LAB}"
             )
@@ -127,8 +127,8 @@ def _check_stands_alone(file: Path, folder: Path) -> None:
         paths = (place / path for place in places for path in (f"{top}.py", f"{top}/__init__.py"))
         if top not in (*HARNESS, *sys.stdlib_module_names) and (top in ("", "tests") or any(map(Path.is_file, paths))):
             raise UsageError(
-                f"{relative(file)} imports {name}, but a file of tests is released and graded alone; "
-                "copy what it needs into that file"
+                f"{relative(file)} imports {name}, but a test file is released and graded without your other modules; "
+                "copy the imported code into the test file"
             )
     for conftest in (place / "conftest.py" for place in places):
         for node in _parsed(_read(conftest)).body:
@@ -145,7 +145,7 @@ def _check_names() -> None:
     for test in all_tests():
         other = first.setdefault(test.name, test)
         if other is not test and (test.part or other.part):
-            raise UsageError(f"{other.file} and {test.file} both have a {test.name}; rename yours")
+            raise UsageError(f"{other.file} and {test.file} both define {test.name}; rename yours")
 
 
 def _imported(module: ast.Module) -> Iterator[str]:

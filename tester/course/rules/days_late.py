@@ -86,5 +86,8 @@ def in_zone(time: datetime.datetime, zone: datetime.tzinfo, where: str) -> datet
     """
     first, second = (time.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
     if first.utcoffset() != second.utcoffset():
-        raise UsageError(f"{where}: the clocks in {zone} are changed at {time}; add its offset from UTC")
+        raise UsageError(
+            f"{where}: {time} occurs twice or never in {zone}, because the clocks change then; add a UTC offset, such "
+            "as +02:00"
+        )
     return first

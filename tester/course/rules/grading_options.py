@@ -28,7 +28,7 @@ ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
 def why_not_sandboxed() -> str:
     """Returns the protections that this machine cannot provide, with the reasons, or "" if the sandbox is complete."""
     if not CAN_FORK:
-        return "Windows has no sandbox, so servers run as threads; use WSL to get one"
+        return "Windows has no sandbox, so servers run as threads; use WSL to get the sandbox"
     if sys.platform != "linux":
         return "only Linux has a sandbox"
     missing = {name: reason for name, reason in protections().items() if reason}

@@ -34,7 +34,7 @@ def watching_data(err: Console, inputs: InputWatch, store: Store, passed: Passed
         if inputs.changed_data:
             warn(
                 err,
-                f"these data files of the tests were not the same in all runs: {some(sorted(inputs.changed_data))}; "
-                "later commands will not reuse these results; if a test reads such a file, the points may be wrong, "
-                "so run this command again; if a test writes the file, let the test use a temporary folder instead",
+                f"these data files changed while the tests were running: {some(sorted(inputs.changed_data))}; later "
+                "commands will not reuse these results; if a test reads such a file, the points may be wrong, so run "
+                "this command again; if a test writes the file, let the test use a temporary folder instead",
             )

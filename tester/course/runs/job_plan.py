@@ -20,8 +20,8 @@ def check_runs(course: Course, seeds: Seeds) -> None:
     most = max((rule.runs for rule in course.tests), default=0)
     if seeds.most is not None and most > seeds.most:
         raise UsageError(
-            f"{most} runs of a test need as many seeds, and there are {seeds.most}; "
-            f"add seeds, or use --runs {seeds.most}"
+            f"{most} runs of a test need {most} seeds, but the list of seeds has only {seeds.most}; add seeds, or use "
+            f"--runs {seeds.most}"
         )
 
 

@@ -50,7 +50,8 @@ def loss_lines(score: SubmissionScore) -> list[str]:
     if not score.earned or all(len(loss.tests) == 1 for loss in found):
         return []
     return [
-        f"rule {loss.rule} costs {shown(loss.points)} {'point' if loss.points == 1 else 'points'} in {loss.extent}"
+        f"breaking rule {loss.rule} costs {shown(loss.points)} {'point' if loss.points == 1 else 'points'} in "
+        f"{loss.extent}"
         for loss in found
     ]
 

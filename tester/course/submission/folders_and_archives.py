@@ -150,7 +150,7 @@ class FolderSource:
             folder = waiting.pop()
             for entry in _entries(self._folder / folder):
                 if (count := count + 1) > MOST_MEMBERS:
-                    raise Refused(f"{self._folder.name}/ has more than {MOST_MEMBERS} entries")
+                    raise Refused(f"{self._folder.name}/ has more than {MOST_MEMBERS} files and folders")
                 member = Member(folder + entry.name, _kind(entry))
                 if member.path != self._ignored:
                     yield member
@@ -185,7 +185,7 @@ def _entries(folder: Path) -> list[os.DirEntry[str]]:
             for entry in entries:
                 found.append(entry)
                 if len(found) > MOST_MEMBERS:
-                    raise Refused(f"{folder.name}/ has more than {MOST_MEMBERS} entries")
+                    raise Refused(f"{folder.name}/ has more than {MOST_MEMBERS} files and folders")
     except OSError as error:
         raise Refused(f"{folder.name}/ cannot be read: {error.strerror or error}") from None
     return sorted(found, key=lambda entry: os.fsencode(entry.name))
@@ -250,10 +250,10 @@ def inner_source(outer: SubmissionSource, path: str, members: int) -> ZipSource 
     room = MOST_ARCHIVE - (outer.size if isinstance(outer, ZipSource | TarSource) else 0)
     content = outer.read([path], room)[path]
     if len(content) > room:
-        raise Refused(f"it and the archive around it have more than {MOST_ARCHIVE >> 20} MiB")
+        raise Refused(f"the inner and outer archives together have more than {MOST_ARCHIVE >> 20} MiB")
     inner = archive_source(content)
     if members + sum(1 for _ in inner.members()) > MOST_MEMBERS:
-        raise Refused(f"it and the archive around it have more than {MOST_MEMBERS} members")
+        raise Refused(f"the inner and outer archives together have more than {MOST_MEMBERS} files and folders")
     return inner
 
 
@@ -320,7 +320,7 @@ class ZipSource:
             archive = zipfile.ZipFile(io.BytesIO(self._archive) if isinstance(self._archive, bytes) else self._archive)
         if len(archive.infolist()) > MOST_MEMBERS * self._times:
             archive.close()
-            raise Refused(f"the archive has more than {MOST_MEMBERS * self._times} members")
+            raise Refused(f"the archive has more than {MOST_MEMBERS * self._times} files and folders")
         return archive
 
 
@@ -388,7 +388,7 @@ class TarSource:
             with tarfile.open(fileobj=stream, mode="r|", errorlevel=2) as archive:
                 for count, info in enumerate(archive):
                     if count >= MOST_MEMBERS * self._times:
-                        raise Refused(f"the archive has more than {MOST_MEMBERS * self._times} members")
+                        raise Refused(f"the archive has more than {MOST_MEMBERS * self._times} files and folders")
                     yield info, archive
 
 
@@ -478,7 +478,9 @@ class _Unpacked(io.RawIOBase):
             if self._given > self._most:
                 raise Refused(f"the archive unpacks to more than {self._most >> 20} MiB")
             if self._given > _FREE and self._given > MOST_RATIO * self._taken:
-                raise Refused(f"the archive unpacks to more than {MOST_RATIO} times its size: it is a zip bomb")
+                raise Refused(
+                    f"the archive unpacks to more than {MOST_RATIO} times its size, so it is treated as a zip bomb"
+                )
             return data
 
     def _take(self, most: int) -> bytes:

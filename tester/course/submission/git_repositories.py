@@ -67,10 +67,10 @@ class GitSource:
         self._command = [program, *settings, "--no-pager", "--literal-pathspecs", f"--git-dir={folder.resolve()}"]
         for elsewhere in ("objects/info/alternates", "commondir"):
             if os.path.lexists(folder / elsewhere):
-                raise Refused(f"its objects are in another repository ({elsewhere}); submit a full clone")
+                raise Refused(f"its git data is stored in another repository ({elsewhere}); submit a full clone")
         for part in (folder / "HEAD", folder / "objects", folder / "refs"):
             if part.is_symlink():
-                raise Refused(f"{part.name} of its git folder is a symbolic link")
+                raise Refused(f"{part.name} in the repository's git folder is a symbolic link; submit a full clone")
         commit = self._run("rev-parse", "--verify", "--quiet", "--end-of-options", f"{rev}^{{commit}}", optional=True)
         if not commit.strip():
             raise Refused(f"the repository has no commit {rev[:100]!a}")
@@ -142,12 +142,12 @@ class GitSource:
             data = process.stdout.read(most + 1)
             if len(data) > most:
                 process.kill()
-                raise Refused(f"git {arguments[0]} prints more than {most} bytes")
+                raise Refused(f"the repository is too large: `git {arguments[0]}` prints more than {most} bytes")
             try:
                 code = process.wait(timeout=_TIMEOUT_S)
             except subprocess.TimeoutExpired:
                 process.kill()
-                raise Refused("git takes too long to read it") from None
+                raise Refused("git takes too long to read the repository") from None
         if code and not optional:
             raise Refused(f"git {arguments[0]} cannot read the repository: it is damaged or incomplete")
         return data

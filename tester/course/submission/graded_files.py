@@ -123,7 +123,7 @@ def _files_among(
         contents = source.read(set(unread.values()))
         files = dict(sorted((files | {path: contents[name] for path, name in unread.items()}).items()))
         if sum(map(len, files.values())) > MOST_TOTAL:
-            raise Refused(f"its files have more than {MOST_TOTAL >> 20} MiB")
+            raise Refused(f"the files to grade exceed the limit of {MOST_TOTAL >> 20} MiB in total")
         wanted |= _helpers(source, written, root, [files[path] for path in unread])
     left_out = [path for path in left_out if not (path.startswith(root) and path.removeprefix(root) in wanted)]
     for path in sorted(wanted):
@@ -180,7 +180,7 @@ def checked(members: Iterable[Member]) -> Iterator[Member]:
         if any(len(part) > 255 for part in parts):
             raise Refused(f"the path {shown} has a name of more than 255 characters")
         if "\\" in path and any(package in path.split("\\") for package in PACKAGES):
-            raise Refused(f"the path {shown} uses \\ instead of /; pack it with another program")
+            raise Refused(f"the path {shown} uses \\ instead of /; create the archive with another program")
         if plain_path(path):
             yield member
 
@@ -222,13 +222,16 @@ def _root_of(members: Sequence[Member]) -> str:
                     found.setdefault("".join(f"{folder}/" for folder in parts[:place]), set()).add(part)
                 break
     if not found:
-        raise NothingToGrade(f"there are no Python files in {folder_list(PACKAGES)} at its top or one folder down")
+        raise NothingToGrade(
+            f"there are no Python files in {folder_list(PACKAGES)}, either at the submission's top level or one "
+            "folder down"
+        )
     if "" in found:
         elsewhere = [root for root in found if root and found[root] - found[""]]
         if elsewhere:
             raise Refused(
-                f"{_list(found[''])} is at its top, but {_list(found[elsewhere[0]])} in {elsewhere[0]}: "
-                "put both at the top"
+                f"{_list(found[''])} is at the submission's top level, but {_list(found[elsewhere[0]])} is in "
+                f"{elsewhere[0]}: put both at the top level"
             )
         return ""
     if len(found) > 1:
@@ -289,7 +292,7 @@ def _check_clashes(paths: Iterable[str]) -> None:
 
 def _check_source(path: str, content: bytes) -> None:
     if len(content) > MOST_FILE:
-        raise Refused(f"{path} has more than {MOST_FILE >> 10} KiB")
+        raise Refused(f"{path} has more than {MOST_FILE >> 10} KiB, the limit for one file")
     try:
         content.decode("utf-8")
     except UnicodeDecodeError as error:

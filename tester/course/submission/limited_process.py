@@ -66,7 +66,7 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
             os.kill(pid, signal.SIGKILL)
         os.waitpid(pid, 0)
     if not data:
-        raise Overrun("reading it takes more time or memory than is allowed")
+        raise Overrun("reading the submission takes more time or memory than is allowed")
     kind, result = msgspec.msgpack.decode(data)
     if kind != "result":
         raise {"refused": Refused, "usage": UsageError, "error": HarnessError}[kind](result)

@@ -38,7 +38,11 @@ def choose(works: Mapping[str, Submission | Refusal]) -> tuple[str, Submission |
         reason = f"{name} and {rivals[0]} could each be the submission: submit only one; {reasons[rivals[0]]}"
     else:
         notes = [f"{file} was not graded: {work.reason.removeprefix(f'{file}: ')}" for file, work in refused.items()]
-        notes += [f"{file} was not graded: {name} has the packages" for file in valid if file not in best]
+        notes += [
+            f"{file} was not graded: {name} was graded instead, because it has the expected package folders"
+            for file in valid
+            if file not in best
+        ]
         chosen = best[name]
         return name, replace(chosen, notes=(*chosen.notes, *map(one_line, notes)), content="" if tidy else content)
     first, is_empty = works[name], not valid and all(work.is_empty for work in refused.values())

@@ -121,7 +121,7 @@ def why_nothing(files: Sequence[str]) -> str:
     if archives := [path for path in files if path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]:
         return f"{reason}; archives inside it, such as {archives[0]!a}, are not opened"
     if code := [path for path in files if path.endswith(".py")]:
-        return f"{reason}; there is {code[0]}: put it into the folder of its part"
+        return f"{reason}; move {code[0]} into the package folder that it belongs to"
     return f"{reason}; it has {some(files, 3)}" if files else reason
 
 
@@ -130,7 +130,7 @@ def why_unreadable(name: str) -> str:
     if name.lower().endswith(BUNDLE):
         return f"{name} is a git bundle; clone it (git clone {name}), and submit the clone"
     if name.lower().endswith(OTHER_ARCHIVES):
-        return f"{name} is an archive that cannot be read; submit one of {', '.join(ARCHIVES)}"
+        return f"{name} is an archive that cannot be read; use one of the formats {', '.join(ARCHIVES)}"
     return f"{name} is not an archive; submit one with the whole package, such as raft/"
 
 
@@ -219,7 +219,9 @@ def _placed(modules: Mapping[str, Sequence[str]]) -> tuple[str, dict[str, str]]:
     """
     common = set.intersection(*({module.partition("/")[0] for module in fits} for fits in modules.values()))
     if not common:
-        raise Refused(f"{listed(modules)} belong to different packages: put each into the folder of its part")
+        raise Refused(
+            f"{listed(modules)} belong to different packages: put each into its package folder, as in the lab"
+        )
     new: dict[str, str] = {}
     for name, fits in modules.items():
         module, *others = (module for module in fits if module.partition("/")[0] in common)

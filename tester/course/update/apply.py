@@ -63,7 +63,10 @@ def check_links(folder: Path, files: list[str]) -> None:
     root = folder.resolve()
     for parent in sorted({(folder / file).parent for file in files}):
         if not parent.resolve().is_relative_to(root):
-            raise UsageError(f"{parent} leads out of the lab, to {parent.resolve()}; replace the link by a copy")
+            raise UsageError(
+                f"cannot write to {parent}, because a symbolic link leads out of the lab, to {parent.resolve()}; "
+                "replace the link by a copy"
+            )
 
 
 def new_marker(tree: StudentTree, release: Release, changes: TreeChanges) -> Marker:

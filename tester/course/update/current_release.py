@@ -33,7 +33,10 @@ def current_release(course: Path | None = None) -> Release:
     marker = marker_in(place_of(LAB, MARKER).parent)
     if marker is not None:
         if course is not None:
-            raise UsageError(f"--course needs the instructor's lab; the one in {LAB} is a release, so leave it out")
+            raise UsageError(
+                f"--course needs the instructor's version of raftlab, but {LAB} has the students' version; leave out "
+                "--course"
+            )
         named = (*marker.files, *WORKFLOWS)
         files = {file: place.read_bytes() for file in named if (place := place_of(LAB, file)).is_file()}
         return Release(marker.student, files, absent=marker.files.keys() - files, is_courses_own=True)

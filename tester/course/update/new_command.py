@@ -55,7 +55,9 @@ def new(
     write_tree(tree, folder)
     lines = [f"{folder} is your lab; next:", f"  cd {quoted(folder)}"]
     lines += (f"  {command}" for command in _first_commands(folder / ENVIRONMENT))
-    lines.append("The tests fail, and say what to write first. docs/handouts/0.md shows how to pass the first test.")
+    lines.append(
+        "The tests will fail for now, and say what to write first. docs/handouts/0.md shows how to pass the first test."
+    )
     if has_solutions():
         lines.append(
             f"The lab has no solution. The full package in {LAB} has the reference solution, which `tester demo` and "

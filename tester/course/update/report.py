@@ -32,7 +32,7 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     yield from _listed("changed", changes.written.keys() - changes.added, _tests(tree, changes))
     yield from _listed("removed", changes.removed)
     yield from _kept(tree, release, changes)
-    settings = [f"{file}, to compare with {file}{BESIDE}" for file in changes.beside]
+    settings = [f"{file} (the new version is in {file}{BESIDE})" for file in changes.beside]
     yield from _paragraph("your edited settings are kept, but the release has changed them too:", settings)
     yield from _paragraph(
         "your edits to these files remain, because the release does not change them:", _first(changes.still_edited)
@@ -43,16 +43,18 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
         yield "  instructors: to grade with an edit, make it in your course's folder or in a clone of raftlab"
     parts = {part_of(file) for file in changes.left_out if file.startswith("tests/")}
     lacking = dict.fromkeys(f"part {part_of(file)}" if part_of(file) in parts else file for file in changes.left_out)
-    yield from _paragraph("not in this lab, and not added (--restore adds them):", lacking)
+    yield from _paragraph(
+        "the release also has these, which your lab lacks (`tester update --restore` adds them):", lacking
+    )
     for folder in changes.begun:
         missing = missing_methods(_below(folder, release.files), _below(folder, tree.files))
         lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
         yield from _paragraph(f"tests may need these names from the starter code, which your {folder}/ lacks:", lines)
     added = {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}
     if any(not requirement.startswith("raftlab @") for requirement in added):
-        yield f"the lab needs more packages now: {SET_UP}"
+        yield f"the lab needs more packages now; run: {SET_UP}"
     elif "hatch_build.py" in changes.written:
-        yield f"the lab is installed in another way now: {SET_UP}"
+        yield f"the lab is installed in another way now; run: {SET_UP}"
 
 
 def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:
@@ -64,7 +66,10 @@ def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator
     elif tree.base != new_marker(tree, release, changes).files:  # else this update was finished before
         before = (path for path in (tree.folder / place).rglob("*") if path.is_file())
         kept = {*changes.kept_aside, *(path.relative_to(tree.folder / place).as_posix() for path in before)}
-        yield from _paragraph(f"edited by you and replaced; your versions are saved in {place}/:", _first(sorted(kept)))
+        yield from _paragraph(
+            f"the update replaces these files that you edited; your versions are saved in {place}/:",
+            _first(sorted(kept)),
+        )
 
 
 def _first(files: list[str], most: int = 10) -> list[str]:

@@ -49,8 +49,8 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
     marker = marker_in(folder) or _marker_in_git(folder)
     if marker is None and not (is_small(folder) or all((folder / name).is_dir() for name in ("labrpc", "tester"))):
         raise UsageError(
-            f"{folder} is not a lab, since it has neither {MARKER} nor labrpc/ and tester/; name the folder with your "
-            "raft/ and the lab"
+            f"{folder} is not a lab, since it has neither {MARKER} nor labrpc/ and tester/; name the lab folder that "
+            "contains your raft/"
         )
     of_lab = [file for place in HARNESS for file in _files_below(folder, place, "*")]
     of_lab += _files_below(folder, WHEELS, "*.whl")
@@ -94,7 +94,8 @@ def _content(folder: Path, file: str) -> bytes | None:
         return None
     except (IsADirectoryError, NotADirectoryError):
         raise UsageError(
-            f"the lab has a file {file}, but a folder or file in {folder} blocks that path; move it away"
+            f"the update needs the path {file}, but a folder or file in {folder} blocks that path; move that folder "
+            "or file away"
         ) from None
     except OSError as error:
         raise UsageError(f"{folder / file} cannot be read: {error.strerror}") from None

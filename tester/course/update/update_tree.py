@@ -46,8 +46,8 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     folder = folder.resolve()
     if folder == LAB:
         raise UsageError(
-            f"the lab in {LAB} cannot update itself: install a newer package, or go to the folder of a newer lab and "
-            f"run: python -m tester update {LAB}"
+            f"the lab in {LAB} cannot update itself: install a newer version of raftlab, or go to the folder of a "
+            f"newer lab and run: python -m tester update {LAB}"
         )
     release = current_release(course)
     # This needs the instructor's course, which `_course_warnings` replaces with that of the tree.
@@ -100,7 +100,8 @@ def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping
     has, gets = version_in(present), version_in(released)
     if has > gets:
         raise UsageError(
-            f"{folder} has version {has} of the lab, and the one in {LAB} is {gets}: install a newer package first"
+            f"{folder} has version {has} of the lab, but {LAB} has the older version {gets}; install a newer version "
+            "of raftlab first"
         )
 
 

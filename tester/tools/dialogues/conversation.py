@@ -167,7 +167,10 @@ class Conversation:
         self.wait(longest, lambda: not self.model.owes_vote(request, reply))
         if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
             self._transcript.judged = line
-            reason = "it has voted for no other server in that term, and its own log should not be more up to date"
+            reason = (
+                "it has voted for no other server in that term, and the candidate's log is at least as up to date as "
+                "the log that the voter should have"
+            )
             self.model.fail(
                 rule, f"refuses to vote for server {request.sender} in term {request.term}, though {reason}"
             )

@@ -201,7 +201,7 @@ class Dialogue:
         if self._habits.has_log:
             seconds = _pick(step.much, 0.05, 0.05, 0.3, 1.2)
             self._talk.server.server(self._script.me).call("be_busy", seconds)
-            self._talk.note("note", f"its service is busy for {seconds:g} s")
+            self._talk.note("note", f"the test stops reading apply_ch for {seconds:g} s")
 
     def insist(self, step: Step) -> None:
         """Sends an earlier request again and again, to check the server's election timer.
@@ -235,7 +235,7 @@ class Dialogue:
             self._answer_all(lambda call: call.request is None)
             return len(model.candidacies) > elections
 
-        return self._demand(LEADER_IN_TIME, "hears no leader of its term, but starts no election", has_stood)
+        return self._demand(LEADER_IN_TIME, "hears from no leader of its term, but starts no election", has_stood)
 
     def _answer_all(self, is_chosen: Callable[[Call], object]) -> None:
         for call in self._talk.calls[:]:
@@ -328,7 +328,9 @@ class Dialogue:
             return any(call.output.peer == numbers[0] for call in talk.calls)
 
         if any(peer.term > term for peer in peers):
-            demand(STEPS_DOWN, f"gets replies of a newer term, but remains the leader of term {term}", bool)
+            demand(
+                STEPS_DOWN, f"gets replies of a newer term, but does not step down as the leader of term {term}", bool
+            )
         elif demand(
             SENDS_AGAIN,
             f"does not replicate its log to {who}",
@@ -336,6 +338,8 @@ class Dialogue:
         ):
             due = len(log) * (last_of(log)[0] == term)
             if demand(
-                APPLIED_IN_TIME, f"does not apply index {due}, which a majority has,", lambda: model.applied >= due
+                APPLIED_IN_TIME,
+                f"does not apply index {due}, which a majority has stored,",
+                lambda: model.applied >= due,
             ):
                 demand(STEADY_TERM, f"is the leader, but sends server {numbers[0]} no heartbeat", has_called)

@@ -37,7 +37,7 @@ _LONGEST_CPU_S = 15.0
 _MOST_EVENTS = 10_000
 _COMMAND = "command"
 _OUTCOMES = {VOTE: ("yes", "stale", "no"), APPEND: ("yes", "stale", "short", "conflict"), INSTALL: ("yes", "stale")}
-_TITLES = {VOTE: "vote requests", HEARTBEAT: "heartbeats", APPEND: "appends", INSTALL: "snapshots"}
+_TITLES = {VOTE: "vote requests", HEARTBEAT: "heartbeats", APPEND: "log entries", INSTALL: "snapshots"}
 
 
 @dataclass
@@ -74,7 +74,7 @@ class _Learner:
         habits, part = self._habits, self._part
         habits.has_state = self._is_implemented(lambda run: LoneServer(run, Script()).server(0).ask("get_state"))
         if not habits.has_state:
-            self._leave_out("get_state", "it is not implemented yet")
+            self._leave_out("get_state()", "it is not implemented yet")
         habits.compacts = part >= "2D"
         if not self._is_implemented(self._short_run) and habits.compacts:
             habits.compacts = False
@@ -83,7 +83,7 @@ class _Learner:
         habits.has_log = part >= "2B" and APPEND in habits.readable and not self._has_own_entries
         for kind in (VOTE, HEARTBEAT, *[APPEND] * (part >= "2B"), *[INSTALL] * (part >= "2D")):
             if why := self._learn_request(kind):
-                self._leave_out(f"{_TITLES[kind]} to it", why)
+                self._leave_out(f"sending {_TITLES[kind]} to your server", why)
         for method in METHODS:
             self._learn_replies(method)
         if form := Form.learn(self._replies[PRE_VOTE, "yes"], ()):
@@ -101,23 +101,44 @@ class _Learner:
     def _list_other_omissions(self) -> None:
         habits = self._habits
         if not habits.stands:
-            self._leave_out("its candidate and its leader", "a short run showed no election as in Figure 2")
+            self._leave_out(
+                "the checks of candidates and leaders",
+                "in a trial run, your servers sent no vote requests like those of Figure 2",
+            )
         elif not habits.leads:
-            self._leave_out("its leader", "a short run showed no leader as in Figure 2")
+            self._leave_out(
+                "its leader",
+                "in a trial run, your leader's heartbeats or entries were missing or differed from Figure 2",
+            )
         if self._part >= "2C" and not habits.saves:
-            self._leave_out("restarts", "it saves nothing")
+            self._leave_out("restarts", "your servers saved no state in a trial run")
         if habits.has_own_messages:
-            self._leave_out("timers, progress, and whether acknowledged entries are saved", "it has RPCs of its own")
+            self._leave_out(
+                "the checks of timers, of progress, and that acknowledged entries are saved",
+                "your server uses RPCs that are not in the paper",
+            )
         elif PRE_VOTE in habits.readable:
-            self._leave_out("whether an election starts too early", "it asks for pre-votes")
+            self._leave_out("the check that no election starts too early", "your server asks for pre-votes")
         if habits.ignores_candidates:
-            self._leave_out("whether it must grant a vote", "it may ignore candidates while it hears a leader")
+            self._leave_out(
+                "the check for wrongly refused votes",
+                "your server seems to ignore candidates while it hears from a leader",
+            )
         if APPEND in habits.requests and not habits.probes_with_heartbeats:
-            self._leave_out("heartbeats that do not match its log", "its leader sent none in a short run")
+            self._leave_out(
+                "heartbeats that do not match the follower's log",
+                "your leader sent none in a trial run, so your followers may not expect them",
+            )
         if APPEND in habits.requests and not habits.sends_batches:
-            self._leave_out("appends with several entries", "its leader sent none in a short run")
+            self._leave_out(
+                "AppendEntries requests with several entries",
+                "your leader sent none in a trial run, so your followers may not expect them",
+            )
         if APPEND in habits.requests and APPEND not in habits.stops_short:
-            self._leave_out("appends that end before the leader's log does", "its leader sent none in a short run")
+            self._leave_out(
+                "AppendEntries requests that omit the leader's newest entries",
+                "your leader sent none in a trial run, so your followers may not expect them",
+            )
 
     def _is_implemented(self, body: Callable[[Run], object]) -> bool:
         """Runs `body`. Returns False if it called a function that the solution has not implemented."""
@@ -195,7 +216,9 @@ class _Learner:
         self._requests[kind].append((body, facts_of(paper)))
         negative = [f"{name}={value}" for name, value in paper.items() if type(value) is int and value < 0]
         if kind != PRE_VOTE and negative:
-            self._habits.obstacle = f"it sends {negative[0]}, but an empty log has index 0 and term 0"
+            self._habits.obstacle = (
+                f"your server sends {negative[0]}, but the tester expects an empty log to have index 0 and term 0"
+            )
             self._unreadable |= {kind} if kind == VOTE else {HEARTBEAT, APPEND, INSTALL}  # it uses another first index
         if kind == INSTALL:
             state = value_of(fields["data"]) if isinstance(fields["data"], bytes) else None
@@ -217,20 +240,22 @@ class _Learner:
         """Learns the template for requests of `kind`. Returns "" on success, or why the test cannot send them."""
         habits = self._habits
         if kind in self._unreadable or (kind == APPEND and self._has_own_entries):
-            return habits.obstacle or "its own differ from the paper's"
+            return habits.obstacle or "the ones that your code sends differ from the paper's"
         if kind not in self._requests:
             if kind in (APPEND, INSTALL) or habits.has_own_messages or APPEND in self._requests:
-                return "it sent none in a short run"
+                return "your code sent none in a trial run, so the tester has no example to copy"
             habits.requests[kind] = Form("RequestVoteArgs" if kind == VOTE else "AppendEntriesArgs")
             return ""
         if kind == INSTALL and not habits.has_log:
-            return "they need entries"
+            return "snapshots need log entries, which are left out too"
         for needed in (ENTRY, APPEND) if kind == APPEND else (kind,):
             given = Entry._fields if needed == ENTRY else FIELDS.get(needed, FIELDS[APPEND])
             form = Form.learn(self._requests[needed], given)
             if form is None or form.unexplained:
                 habits.readable -= {kind} & {VOTE, INSTALL}  # the request may be a pre-vote, or a chunk of a snapshot
-                return f"the test cannot fill in {listed(form.unexplained) if form else 'their fields'}"
+                return (
+                    f"the tester cannot work out what to put in {listed(form.unexplained) if form else 'their fields'}"
+                )
             habits.requests[needed] = form
         return ""
 
@@ -262,7 +287,8 @@ class _Learner:
         if method in self._requests and not all(form and not form.unexplained for form in forms):
             fields = sorted({field for form in forms if form for field in form.unexplained})
             self._leave_out(
-                f"some replies to its {name}", f"the test cannot fill in {listed(fields) or 'their fields'}"
+                f"some replies to your server's {name} requests",
+                f"the tester cannot work out what to put in {listed(fields) or 'their fields'}",
             )
 
     def _probe(self, method: str, me: int, examples: dict[str, list[Example]], run: Run) -> None:

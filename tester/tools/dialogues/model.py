@@ -171,7 +171,7 @@ class Model:
     def _log_text(self) -> str:
         """Says where the server's log should end. A faulty server's real log, which no test sees, may differ."""
         ends = " or ".join(f"index {index} of term {term}" for term, index in sorted(map(last_of, self.logs)))
-        return f"after the earlier messages its own log should end at {ends}"
+        return f"given the earlier messages, its own log should end at {ends}"
 
     # -------------------------------------------------------------- follower
 
@@ -193,14 +193,16 @@ class Model:
         """
         term, flag = request.term, AGREES.get(request.method)
         if type(reply.get("term")) is not int or (flag and flag not in reply):
-            self.fail(REPLY_FIELDS, "returns no reply with the paper's fields")
+            self.fail(REPLY_FIELDS, "does not return a reply with the fields that the paper gives for this RPC")
         agrees = bool(flag and reply[flag])
         self.highest_term = max(self.highest_term, term)
         if term < (newest := max(self.term, reply["term"])):
             if agrees:
-                self.fail(TERM_STAYS, f"accepts a request of term {term}, though it has been in term {newest}")
+                self.fail(TERM_STAYS, f"accepts a request of term {term}, though it has already reached term {newest}")
             if reply["term"] <= term:
-                self.fail(TELLS_ITS_TERM, f"answers with term {reply['term']}, though it has been in term {newest}")
+                self.fail(
+                    TELLS_ITS_TERM, f"answers with term {reply['term']}, though it has already reached term {newest}"
+                )
             return
         if agrees:
             self._enter(term)
@@ -241,7 +243,7 @@ class Model:
         self._votes[request.term] = request.sender
         term, index = last_of(request.log)
         if all((term, index) < last_of(log) for log in self.logs):
-            text = f"votes for a log that ends at index {index} of term {term}, but {self._log_text()}"
+            text = f"votes for a candidate whose log ends at index {index} of term {term}, but {self._log_text()}"
             self.fail(UP_TO_DATE, f"{text}; either it has lost entries, or it compares the logs incorrectly")
 
     def owes_vote(self, request: Request, reply: Facts) -> Rule | None:
@@ -296,7 +298,7 @@ class Model:
 
     def _misfit_text(self, request: Request) -> str:
         entry = f"index {request.previous} of term {term_at(request.log, request.previous)}"
-        return f"after {entry}, although it should not have that entry; {self._log_text()}"
+        return f"whose previous entry is {entry}, although it should not have that entry; {self._log_text()}"
 
     def _answered_snapshot(self, request: Request) -> None:
         """Records that the server may have installed the snapshot. That is certain only when the server applies it."""
@@ -368,7 +370,7 @@ class Model:
                 sent, right = (
                     short_repr(value_of(value) if name == "data" else value, 80) for value in (fields[name], right)
                 )
-                self.fail(SENDS_ITS_LOG, f"sends {name}={sent}, but after the earlier messages that should be {right}")
+                self.fail(SENDS_ITS_LOG, f"sends {name}={sent}, expected {right} given the earlier messages")
         self._commits(request.commit, "announces")
         return request
 
@@ -376,12 +378,17 @@ class Model:
         self._vote(term, self._me)
         if term <= self._first_term:
             self.fail(
-                TERM_STAYS, f"starts an election for term {term}, though it started up in term {self._first_term}"
+                TERM_STAYS,
+                f"starts an election for term {term}, expected a newer term because it was already in term "
+                f"{self._first_term} when it started up",
             )
         logs = self.logs | {log for log, until in self._former_logs.items() if until >= term}
         offered = [log for log in logs if last_of(log) == offer]
         if not offered:
-            text = f"asks for votes with index {offer[1]} of term {offer[0]}, but {self._log_text()}"
+            text = (
+                f"says in a vote request that its log ends at index {offer[1]} of term {offer[0]}, but "
+                f"{self._log_text()}"
+            )
             self.fail(OFFERS_ITS_LOG, f"{text}; either its log is wrong, or the request does not describe that log")
             offered = sorted(logs, key=last_of)
             self.has_offered_less |= offer < last_of(offered[0])
@@ -393,11 +400,23 @@ class Model:
             return  # a vote request does not show when the timer expired
         reset, reset_in = self._reset
         if term > reset_in and _UNDER_WAY < at - reset < _TOO_SOON:
-            self.fail(TIMER_RESET, f"starts an election {span(at - reset)} after it has heard its leader or voted")
+            self.fail(
+                TIMER_RESET,
+                f"starts an election only {span(at - reset)} after hearing from its leader or granting a vote; both "
+                "must reset the election timer",
+            )
         if at - self._booted < _UNDER_WAY:
-            self.fail(STARTS_AS_FOLLOWER, f"starts an election {span(at - self._booted)} after its restart")
+            self.fail(
+                STARTS_AS_FOLLOWER,
+                f"starts an election {span(at - self._booted)} after its restart, without waiting for an election "
+                "timeout",
+            )
         if at - self._elections[-2] < _TOO_SOON:
-            self.fail(NEW_TIMEOUT, f"starts three elections within {span(at - self._elections[-2])}")
+            self.fail(
+                NEW_TIMEOUT,
+                f"starts three elections within {span(at - self._elections[-2])}; a candidate must wait for a new "
+                "election timeout each time",
+            )
         self._elections.append(at)
 
     def is_elected(self, term: int) -> bool:
@@ -437,11 +456,10 @@ class Model:
 
     def _commits(self, index: int, verb: str) -> None:
         if index > len(self._committed):
-            known = f"only the entries up to index {len(self._committed)}" if self._committed else "no entry"
+            known = f"only that index {len(self._committed)} is committed" if self._committed else "no committed entry"
             self.fail(
                 ON_A_MAJORITY,
-                f"{verb} index {index} as committed, but the messages that it has received prove that for {known} "
-                "(§5.4.2)",
+                f"{verb} index {index} as committed, but the messages that it has received show {known} (§5.4.2)",
             )
         is_own = index > 0 and self._committed[index - 1].term == self.led == self.term
         if is_own and index > self._acked(self.led, self._majority):  # the server has counted its own copy
@@ -453,10 +471,14 @@ class Model:
         """Checks the term and role that `get_state` or `start` returned. The term must be `least` or higher."""
         if term < least:
             rule = NEWER_TERM if least in self._heard else TERM_STAYS
-            self.fail(rule, f"says that it is in term {term}, though it must have adopted term {least}")
+            self.fail(
+                rule, f"says that it is in term {term}, expected at least term {least} given the earlier messages"
+            )
         if term < self._asked_in:
             self.fail(
-                LEARNS_TERM, f"says that it is in term {term}, after it has refused a vote in term {self._asked_in}"
+                LEARNS_TERM,
+                f"says that it is in term {term}, after refusing a vote request of term {self._asked_in}; it should "
+                "adopt the newer term even when it refuses",
             )
         if is_leader:
             if not self.is_elected(term):
@@ -488,7 +510,9 @@ class Model:
         if not message.is_snapshot and index != self.applied + 1:
             self.fail(IN_ORDER, f"applies index {index}, but index {self.applied + 1} is next")
         if index < self.applied:
-            self.fail(SNAPSHOT_AHEAD, f"applies a snapshot of index {index} after index {self.applied}")
+            self.fail(
+                SNAPSHOT_AHEAD, f"applies a snapshot of index {index} after it has already applied index {self.applied}"
+            )
         self._commits(index, "applies")
         log = self._committed[:index]
         is_installed = message.is_snapshot and snapshot_term is not None and index > self.applied
@@ -501,6 +525,13 @@ class Model:
                 text = f"applies {short_repr(message.content)} at index {index}, where {log[-1].command!r} is committed"
                 self.fail(SAME_COMMAND, text)
         elif message.content != snapshot_of(log):
-            self.fail(SNAPSHOT_STATE, f"applies a snapshot for index {index} that is not the state at that index")
+            self.fail(
+                SNAPSHOT_STATE,
+                f"applies a snapshot for index {index} whose data differs from the service's state at that index",
+            )
         elif snapshot_term not in (None, term := term_at(log, index)):
-            self.fail(SNAPSHOT_STATE, f"applies a snapshot of term {snapshot_term}, but index {index} has term {term}")
+            self.fail(
+                SNAPSHOT_STATE,
+                f"applies a snapshot of term {snapshot_term}, but the snapshot's last entry, index {index}, has term "
+                f"{term}",
+            )

@@ -27,7 +27,7 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lis
 
     Advice is explained in full only if there is no harmful finding. With `shrinks`, shrinks the dialogues first.
     """
-    effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
+    effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server ({search.cpu_s:.1f} CPU seconds)"
     lines = [f"dialogues leave out {note}" for note in search.habits.left_out if lists_omissions]
     if finding:
         lines += [f"found after {effort}", "", _explained(search, finding, shrinks)]
@@ -35,13 +35,13 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lis
             lines += ["", "the server also ignores the following advice, which matters less than the failure above:"]
             lines += [f"  {rule}: {advice.verdict.text}" for rule, advice in search.advice.items()]
     elif search.advice:
-        lines.append(f"only advice was violated in {effort}")
+        lines.append(f"no failure in {effort}, but the server ignores the following advice:")
         lines += [f"\n{_explained(search, advice, shrinks)}" for advice in search.advice.values()]
     elif search.exchanges:
         lines.append(f"no rule broken in {effort}")
     else:
-        result = "nothing was checked: the dialogues could exchange no request and reply with the server"
-        remedy = search.habits.obstacle or "begin with request_vote"
+        result = "nothing was checked: the tester could not complete any RPC with your server"
+        remedy = search.habits.obstacle or "implement request_vote() first"
         lines.append(f"{result}; {remedy}" if search.is_pointless else result)
     return "\n".join(lines)
 
@@ -56,7 +56,7 @@ def _explained(search: Search, finding: Finding, shrinks: bool) -> str:
     if script.longest_save_ms:
         setting += f"; a save takes up to {script.longest_save_ms} ms"
     if script.snapshot_interval and search.habits.compacts:
-        setting += f"; its service takes snapshots at intervals of {script.snapshot_interval}"
+        setting += f"; its service takes snapshots at intervals of {script.snapshot_interval} entries"
     lines = [*clauses(finding.verdict.text), "", f"{setting}:", *_rows(finding.transcript), ""]
     lines += [f"{'from' if depth else 'line':>8}  {site}  {text}" for depth, (site, text) in enumerate(finding.code)]
     lines += _suspects(search, search.compare(finding))
@@ -73,7 +73,9 @@ def _suspects(search: Search, found: Contrast) -> list[str]:
     for line in found.suspects:
         outcome = "" if line.outcome is None else f"  → {str(line.outcome).lower()}"
         lines.append(f"  ► {line.site:<{width}}  {shortened(harmless(source[line.site].text, 1000), 80)}{outcome}")
-        counts = f"{line.failing} of {found.failing} that fail, and {line.passing} of {found.passing} that pass"
+        counts = (
+            f"{line.failing} of {found.failing} failing dialogues, and {line.passing} of {found.passing} passing ones"
+        )
         lines.append(f"    {'':<{width}}  in {counts}")
     return [*lines, ""]
 

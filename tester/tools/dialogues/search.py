@@ -115,7 +115,7 @@ class Search:
             verdict = Verdict.of(made.error)
             self._is_too_slow |= verdict.breaks(TIME_LIMIT)
             if isinstance(made.error, Enough) or verdict.breaks(IS_IMPLEMENTED, TIME_LIMIT):
-                if (note := f"the rest of some dialogues: {verdict}") not in self.habits.left_out:
+                if (note := f"the steps that follow this error: {verdict}") not in self.habits.left_out:
                     self.habits.left_out.append(note)
                 return None
             if any(cluster.coordinator.failure for cluster in made.run.clusters):

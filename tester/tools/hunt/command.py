@@ -139,7 +139,10 @@ def hunt(
     ]  # fmt: skip
     code = run_pytest(arguments)
     if code == 3:
-        raise HarnessError("a test or the harness failed, not the code under test; see the output above")
+        raise HarnessError(
+            "a test or raftlab itself had an internal error, which is not a failure of your solution; see the output "
+            "above"
+        )
     raise typer.Exit(min(code, 2))
 
 
@@ -163,14 +166,14 @@ def _all_tests(options: Options) -> list[str]:
         if own := own_test_files():
             return list(map(str, own))
         raise UsageError(
-            "there is no solution here, and no test of your own servers; name a test file, or --solution DIR"
+            "there is no solution here, and no test of your own servers; name a test file, or pass --solution DIR"
         )
     present = {file.partition("/")[0] for file in Options(solution=root).bundle().files.values()}
     parts = [part for part in graded_parts() if present.issuperset(packages_of(part))]
     if not parts:
         if IS_SIMULATOR:
             raise UsageError(f"there are no graded tests for {root}: {SIMULATOR_ONLY}")
-        raise UsageError(f"{root} lacks the packages for any part; a solution has some of {', '.join(PACKAGES)}")
+        raise UsageError(f"{root} lacks the packages for any part; expected folders such as {', '.join(PACKAGES)}")
     return _tests_of(parts)
 
 

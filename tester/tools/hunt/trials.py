@@ -105,7 +105,7 @@ class Trial:
 class _TrialRun(Run):
     def world(self, **options: Any) -> World:
         if is_small(self) and not self.is_stormy:
-            pytest.skip("only a storm has a small scenario")
+            pytest.skip("--exhaustive applies only to storms")
         return super().world(**options)
 
 

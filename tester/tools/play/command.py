@@ -39,8 +39,8 @@ def play(
         str | None,
         typer.Argument(
             help=(
-                "A failing run to open instead of a new cluster. Give the name of a test to open its latest failure. "
-                "You can instead give the name or folder of a failure that `tester failures` lists."
+                "A failing run to open instead of a new cluster. Give the name of a test to open its latest failing "
+                "run. You can instead give the name or folder of a saved run that `tester failures` lists."
             ),
             show_default=False,
         ),
@@ -102,10 +102,15 @@ def play(
     """
     if failure is not None:
         if scene or store or snapshots:
-            raise UsageError("a saved failure already defines its cluster; leave out --scene, --store and --snapshots")
+            raise UsageError(
+                "a saved failing run already defines its cluster; leave out --scene, --store and --snapshots"
+            )
         raise typer.Exit(_play_failure(failure, seed, at, solution, port, browser))
     if at is not None:
-        raise UsageError("--at needs a failure; name it first, as in: tester play test_many_elections --at 0.85")
+        raise UsageError(
+            "--at works only with a saved failing run; name the test that failed, as in: tester play "
+            "test_many_elections --at 0.85"
+        )
     run = Run(parse_seed(seed or "1"), Options(solution=solution or nearest_code(Path(), ())))
     title = f"{size} servers of {'the store' if store else 'Raft'}"
     session = Session(run, new_cluster(title, run.seed, size, store=store, snapshots=snapshots))
@@ -145,14 +150,19 @@ def _play_failure(
     if note := found.changes():
         print(f"note: {note}. The replay uses your current code, so it may differ from the saved run", flush=True)
     if failure is None or not failure.replay:
-        raise UsageError(f"{name} does not record which test failed; name a failure that `tester failures` lists")
+        raise UsageError(f"{name} does not record which test failed; name a saved run that `tester failures` lists")
     if at is not None and not at <= failure.virtual_seconds:
-        raise UsageError(f"--at {at:g} is after the verdict, at {failure.virtual_seconds:.4f} s")
+        raise UsageError(
+            f"--at {at:g} is too late, because the run failed at {failure.virtual_seconds:.4f} s; give an earlier time"
+        )
     program, *arguments = shlex.split(failure.replay)
     if program == "tester":
         arguments[:2] = [find_test(arguments[1])]
     if "--clock" in arguments:
-        raise UsageError("a run on the real clock cannot be repeated; make it fail on the virtual clock")
+        raise UsageError(
+            "a run on the real clock cannot be repeated; run the test without `--clock real`, and open a run that "
+            "fails there"
+        )
     at = max(0, failure.virtual_seconds - _BEFORE_THE_VERDICT_S) if at is None else at
     code = run_pytest([
         *(word for word in arguments if word != "--check-determinism"), "--servers", "threads",
@@ -163,7 +173,7 @@ def _play_failure(
     ])  # fmt: skip
     if code:
         raise UsageError(
-            "the failure cannot be opened; see pytest's output above. Run this command in the folder where the test "
+            "cannot open the saved run (see pytest's output above); run this command in the folder where the test "
             "failed"
         )
     return 0

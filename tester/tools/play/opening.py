@@ -71,7 +71,7 @@ def inside_a_test(run: Run, test: Callable[[], BaseException | None], cluster: i
         error = test()
         if error is None and len(run.clusters) > cluster:
             cast(Cluster, run.clusters[cluster]).sleep(LONGEST_S)  # the test has passed, but the story goes on
-        raise error or UsageError("the test has ended without building that cluster")
+        raise error or UsageError("the test ended without creating the cluster that failed in the saved run")
 
     run.on_simulator = lambda coordinator: coordinator.admit(guest) if len(run.clusters) == cluster else None
     host = greenlet(run_the_test)

@@ -55,7 +55,7 @@ def save_test(folder: Path, title: str, opening: Mapping[str, Any], steps: Seque
     """
     words = "_".join(re.findall(r"[a-z0-9]+", title.lower().removeprefix("test_").removesuffix(".py")))[:60]
     if not words:
-        raise UsageError("the test needs a name with letters or digits, such as figure 8")
+        raise UsageError("the test needs a name with letters or digits, such as `figure 8`")
     path = folder / f"test_{words}.py"
     try:
         with path.open("x", encoding="utf-8", errors="backslashreplace", newline="\n") as file:

@@ -64,7 +64,7 @@ _SPLIT_VOTE = (
     step("wait", 0.05),
     step("elect", 1),
     *_beats(1, 1),
-    _say("Timeouts are random, so one server is first in the next term: server 1 has won (§5.2)."),
+    _say("Timeouts are random, so one server times out first in the next term: server 1 has won (§5.2)."),
 )
 
 _FIGURE_7 = (
@@ -96,7 +96,10 @@ _FIGURE_8 = (
         "commit it."
 ),
     step("crash", 0), step("wait", 0.03), step("heal"), *_restart(4), step("elect", 4), *_beats(4, 5),
-    _say("(d) Server 4 can win and overwrite it, unless (e) a majority has an entry of term 4 too (§5.4.2)."),
+    _say(
+        "(d) Server 4 can win and overwrite the entry of term 2, unless (e) a majority has an entry of term 4 too "
+        "(§5.4.2)."
+),
 )  # fmt: skip
 
 _SNAPSHOT = (

@@ -128,7 +128,9 @@ class PlayServer:
     def _save(self, name: str) -> str:
         session = self._session
         if session.opening.arguments is None:
-            raise UsageError("a story inside a test of your own cannot be saved; copy its steps from the list")
+            raise UsageError(
+                "cannot save these steps, because the run comes from a test of your own; copy the steps from the list"
+            )
         steps, verdict = [step for _, step in session.steps], str(session.verdict or "")
         path = relative(save_test(self._folder, name, session.opening.arguments, steps, verdict))
         solution = session.run.options.solution

@@ -100,7 +100,7 @@ class Session:
             UsageError: there is no such step, its arguments are wrong, or the story has ended with a verdict.
         """
         if self.verdict is not None:
-            raise UsageError("the judge has ended this run; go back to an earlier time")
+            raise UsageError("this run has failed, so it cannot continue; go back to an earlier time")
         try:
             if taken.name not in STEPS:
                 raise TypeError(f"there are {', '.join(STEPS)}")

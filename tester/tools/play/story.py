@@ -84,7 +84,7 @@ class Story:
 
     def wait(self, seconds: float) -> None:
         if not 0 <= seconds < math.inf:
-            raise UsageError(f"cannot wait {seconds} s; name 0 or more")
+            raise UsageError(f"cannot wait {seconds} s; give 0 or more seconds")
         self._run_until(self._clock.now + round(seconds * 1e9 / TICK_NS) * TICK_NS)
 
     def _run_until(self, due: int) -> None:
@@ -183,7 +183,7 @@ class Story:
     def submit(self, server: Host, command: str) -> None:
         """Submits a command to a Raft server (by `start`) or a replicated counter. Does not wait for the answer."""
         if not isinstance(self.cluster, RaftCluster) or isinstance(self.cluster, WithClerks):
-            raise UsageError("these servers take no commands; a store takes put and get")
+            raise UsageError("these servers do not accept `submit`; for a key/value store, use `put` and `get`")
         if (name := self._running(server, "give a command to")) is not None:
             handle = self.cluster.server(name)
             if isinstance(self.cluster, RSMCluster):
@@ -202,7 +202,7 @@ class Story:
     def _operate(self, operation: Callable[[Clerk], object]) -> None:
         store = self.cluster
         if not isinstance(store, WithClerks):
-            raise UsageError("these servers are not a key/value store; use submit to give Raft a command")
+            raise UsageError("these servers are not a key/value store; use `submit` to give Raft a command")
         if not self._idle and self._clerks == _MOST_CLERKS:
             return self._leave_out(f"all {_MOST_CLERKS} clerks still wait for their answers")
         self._take_over()
@@ -234,7 +234,7 @@ class Story:
     def restart(self, server: Host) -> None:
         """Starts a server that is down, from its disk."""
         if self._coordinator.is_up(name := self._name(server)):
-            self._leave_out(f"cannot restart {host_title(name)}, which is up")
+            self._leave_out(f"cannot restart {host_title(name)}, which is already running")
         else:
             self._take_over()
             self.cluster.start(name)

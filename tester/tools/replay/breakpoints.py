@@ -27,21 +27,25 @@ def parse_break(text: str, *, server: str = "") -> Break:
     for part in text.split(","):
         key, equals, value = part.partition("=")
         if not equals or key not in _KEYS or (key in values and key != "server"):
-            raise UsageError(f"--break {text}: {part!r} is not one of server=, time= and line=; write {_EXAMPLE}")
+            raise UsageError(
+                f"--break {text}: {part!r} is not one of server=, time= and line=; write, for example, {_EXAMPLE}"
+            )
         values[key] = value
     if "server" not in values:
-        raise UsageError(f"--break {text} does not name a server; write {_EXAMPLE}")
+        raise UsageError(f"--break {text} does not name a server; write, for example, {_EXAMPLE}")
     host = host_named(values["server"])
     if server and host != server:
         raise UsageError(f"--break {text} names {host_title(host)}, but only {host_title(server)} is replayed")
     if "time" not in values and "line" not in values:
-        raise UsageError(f"--break {text} has neither time= nor line=; write {_EXAMPLE}")
+        raise UsageError(f"--break {text} has neither time= nor line=; write, for example, {_EXAMPLE}")
     at = parse_time(f"--break {text}", values["time"]) if "time" in values else 0
     if "line" not in values:
         return Break(host, at)
     file, _, line = values["line"].rpartition(":")
     if not file or not line.isdecimal():
-        raise UsageError(f"--break {text}: {values['line']} is not FILE:LINE; write line=raft/raft.py:278")
+        raise UsageError(
+            f"--break {text}: {values['line']} is not FILE:LINE; write, for example, line=raft/raft.py:278"
+        )
     return Break(host, at, file, int(line))
 
 
@@ -59,7 +63,10 @@ def parse_time(option: str, text: str) -> int:
     except ValueError:
         seconds = math.nan
     if not 0 <= seconds < 1e9:
-        raise UsageError(f"{option}: {text} is not a time; give virtual seconds, 0 or more")
+        raise UsageError(
+            f"{option}: cannot use {text} as a time; give the seconds since the run began as a number without a unit, "
+            "such as 1.5"
+        )
     return round(seconds * 1e9)
 
 

@@ -56,7 +56,10 @@ class ReplayRequest:
         ]  # fmt: skip
         code = run_pytest(command)
         if code == HARNESS_FAULT:
-            raise HarnessError("the test or the harness failed, not the code under test; see the output above")
+            raise HarnessError(
+                "the test or raftlab itself had an internal error, which is not a failure of your solution; see the "
+                "output above"
+            )
         if code in (4, 5):
             raise UsageError(f"there is no run of {self.test} to replay; see pytest's output above")
         if code not in (0, 1):

@@ -52,7 +52,7 @@ def print_incarnation(console: Console, inbox: Inbox, lived: Iterator[Lived], *,
     difference = None
     shown = Excerpt[_Line](
         lambda line: _print_line(console, line, is_bounded=is_bounded),
-        lambda count: console.print(f"… {count:,} lines are left out; pipe into less to see all"),
+        lambda count: console.print(f"… {count:,} lines are left out; add `| less` to the command to see them all"),
         is_bounded=is_bounded,
     )
     for step in lived:
@@ -115,12 +115,16 @@ class _Describer:
             given = value_of(item.payload) or ()
             return "in", f"<- the test calls {item.name}({', '.join(map(words, given))})"
         if isinstance(item, frames.SetClock):
-            return "in", f"its clock is {item.offset_ns / 1e9:g} s ahead and runs {item.drift_ppm} ppm fast"
+            return (
+                "in",
+                f"the test changes this clock: it is {item.offset_ns / 1e9:g} s ahead and runs {item.drift_ppm} ppm "
+                "fast",
+            )
         if isinstance(item, frames.Disturb):
-            return "in", f"a fault: {item.kind}, {item.ns / 1e9:g} s"
+            return "in", f"the test injects a fault: {item.kind}, {item.ns / 1e9:g} s"
         if isinstance(item, frames.Packet):
             return "in", f"<- {item.peer} {packet_text(item.kind, item.port, item.data)}"
-        return "in", "its threads are counted"
+        return "in", "the test counts the running threads"
 
     def effect_text(self, incarnation: int, effect: frames.Effect) -> tuple[str, str]:
         """Returns the style (a key of `_STYLES`) and the text for `effect`. The text is "" if it is not shown."""
@@ -131,15 +135,17 @@ class _Describer:
             return "out", f"-> {effect.peer or 'localhost'} {packet_text(effect.kind, effect.port, effect.data)}"
         if isinstance(effect, frames.Answer):
             method = self._requests.pop((incarnation, effect.call), "?")
-            answer = effect.error or (_text(effect.payload) if effect.payload is not None else "its handler died")
+            answer = effect.error or (
+                _text(effect.payload) if effect.payload is not None else "the handler ended without a reply"
+            )
             return "out", f"-> answers {method}: {answer}"
         if isinstance(effect, frames.ControlResult):
             return "out", f"-> {self._controls.pop((incarnation, effect.control), '?')} gives {_text(effect.payload)}"
         if isinstance(effect, frames.Save):
             snapshot = "" if effect.snapshot is None else f" and a snapshot of {size_of(effect.snapshot)}"
-            return "", f"saves {size_of(effect.raft_state)} bytes{snapshot}, number {effect.number}"
+            return "", f"saves {size_of(effect.raft_state)} bytes{snapshot} (save #{effect.number})"
         if isinstance(effect, frames.Saved):
-            return "", f"save {effect.number} is durable"
+            return "", f"save #{effect.number} has reached the disk"
         if isinstance(effect, frames.DiskChange):
             return "", in_words(effect)
         if isinstance(effect, frames.Apply):

@@ -93,7 +93,7 @@ def shrink(
     if code == _CRASHED:
         raise HarnessError("pytest ended with an internal error, which is shown above")
     if _changed_at(file) != before:
-        console.print(Text(f"the shrunk run is in {file}; the command after `replay` above repeats it"), soft_wrap=True)
+        console.print(Text(f"the shrunk run is in {file}; to repeat it, use the replay command above"), soft_wrap=True)
         return
     if code == 0:
         raise UsageError(f"{name} does not fail with seed {number}: there is nothing to shrink")

@@ -137,7 +137,9 @@ class _Search:
         assert attempt.error is not None
         run, error = attempt.run, attempt.error
         if isinstance(error, interrupts.TookTooLong):
-            raise CannotShrink("it was stopped at its time limit, and each try could take as long")
+            raise CannotShrink(
+                "the run reached its limit of real time, and every attempt to shrink it could take as long"
+            )
         self._attempt = attempt
         self._timeout_s: float | None = None
         """The time limit of one try, in seconds, or None for no limit."""
@@ -171,7 +173,7 @@ class _Search:
         self._last: frozenset[Key] = frozenset(self.optional)
         """The most recent subset of the decisions with which the run failed in the same way."""
         if self._fails(self._plan(self._last), self._options) != self._wanted:
-            raise CannotShrink("the run does not fail again when its recorded decisions are replayed")
+            raise CannotShrink("the run does not fail again when its recorded random choices are replayed")
         if math.isfinite(budget.seconds):
             twice = budget.clock() - began
             self._timeout_s = _SLACK_S + _SLACK * twice
