@@ -64,7 +64,7 @@ def parse_time(option: str, text: str) -> int:
         seconds = math.nan
     if not 0 <= seconds < 1e9:
         raise UsageError(
-            f"{option}: cannot use {text} as a time; give the seconds since the run began as a number without a unit, "
+            f"{option}: {text} is not a time in the expected form; give the seconds (0 or more) without a unit, "
             "such as 1.5"
         )
     return round(seconds * 1e9)
