@@ -72,7 +72,9 @@ def use_course(path: Path | None) -> dict[str, Any]:
     if data.get("races", "off") not in ("off", "fail"):
         raise UsageError(f'{path}: races is {data["races"]!r}; write "fail" if data races cost points, or else "off"')
     if type(cost := data.get("risk_cost", RISK_COST)) not in (int, float) or not 0 <= cost <= 1:
-        raise UsageError(f"{path}: risk_cost is {cost!r}; write a share from 0 to 1, such as 0.2 for a fifth")
+        raise UsageError(
+            f"{path}: risk_cost is {cost!r}; write the fraction of points to deduct, from 0 to 1, such as 0.2"
+        )
     _active = data
     if path is not None and (own or _added or course_races() != "off"):
         os.environ[VARIABLE] = str(path.absolute())
@@ -157,7 +159,9 @@ def _files_of(part: Part, below: str) -> dict[str, Path]:
 def _declared(path: Path, name: str, table: dict[str, Any]) -> Part:
     where = f"{path}: part.{name}"
     if any(name == part.name for part in LAB_PARTS):
-        raise UsageError(f"{where} is a part of the lab; remove title and packages, or give your part another name")
+        raise UsageError(
+            f"{where} is a built-in part; remove the keys `title` and `packages`, or give your part another name"
+        )
     if not NAME.fullmatch(name):
         raise UsageError(f"{where}: a part's name is a digit and a capital letter; write [part.7A], for example")
     title, packages = map(table.get, KEYS)
@@ -167,7 +171,7 @@ def _declared(path: Path, name: str, table: dict[str, Any]) -> Part:
         raise UsageError(f'{where} needs a list of the folders that students submit, such as packages = ["twophase"]')
     for package in packages:
         if not isinstance(package, str) or not _PACKAGE.fullmatch(package):
-            raise UsageError(f"{where}.packages names {package!r}; write a folder's name, of a-z, 0-9 and _")
+            raise UsageError(f"{where}.packages names {package!r}; write a folder's name that has only a-z, 0-9 and _")
         if package in _TAKEN or package in sys.stdlib_module_names:
             raise UsageError(f"{where}.packages names {package}, a name that Python or the lab uses; rename it")
     part = Part(name, title, tuple(packages), folder=path.parent.resolve())
@@ -191,8 +195,8 @@ def check_imports(files: Iterable[Path], packages: Iterable[str]) -> None:
         if found := re.search(rf"^\s*(?:import\s+({names})\b|from\s+({names})\b[\w.]*\s+import\b)", text, re.MULTILINE):
             package = found[1] or found[2]
             raise UsageError(
-                f"{file} imports {package}, but the code under test must run only on hosts; "
-                f'name its classes as text, such as solution_cluster("{package}:Server", 3)'
+                f"{file} imports {package}, but the code under test must run only on simulated hosts; "
+                f'remove the import and name the class in a string, as in solution_cluster("{package}:Server", 3)'
             )
 
 

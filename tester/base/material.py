@@ -54,9 +54,9 @@ def reference_root() -> Path:
         root = Path(place.read_text(encoding="utf-8", errors="surrogateescape"))
         root = root if (root / "raft" / "__init__.py").is_file() else None
     if IS_SIMULATOR and (root is None or not is_lab(root)):
-        raise UsageError(f"this needs a solution of the lab (--solution DIR), and {SIMULATOR_ONLY}")
+        raise UsageError(f"this command needs a solution of the lab (--solution DIR), and {SIMULATOR_ONLY}")
     if root is None:
-        raise UsageError("no raft package is installed here; name one with --solution DIR")
+        raise UsageError("no raft package is installed here; give the folder that contains raft/ with --solution DIR")
     return root
 
 

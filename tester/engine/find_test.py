@@ -31,7 +31,9 @@ def find_test(test: str) -> str:
     function = test.partition("[")[0]  # a project's files may need its conftest.py, so they are not imported here
     own = [file for file in own_test_files() if f"\ndef {function}(".encode() in b"\n" + file.read_bytes()]
     if len(own) > 1:
-        raise UsageError(f"there is more than one {test}; write {' or '.join(f'{path}::{test}' for path in own)}")
+        raise UsageError(
+            f"there is more than one test named {test}; write {' or '.join(f'{path}::{test}' for path in own)}"
+        )
     return f"{own[0]}::{test}" if own else graded_test(function).node_id + test.removeprefix(function)
 
 

@@ -162,10 +162,10 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
         if editor_debugger.is_attached():
             return
         site = _site(frame)
-        where = f"; a server was at {site}" if site else ""
-        error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", resource=kind).error(
-            TookTooLong
-        )
+        where = f"; a server was executing {site}" if site else ""
+        error = TIME_LIMIT.broken(
+            f"the test took more than {seconds:g} s of {kind.replace('wall', 'real')}{where}", resource=kind
+        ).error(TookTooLong)
         if raised is None and any(run.options.is_real for run in _active):
             _print_threads()
         is_raised = not interrupt(error) or _is_checking(frame)

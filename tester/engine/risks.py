@@ -82,8 +82,12 @@ def cost_sentence(verdict: Verdict | None, risk_cost: float) -> str:
             f"this violation led to no wrong result, so the run keeps {100 - 100 * risk_cost:.4g} % of its points"
         ),
         _HARMFUL: (
-            f"the run earns nothing, because it does harm when it is allowed to continue: {verdict.facts.get('harm')}"
+            "the run earns nothing, because the violation does harm when the tester lets the run continue: "
+            f"{verdict.facts.get('harm')}"
         ),
-        _UNFINISHED: "the run earns nothing, because it did not finish when it was repeated to look for harm",
-        _SUBJECT: "the run earns nothing, because this test exists to check the rule that it violates",
+        _UNFINISHED: (
+            "the run earns nothing, because the tester repeated it to see whether the violation does harm, and that "
+            "second run did not finish"
+        ),
+        _SUBJECT: "the run earns nothing, because it violates the rule that this test exists to check",
     }.get(risk_of(verdict), "")

@@ -82,7 +82,9 @@ class HuntUnderPytest:
             serve(self._answer)
             return True
         if not self._tests:
-            raise pytest.UsageError("none of these tests builds a cluster; name a part, or tests that do")
+            raise pytest.UsageError(
+                "none of these tests builds a cluster; name a part such as 2A, or tests that start servers"
+            )
         targets, request, seed = list(self._tests), self._request, self._config.stash[SETTINGS].seed
         most = request.most_faults
         strategy = Seeds(targets, seed) if most is None else Placements(targets, seed, most)
@@ -92,7 +94,7 @@ class HuntUnderPytest:
         where = _parts(parts) if all(target.part for target in targets) else _many(len(targets), "test")
         if len(targets) == 1:
             where = self._name(targets[0])
-        what = "hunting" if most is None else f"placing up to {_many(most, 'fault')}"
+        what = "hunting" if most is None else f"trying combinations of up to {_many(most, 'fault')}"
         _say(f"{what} in {where} for {request.seconds:g} CPU seconds, with --seed {seed}")
         try:
             if request.has_dialogues and self._dialogues_fail(hunt, parts, seed):
@@ -126,14 +128,18 @@ class HuntUnderPytest:
             raise pytest.UsageError(f"the hunt has no test left to run{remedy}")
         elif hunt.undecided and not hunt.passed:
             raise pytest.UsageError(
-                "nothing was checked: no history could be checked in time; change the test as described above"
+                "nothing was checked: the check of the clients' history timed out in every run; change the test as "
+                "described above"
             )
         elif not hunt.passed:
             raise pytest.UsageError("nothing was checked: no run finished in time; give the hunt more --seconds")
         else:
             self._report_no_failure(hunt)
             if self._advice:
-                _say(f"but the dialogues at the start of this hunt have found violations of {listed(self._advice)}")
+                _say(
+                    "but the single-server tests (`tester dialogues`) at the start of this hunt found violations of "
+                    f"{listed(self._advice)}"
+                )
                 session.testsfailed = 1
         self._list_suspects(hunt)
         self._list_races(hunt)
@@ -159,7 +165,7 @@ class HuntUnderPytest:
         part = max({*parts} & {*RAFT_PARTS}, default=None)
         if part is None:
             return False
-        _say(f"first, the hunt tests one server alone by playing its peers (see `tester dialogues {part}`)")
+        _say(f"first, the hunt tests one server alone by simulating its peers (see `tester dialogues {part}`)")
         search = Search(self._options, part)
         finding = search.find(seed, sys.maxsize, hunt.seconds / 10)
         hunt.cpu_s += min(search.cpu_s, hunt.seconds / 10)
@@ -209,9 +215,9 @@ class HuntUnderPytest:
             runs = [run for run in hunt.undecided if run[0].target == target]
             trial, obstacle, remedy = runs[0]
             _say(f"undecided: {_many(len(runs), 'run')} of {self._name(target)}, whose history took too long to check")
-            _say(f"    in the first, {obstacle}")
-            _say(f"    to make such runs decidable: {remedy}")
-            _say(f"    to check the first for longer: {self._command(hunt, trial, suffix='-undecided')}")
+            _say(f"    in the first such run, {obstacle}")
+            _say(f"    to make the check faster: {remedy}")
+            _say(f"    to check that run for longer: {self._command(hunt, trial, suffix='-undecided')}")
 
     def _list_suspects(self, hunt: Hunt) -> None:
         suspects = hunt.suspects.found.values()
@@ -220,7 +226,9 @@ class HuntUnderPytest:
         for number, suspect in enumerate(suspects, 1):
             _say(f"  {suspect.verdict}")
             if suspect.aimed and hunt.finding is None:
-                _say(f"      no failure in {_many(suspect.aimed, 'run')} that tried to turn it into one")
+                _say(
+                    f"      no failure in {_many(suspect.aimed, 'run')} that tried to turn this warning into a failure"
+                )
             _say(f"      to see it again: {self._command(hunt, suspect.first, suffix=f'-warning-{number}')}")
 
     def _list_races(self, hunt: Hunt) -> None:
@@ -256,7 +264,7 @@ class HuntUnderPytest:
         elif line := trial.plan.stalled_line:
             how += f", with threads stalled at the race in {line.file}:{line.line}"
         elif trial.plan.overrides:
-            how += ", with faults aimed at a warning"
+            how += ", with faults chosen to turn a warning into a failure"
         if result.status is Status.HARNESS:
             _say(f"stopped by an error in {self._name(trial.target)} {how}: {result.fault.splitlines()[-1]}")
         else:
@@ -269,7 +277,7 @@ class HuntUnderPytest:
         if failure is None:
             _say(
                 f"{result.verdict or result.fault}\n"
-                "it passed when it was repeated: the test or the code is not deterministic"
+                "this failing run passed when it was repeated, so the test or the code is not deterministic"
             )
             return
         _say(f"\n{failure}".rstrip())

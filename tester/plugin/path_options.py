@@ -42,7 +42,9 @@ def find_settings_again(config: pytest.Config) -> None:
         os.execv(sys.executable, command)
     if not any((here / argument.partition("::")[0]).exists() for argument in wanted):
         changed = next(argument for argument in wanted if argument not in given)
-        raise pytest.UsageError(f"pytest mistakes a path after a space for a folder of tests; write {changed}")
+        raise pytest.UsageError(
+            f"pytest would mistake the option's value for a folder of tests; write {changed}, with = instead of a space"
+        )
 
 
 def expand_home(config: pytest.Config) -> None:

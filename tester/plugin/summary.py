@@ -65,7 +65,10 @@ class Summary:
             yield f"{len({run.test for run in kind.runs})} tests fail in the same way: {kind.runs[0].verdict.text}"
         for group in (group for group in self._bugs if len(group) > 1):
             shown, *others = (run.source.head_line for run in group)
-            yield f"The report of {shown} also applies to {listed(others)} (same rule and lines; -v prints all)."
+            yield (
+                f"The report of {shown} also applies to {listed(others)} (same rule and lines of code; -v prints "
+                "every report)."
+            )
         yield from failure_kinds.rule_summary(self._others, self._columns)
 
     def _write(self, lines: Iterator[str]) -> None:

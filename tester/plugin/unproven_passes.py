@@ -47,7 +47,7 @@ def warning(properties: Iterable[tuple[str, object]], columns: int | None = None
     selection = tests if len(tests) == 1 else sorted({test.partition("::")[0] for test in tests})
     command = command_line(["pytest", *selection, *runs[0][1:], "--runs", str(_RUNS)])
     passes = "A seed that failed now passes" if len(runs) == 1 else f"{len(runs)} runs that failed now pass"
-    text = f"{passes}, but your edit may only have changed the schedule. Try more seeds:"
+    text = f"{passes}, but your edit may only have changed the timing. Try more seeds:"
     if columns is None:
         return [f"{text} {command}"]
     return [*wrapped_lines(text, columns), f"  {folded(command, columns, indent=2)}"]

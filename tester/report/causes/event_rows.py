@@ -452,7 +452,7 @@ def _intervals(trace: RunTrace) -> Iterator[Row]:
         yield Row(interval.start, interval.order, interval.lane, f"{text} …", DETAIL)
         if interval.ended_by == "code":
             took = (interval.end - interval.start) / 1e9
-            yield Row(interval.end, interval.end_order, interval.lane, f"{text}, until now: {took:.4f} s", DETAIL)
+            yield Row(interval.end, interval.end_order, interval.lane, f"{text}, ends after {took:.4f} s", DETAIL)
 
 
 def _faults(trace: RunTrace) -> Iterator[Row]:

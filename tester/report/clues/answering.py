@@ -113,8 +113,8 @@ def asked_all_at_once(run: JudgedRun) -> Iterator[Clue]:
             if same and other.request.sent - one.request.sent < _AT_ONCE_NS and one.answer_order > other.request.order:
                 yield Clue(
                     f"clerk {one.request.source[1:]} sent {one.asked} to servers {one.request.target} and "
-                    f"{other.request.target} within a millisecond, at {seconds(one.request.sent)}: each copy is an "
-                    "attempt that may take effect",
+                    f"{other.request.target} within a millisecond, at {seconds(one.request.sent)}, without waiting "
+                    "for the first reply; either copy may take effect",
                     (one.request.order, other.request.order),
                     (one.request.source,),
                     one.key,

@@ -35,7 +35,8 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
     granted = [vote for vote in run.votes_asked_by(server) if vote.term > term and vote.granted]
     if granted:
         yield Clue(
-            f"server {server} was granted a vote for term {granted[-1].term}, and has sent no entries in that term",
+            f"server {server} treats index {index} as committed, but has sent no AppendEntries in term "
+            f"{granted[-1].term}, in which it was granted a vote; votes do not commit entries",
             (granted[-1].message.order,),
             (server,),
         )
@@ -54,8 +55,8 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
         )
     elif not answered:
         yield Clue(
-            f"server {server} has acted as the leader of term {term} since {seconds(appends[0].message.sent)}, and no "
-            "acknowledgement has reached it in that term",
+            f"server {server} has acted as the leader of term {term} since {seconds(appends[0].message.sent)}, but "
+            "has received no successful AppendEntries reply in that term",
             (appends[0].message.order,),
             (server,),
         )
@@ -63,8 +64,8 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
         replies = {rpc.reply.source: rpc.reply for rpc in answered if rpc.reply is not None and rpc.last >= index}
         who = f"only server {min(replies)} has" if len(replies) == 1 else f"{len(replies) or 'no'} servers have"
         yield Clue(
-            f"of the {len(run.servers) - 1} others, {who} acknowledged index {index} in a reply that reached server "
-            f"{server} in term {term}",
+            f"{who} acknowledged index {index} in a reply that reached server {server} in term {term}; a majority "
+            f"needs {run.majority - 1} of the {len(run.servers) - 1} followers",
             tuple(reply.arrival_orders[0] for reply in replies.values()) or (appends[-1].message.order,),
             (server,),
         )

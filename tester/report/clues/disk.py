@@ -38,9 +38,9 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     until = "its answer" if last.reply_to else "its first heartbeat"
     between = f"between {start} at {seconds(began)} and {until} at {seconds(last.sent)}"
     if not begun:
-        text = f"server {server} began no save {between}"
+        text = f"server {server} did not start to save its state {between}"
     elif begun[-1].value > durable:
-        text = f"the last save that server {server} began {between} was not durable by then"
+        text = f"server {server} began a save {between}, but sent {until} before that save had reached the disk"
     else:
         return  # another thread may have made that save, before the change that it lacks
     yield Clue(text, (*(note.order for note in begun[-1:]), last.order, since), (server,))

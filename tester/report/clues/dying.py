@@ -26,8 +26,8 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
     applied = run.applied.get(server, [])
     if thread == "lab apply" and applied:
         yield Clue(
-            "the service calls snapshot() as soon as it has taken a command out of apply_ch, here index "
-            f"{applied[-1].value} at {seconds(applied[-1].at)}",
+            "the service calls snapshot() as soon as it has taken a command out of apply_ch; the last command before "
+            f"the exception was index {applied[-1].value} at {seconds(applied[-1].at)}",
             (applied[-1].order,),
             (server,),
         )
@@ -37,7 +37,11 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
         yield from _snapshot(run, server, thread)
     incarnation = run.incarnation_at(server, run.trace.events)
     if incarnation is not None and incarnation.number > 1 and run.trace.end - incarnation.start < _JUST_NS:
-        yield Clue(f"server {server} had restarted at {seconds(incarnation.start)}", (incarnation.order,), (server,))
+        yield Clue(
+            f"server {server} had restarted at {seconds(incarnation.start)}, just before the exception",
+            (incarnation.order,),
+            (server,),
+        )
 
 
 def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
@@ -51,17 +55,24 @@ def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
         return
     request = run.trace.messages.get(last.reply_to, last)
     term, name = term_of(request), request.method.partition(".")[2]
-    what = f"the answer to its {name}" if last.reply_to else f"the {name} of server {last.source}"
+    what = f"the answer to its {name}" if last.reply_to else f"server {last.source}'s {name}"
     text = f"the last Raft message to reach server {server}, at {seconds(at)}, is {what}"
     earlier = [(sent.sender_term, "sent", sent.order) for sent in run.sent_by(server) if sent.order < order]
     earlier += [(arrival.message.sender_term, "received", arrival.order) for arrival in arrived[:-1]]
     newest, how, shown_at = max(earlier, default=(0, "", 0))
     if 0 < term < newest:
         yield Clue(
-            f"{text} of term {term}; it had {how} a message of term {newest} by then", (order, shown_at), (server,)
+            f"{text} of term {term}; that term was out of date, because the receiver had already {how} a message of "
+            f"term {newest}",
+            (order, shown_at),
+            (server,),
         )
     elif at - request.sent > _LATE_NS:
-        yield Clue(f"{text}, sent at {seconds(request.sent)}", (order, request.order), (server,))
+        yield Clue(
+            f"{text}; it arrived late (the request was sent at {seconds(request.sent)})",
+            (order, request.order),
+            (server,),
+        )
 
 
 def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
@@ -72,7 +83,8 @@ def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
         if append.is_snapshot and message.arrivals:
             if run.trace.end - message.arrivals[0] < _JUST_NS:
                 yield Clue(
-                    f"a snapshot of index {append.last} had reached server {server} at {seconds(message.arrivals[0])}",
+                    f"a snapshot of index {append.last} had reached server {server} at "
+                    f"{seconds(message.arrivals[0])}, just before the exception",
                     (message.arrival_orders[0],),
                     (server,),
                 )

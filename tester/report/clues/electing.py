@@ -92,10 +92,10 @@ def not_asked(run: JudgedRun) -> Iterator[Clue]:
         why = f", the last in term {last.term} at {seconds(last.message.sent)}"
         waiting, orders = run.unanswered(server, peer, last.message.order), [last.message.order]
         if 2 * max(few) < len(run.servers):
-            others = f"{max(few)} of the {len(run.servers) - 1} others"
+            others = f"{max(few)} of the {len(run.servers) - 1} other servers for a vote"
             text = f"server {server} started {len(votes_without)} elections in which it asked at most {others}"
         elif waiting is not None and last.message.sent - waiting > _LATE_NS:
-            why += f"; the request that it sent to {peer} at {seconds(waiting)} was still unanswered"
+            why += f"; the request that it sent to server {peer} at {seconds(waiting)} was still unanswered"
             orders += [sent.order for sent in run.sent_by(server) if (sent.sent, sent.target) == (waiting, peer)][-1:]
         yield Clue(text + why, tuple(orders), (server, peer))
 
@@ -111,7 +111,8 @@ def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
         if len(saves) >= _OFTEN and not heard:
             since = f"since {seconds(last.sent)}" if last else "at all"
             yield Clue(
-                f"server {server} has sent no request {since}, but saved {len(saves)} times",
+                f"server {server} has sent no request {since}, but has saved its state {len(saves)} times; a server "
+                "that starts an election must also request votes",
                 (saves[0].order, saves[-1].order, *(message.order for message in sent[-1:])),
                 (server,),
             )
@@ -125,7 +126,8 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     recent = [arrival for arrival in came if run.trace.end - arrival.at < _LATE_NS and not arrival.message.reply_to]
     if recent and all(arrival.message.method == INSTALL for arrival in recent):
         yield Clue(
-            f"in the last {_LATE_NS // 1_000_000} ms server {server} had received only snapshots from leader {leader}",
+            f"in the last {_LATE_NS // 1_000_000} ms server {server} had received only snapshots from leader "
+            f"{leader}; InstallSnapshot must also reset the election timer",
             (recent[-1].order,),
             (server,),
         )
@@ -155,11 +157,15 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
             continue
         granted = [other for other in run.votes if other.granted and other.message.target == reply.source]
         earlier = [other for other in granted if other.reply is not None and other.reply.order < reply.order]
-        last = f"; its latest vote was for {earlier[-1].message.source} in term {earlier[-1].term}" if earlier else ""
+        last = (
+            f"; its latest vote was for server {earlier[-1].message.source} in term {earlier[-1].term}"
+            if earlier
+            else ""
+        )
         yield Clue(
             f"server {reply.source} refused to vote for server {vote.message.source} in term {vote.term} at "
-            f"{seconds(reply.sent)}, though no message shows that it had voted in that term, or that its log was more "
-            f"up to date{last}",
+            f"{seconds(reply.sent)}, though no message shows that the voter had already voted in that term, or that "
+            f"its log was more up to date{last}",
             (reply.order,),
             (reply.source, vote.message.source),
         )
@@ -178,9 +184,9 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
         if len(ignored) >= _OFTEN and (reply := ignored[-1][1].reply) is not None:
             vote, later = ignored[-1]
             yield Clue(
-                f"server {server} has ignored the newer term of a candidate {len(ignored)} times: it was asked in "
-                f"term {vote.term}, and still answered with term {later.reply_term} at {seconds(reply.sent)}; a "
-                "server without a leader must adopt that term even if it refuses the vote (Fig. 2, All Servers)",
+                f"server {server} has ignored the newer term of a candidate {len(ignored)} times: it was asked for a "
+                f"vote in term {vote.term}, and still answered with term {later.reply_term} at {seconds(reply.sent)}; "
+                "a server without a leader must adopt that term even if it refuses the vote (Fig. 2, All Servers)",
                 (reply.order,),
                 (server, vote.message.source, later.message.source),
             )
@@ -201,8 +207,8 @@ def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
         term, servers, first = together[-1]
         yield Clue(
             f"in {len(together)} of {len(began)} terms several servers started an election within "
-            f"{_TOGETHER_NS // 1_000_000} ms of each other, the last time servers {listed(servers)} in term {term} "
-            "(§5.2: election timeouts are random)",
+            f"{_TOGETHER_NS // 1_000_000} ms of each other, most recently servers {listed(servers)} in term {term} "
+            "(§5.2: random election timeouts should make this rare)",
             (first.message.order,),
             tuple(servers),
         )
@@ -230,8 +236,8 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
     for server, term, first, last in ended if len(ended) > 1 or run.verdict.breaks(APPLIED_IN_TIME) else ():
         times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
         yield Clue(
-            f"{times} stopped sending, though a majority answered and it had received no newer term: server {server} "
-            f"acted as the leader of term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
+            f"{times} stopped sending heartbeats, though a majority was answering and no newer term had reached it; "
+            f"server {server} acted as the leader of term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
             (last.order, first.order),
             (server,),
         )
@@ -251,8 +257,8 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
         if candidacy is not None and before and (first is None or first.order > candidacy.order):
             yield Clue(
                 f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
-                f"{seconds(candidacy.sent)}; leader {before[-1].source} had last sent it a request at "
-                f"{seconds(before[-1].sent)}",
+                f"{seconds(candidacy.sent)}, before leader {before[-1].source} contacted it again; the leader had "
+                f"last sent it a request at {seconds(before[-1].sent)}",
                 (before[-1].order, candidacy.order, incarnation.order),
                 (incarnation.server, before[-1].source),
             )

@@ -64,10 +64,10 @@ def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < order]
     size = saves[-1].snapshot_size if saves else 0
     if size != sent[-1].size:
-        saved = f"the last one that it had saved has {size} bytes" if saves else "it had saved none"
+        saved = f"the last snapshot that it had saved has {size} bytes" if saves else "it had saved no snapshot"
         yield Clue(
-            f"leader {leader} sent the snapshot of index {sent[-1].last}, with {sent[-1].size} bytes, at "
-            f"{seconds(sent[-1].message.sent)}; {saved}",
+            f"leader {leader} sent a snapshot of {sent[-1].size} bytes for index {sent[-1].last} at "
+            f"{seconds(sent[-1].message.sent)}, but {saved}",
             (order, *(note.order for note in saves[-1:])),
             (leader, run.host),
         )
@@ -86,7 +86,7 @@ def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
             if first is not None and again >= _OFTEN:
                 yield Clue(
                     f"leader {leader} of term {term} sent server {peer} the snapshot of index {first.last} again and "
-                    f"again, though {peer} had answered the first one by {seconds(append.message.sent)}",
+                    f"again, though server {peer} had answered the first one by {seconds(append.message.sent)}",
                     (append.message.order,),
                     (leader, peer),
                 )
@@ -101,8 +101,9 @@ def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
                 other, earlier = terms.setdefault(index, (term, append))
                 if other != term and index:
                     yield Clue(
-                        f"leader {leader} says at {seconds(earlier.message.sent)} that index {index} is of term "
-                        f"{other}, and at {seconds(append.message.sent)} that it is of term {term}",
+                        f"leader {leader} contradicted itself; its request at {seconds(earlier.message.sent)} says "
+                        f"that index {index} is of term {other}, but its request at {seconds(append.message.sent)} "
+                        f"says term {term}",
                         (earlier.message.order, append.message.order),
                         (leader, append.message.target),
                         indices=range(index, sys.maxsize),
@@ -120,8 +121,9 @@ def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
         if vote is not None and own and min(index for index, _ in own) <= (had := vote.last_index):
             index, message = min(own, key=lambda pair: (pair[0], pair[1].order))
             yield Clue(
-                f"server {leader} started the election for term {term} with a log up to index {had}, and at "
-                f"{seconds(message.sent)} sent an entry of term {term} as index {index}",
+                f"server {leader} started the election for term {term} with a log up to index {had}, but at "
+                f"{seconds(message.sent)} sent an entry of term {term} as index {index} (Fig. 3: a leader never "
+                "overwrites its entries)",
                 (message.order, vote.message.order),
                 (leader, message.target),
                 indices=range(index, sys.maxsize),
@@ -150,8 +152,8 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
             append, had = last
             yield Clue(
                 f"leader {leader} of term {term} resent entries {again} times after server {peer} had acknowledged "
-                f"them; at {seconds(append.message.sent)} it sent index {append.first} to {append.last}, though "
-                f"{peer} had acknowledged index {had}",
+                f"them; at {seconds(append.message.sent)} it sent the entries from index {append.first} to "
+                f"{append.last}, though server {peer} had acknowledged index {had}",
                 (append.message.order,),
                 (leader, peer),
             )
@@ -175,8 +177,8 @@ def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
             if len(refused) >= 3:
                 yield Clue(
                     f"leader {leader} of term {term} sent server {peer} its snapshot of index {append.last} at "
-                    f"{seconds(append.message.sent)}, and got no answer; since then it has sent it no snapshot, and "
-                    f"later entries were refused {len(refused)} times",
+                    f"{seconds(append.message.sent)}, and got no answer; the leader has not resent the snapshot, "
+                    f"though server {peer} has rejected later entries {len(refused)} times",
                     (append.message.order,),
                     (leader, peer),
                 )
@@ -191,13 +193,13 @@ def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
         incarnation = run.incarnation_at(leader, append.message.order)
         since, orders = "", [append.message.order]
         if not run.has_snapshot(leader, append.message.order):
-            since = "; it had saved none"
+            since = "; it had saved no snapshot"
         elif incarnation is not None and incarnation.number > 1:
-            since = f"; it had restarted at {seconds(incarnation.start)}"
+            since = f"; the leader had restarted at {seconds(incarnation.start)}"
             orders.append(incarnation.order)
         yield Clue(
-            f"leader {leader} sent server {append.message.target} the snapshot of index {append.last} with 0 bytes at "
-            f"{seconds(append.message.sent)}{since}",
+            f"leader {leader} sent server {append.message.target} an empty snapshot (0 bytes) for index {append.last} "
+            f"at {seconds(append.message.sent)}{since}",
             tuple(orders),
             (leader, append.message.target),
             indices=range(append.last, append.last + 1),

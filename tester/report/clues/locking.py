@@ -30,13 +30,13 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
         name = f"clerk {call.host[1:]}'s acquire() returned at {seconds(call.end)}"
         if last.is_put and last.error not in ("OK", ""):
             yield Clue(
-                f"{name}, though its last reply was {last.error} for its {last.asked}",
+                f"{name}, though the last reply was {last.error} instead of OK, for {last.asked}",
                 (last.answer_order, call.end_order),
                 (call.host,),
             )
         if not last.is_put and last.error == "OK" and last.value not in puts:
             yield Clue(
-                f"{name}, though its last reply was {last.value!r}, a value that this call had not written",
+                f"{name}, though its last get() returned {last.value!r}, a value that this acquire() had not written",
                 (last.answer_order, call.end_order),
                 (call.host,),
             )
@@ -46,7 +46,7 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
         if last.is_put and seen and (last.key, seen[-1].value) in marks and seen[-1].value not in puts:
             yield Clue(
                 f"clerk {call.host[1:]}'s acquire() sent {last.asked} at {seconds(last.request.sent)}, though it had "
-                f"just been told that the lock holds {seen[-1].value!r}, the value of another holder",
+                f"just read {seen[-1].value!r} from the lock's key, which means that another clerk holds the lock",
                 (seen[-1].answer_order, last.request.order),
                 (call.host,),
             )
@@ -60,8 +60,9 @@ def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
         other = next((put for put in puts if put.version != puts[0].version), None)
         if other is not None:
             yield Clue(
-                f"clerk {call.host[1:]}'s release(), called at {seconds(call.start)}, put {puts[0].value!r} at "
-                f"version {puts[0].version}, and then {other.value!r} at version {other.version}",
+                f"clerk {call.host[1:]}'s release(), called at {seconds(call.start)}, tried to write "
+                f"{puts[0].value!r} at version {puts[0].version}, and then {other.value!r} at version "
+                f"{other.version}; by then another clerk may have held the lock",
                 (puts[0].request.order, other.request.order, call.order),
                 (call.host,),
                 other.key,
@@ -81,7 +82,7 @@ def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
             if other.request.source != put.request.source:
                 yield Clue(
                     f"clerks {other.request.source[1:]} and {put.request.source[1:]} both write {put.value!r} into "
-                    "the lock to acquire it",
+                    "the lock to acquire it, so the value does not show which of them holds the lock",
                     (other.request.order, put.request.order),
                     (other.request.source, put.request.source),
                 )

@@ -37,9 +37,10 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
             if any(sent.sender_term > append.term for sent in run.sent_by(reply.source) if sent.order < reply.order):
                 continue
             yield Clue(
-                f"server {reply.source} accepted a heartbeat after index {before.first - 1} at "
+                f"server {reply.source} accepted a heartbeat with prev_log_index {before.first - 1} at "
                 f"{seconds(before.reply.sent)}, but rejected a request with prev_log_index {append.first - 1} at "
-                f"{seconds(reply.sent)}, in the same term (Fig. 2, AppendEntries receiver 2)",
+                f"{seconds(reply.sent)}, in the same term; both need the same log check (Fig. 2, AppendEntries "
+                "receiver: step 2)",
                 (before.reply.order, reply.order),
                 (reply.source, reply.target),
             )
@@ -60,7 +61,7 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     if snapshot is not None and snapshot.reply is not None:
         yield Clue(
             f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, but has "
-            f"since rejected requests with prev_log_index {index} (Fig. 13)",
+            f"since rejected requests with prev_log_index {index}, which that snapshot should match (Fig. 13)",
             (snapshot.reply.order,),
             hosts,
         )
@@ -70,15 +71,15 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     before = [append for append in earlier if append.term < term and append.last >= index]
     if before and appends and (reply := before[-1].reply) is not None:
         yield Clue(
-            f"server {follower} had acknowledged index {before[-1].last} to leader {leader} in term {before[-1].term}, "
-            f"and no entries in term {term}",
+            f"server {follower} had acknowledged index {before[-1].last} to leader {leader} in term "
+            f"{before[-1].term}, but has accepted no AppendEntries from that leader in term {term}",
             (reply.order, appends[-1].message.order),
             hosts,
         )
     elif appends and appends[0].commit == index < appends[0].first - 1:  # it backed up to there
         yield Clue(
-            f"index {index} is the leader_commit of server {leader}'s first message in term {term}, and server "
-            f"{follower} has acknowledged no entries in that term",
+            f"leader {leader} has lowered prev_log_index to {index}, which was its first leader_commit in term "
+            f"{term}, but server {follower} has still accepted no AppendEntries in that term",
             (appends[0].message.order, appends[-1].message.order),
             hosts,
         )
@@ -100,12 +101,14 @@ def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
                 answer, answered = _last_accepted(appends, jump.message.order)
                 last, orders = "", [jump.message.order]
                 if answered is not None and answered.is_snapshot:
-                    last = f", and the last acknowledgement from {peer} was for the snapshot of index {answered.last}"
+                    last = (
+                        f"; the last acknowledgement from server {peer} was for the snapshot of index {answered.last}"
+                    )
                     orders.append(answer)
                 yield Clue(
                     f"leader {leader} of term {term} sent server {peer} a request with prev_log_index "
-                    f"{jump.first - 1} at {seconds(jump.message.sent)}, though it had sent it nothing after index "
-                    f"{before} in that term{last}",
+                    f"{jump.first - 1} at {seconds(jump.message.sent)}, though it had sent that server nothing after "
+                    f"index {before} in that term{last}",
                     tuple(orders),
                     (leader, peer),
                 )
@@ -131,8 +134,9 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
             continue
         if run.has_snapshot(server, reply.order) and append.first <= run.highest_applied(server, reply.order):
             yield Clue(
-                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, when it had saved a snapshot "
-                f"and applied index {run.highest_applied(server, reply.order)}",
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}; the request may overlap its "
+                "snapshot, because it had already saved a snapshot and applied index "
+                f"{run.highest_applied(server, reply.order)}",
                 (reply.order,),
                 (server,),
                 indices=range(append.first, sys.maxsize),
@@ -140,7 +144,7 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
         if run.replaced_by(append):
             yield Clue(
                 f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, but earlier messages show that "
-                "it had an entry of another term there (Fig. 2, AppendEntries receiver 3)",
+                "it had an entry of another term there, which it must replace (Fig. 2, AppendEntries receiver: step 3)",
                 (reply.order,),
                 (server,),
                 indices=range(append.first, sys.maxsize),
@@ -158,8 +162,9 @@ def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     since = [append for append in run.appends_to(server) if append.reply and append.reply.order > last.message.order]
     if not any(append.accepted and append.first <= min(index, append.last) for append in since):
         yield Clue(
-            f"server {server} acted as the leader of term {last.term} at {seconds(last.message.sent)}, with a log up "
-            f"to index {last.last} at least, and has accepted no entry at or before index {index} since",
+            f"server {server} should still have index {index}; its log reached index {last.last} when it acted as the "
+            f"leader of term {last.term} at {seconds(last.message.sent)}, and since then it has accepted no entry at "
+            f"or before index {index}",
             (last.message.order,),
             (server,),
         )

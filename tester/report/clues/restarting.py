@@ -45,7 +45,7 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
             restart, events = _restart(run, voter, order)
             yield Clue(
                 f"server {voter} voted at {seconds(vote.reply.sent)} for server {vote.message.source}, whose log ends "
-                f"with index {vote.last_index}, though it had applied index {had} itself{restart}",
+                f"with index {vote.last_index}, though the voter had applied index {had}{restart}",
                 (order, *events),
                 (voter, server),
             )
@@ -146,10 +146,10 @@ def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
     lost = [note for note in run.applied.get(server, []) if note.kind == "snapshot" and note.value == first - 1]
     shrunk = run.shrunk_without_snapshot(server)
     if lost and lost[0].order < incarnation.order and expected < first:
-        began += f"before that it had taken a snapshot of index {first - 1}, at {seconds(lost[0].at)}"
+        began += f"before the restart it had taken a snapshot of index {first - 1}, at {seconds(lost[0].at)}"
         orders.append(lost[0].order)
     elif expected > 1:
-        began += f"its service has a snapshot of index {expected - 1}"
+        began += f"its service has a snapshot of index {expected - 1}, so it needs index {expected} next"
     elif shrunk is not None:
         began += f"at {seconds(shrunk.at)} it saved less than half as much Raft state as before, without a snapshot"
         orders.append(shrunk.order)

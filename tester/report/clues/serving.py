@@ -43,7 +43,7 @@ def mixed_get(run: JudgedRun) -> Iterator[Clue]:
         if right == value or other is None:
             continue
         restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
-        text = f"server {reply.source} answered a get of {key!r} at {seconds(reply.sent)} with {value!r} and version "
+        text = f"server {reply.source} answered get({key!r}) at {seconds(reply.sent)} with {value!r} and version "
         text += f"{version}, but that is the value of version {other}"
         if restored:
             text += f"; it had restored a snapshot at {seconds(restored[-1].at)}"
@@ -60,7 +60,8 @@ def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
         first, second, *_ = twice[0]
         one, other = run.carrier_of(first), run.carrier_of(second)
         yield Clue(
-            f"index {first} and index {second} were sent with equal commands, {words(run.commands[first])}",
+            f"the log entries at index {first} and index {second} have equal commands, so one operation may be "
+            f"applied twice: {words(run.commands[first])}",
             (other.order, one.order),
             tuple(run.servers),  # they all apply it twice
         )
@@ -86,8 +87,8 @@ def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
     if len(stages) >= 10:
         first, second, third = (median(times) / 1e6 for times in zip(*stages, strict=True))
         yield Clue(
-            f"typically (median), the leader sends entries {first:.1f} ms after a put arrives, applies one "
-            f"{second:.1f} ms later, and answers {third:.1f} ms after that",
+            f"typically (median), the leader sends entries {first:.1f} ms after a put request arrives, applies an "
+            f"entry {second:.1f} ms later, and answers {third:.1f} ms after that",
             (replies[-1].order,),
             (replies[-1].source, replies[-1].target),
         )

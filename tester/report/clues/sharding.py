@@ -40,7 +40,7 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
         has_read = any(not pair[0] for pair in sent.values())
         reads = "; it did not read the configuration in that time" if may_have_moved and not has_read else ""
         yield Clue(
-            f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}{reads}",
+            f"in the last 5 s {host_title(host)} sent {text} {times} times to group {group}, and {heard}{reads}",
             tuple(message.order for message in leaders or requests[-1:]),
             (host,),
         )

@@ -35,14 +35,14 @@ def misused_files(run: JudgedRun) -> Iterator[Clue]:
             case "Storage.rename", (str(old), _) if old in renamed and renamed[old].source != request.source:
                 other = host_title(renamed[old].source)
                 yield Clue(
-                    f"{who} could not rename {old!r} {when}: {other} had renamed that file",
+                    f"{who} could not rename {old!r} {when}: {other} had already renamed that file",
                     (answer.order,),
                     (request.source, renamed[old].source),
                 )
             case "Storage.read", str(name) if name in written and written[name][1] not in ended:
                 writer = host_title(written[name][0].source)
                 yield Clue(
-                    f"{who} read {name!r} {when}, when {writer} had written half of it",
+                    f"{who} read {name!r} {when}, when {writer} had written only half of it",
                     (answer.order,),
                     (request.source, written[name][0].source),
                 )

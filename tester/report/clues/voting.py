@@ -41,7 +41,8 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
                 continue
             at = seconds(append.message.sent)
             text = (
-                f"server {server} sent a message as the leader of term {term} at {at} and never asked for a vote in it"
+                f"server {server} sent a message as the leader of term {term} at {at}, but has not requested votes "
+                "for that term"
             )
             heard = [
                 came for came in run.arrivals_at(server) if came.order < order and came.message.sender_term == term
@@ -78,8 +79,8 @@ def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
         )
     elif newer is not None and request.source != server and newer.order < request.arrival_orders[0]:
         yield Clue(
-            f"server {server} had sent a message of term {term_of(newer)} at {seconds(newer.sent)}, before the request "
-            f"of {request.source} for term {term} reached it (Fig. 2, RequestVote receiver 1)",
+            f"server {server} had sent a message of term {term_of(newer)} at {seconds(newer.sent)}, but later granted "
+            f"server {request.source} a vote for the older term {term} (Fig. 2, RequestVote receiver: step 1)",
             (last, newer.order),
             (server,),
         )
@@ -117,13 +118,14 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
         if vote.term < term and vote.granted:
             yield Clue(
                 f"the vote of server {reply.source} for term {vote.term} reached server {server} at {at}, after it "
-                f"had asked for votes in term {term} (§5.2: a candidate needs a majority for one term)",
+                f"had asked for votes in term {term} (§5.2: only votes for the current term count)",
                 (reply.arrival_orders[0], candidacy.order),
                 (server,),
             )
         if vote.term == term and vote.granted and reply.source in voters:
             yield Clue(
-                f"a second vote of server {reply.source} for term {term} reached server {server} at {at}",
+                f"a second vote of server {reply.source} for term {term} reached server {server} at {at}; each "
+                "server's vote counts only once",
                 (reply.arrival_orders[0],),
                 (server,),
             )
@@ -133,8 +135,8 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
             refusals.append(reply)
     if refusals:
         yield Clue(
-            f"{len(refusals)} of the replies that had reached server {server} since it asked for votes in term {term} "
-            "are refusals",
+            f"since server {server} asked for votes in term {term}, {len(refusals)} of the replies that it received "
+            "had vote_granted=False; such a reply does not count as a vote",
             (refusals[-1].arrival_orders[0],),
             (server,),
         )
@@ -160,8 +162,9 @@ def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
     reply = max(refusals, key=lambda reply: reply.arrival_orders[0], default=None)
     if reply is not None and candidacy.sent - reply.arrivals[0] < _RACE_NS:
         yield Clue(
-            f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after the "
-            f"refusal of server {reply.source} had reached it (§5.2: a candidate waits for its timeout)",
+            f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after receiving "
+            f"vote_granted=False from server {reply.source} (§5.2: a candidate waits for its election timeout before "
+            "it tries again)",
             (reply.arrival_orders[0], candidacy.order),
             (server,),
         )

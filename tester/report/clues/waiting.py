@@ -31,7 +31,7 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
     for exchange in exchanges:
         answer = f"answered {exchange.error}" if exchange.answer_order else "not answered"
         if exchange.answer_order and not exchange.is_put and exchange.error == "OK":
-            own = " that it has put itself" if exchange.value and exchange.value in written else ""
+            own = " (the clerk's own value)" if exchange.value and exchange.value in written else ""
             answer = f"answered {exchange.value!r}{own}"
         asked = f"put({exchange.key!r}, …, version {exchange.version})" if exchange.is_put else exchange.asked
         kinds[f"{asked} to server {exchange.request.target}, {answer}"] += 1
@@ -76,10 +76,8 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
     last_index = run.highest_applied(server, run.trace.events)
     done = f"has put the commands up to index {last_index} into apply_ch"
     if last_index < commit:
-        done = (
-            f"has put nothing after index {last_index} into apply_ch, though it says that index {commit} is committed"
-        )
-    text = f"{began}; server {server} has acted as the leader of term {term} before and since, and {done}"
+        done = f"has put nothing after index {last_index} into apply_ch, though it has sent leader_commit {commit}"
+    text = f"{began}; server {server} has acted as the leader of term {term} before and after that time, and {done}"
     yield Clue(text, (call.order,), (server,))
 
 
@@ -108,8 +106,8 @@ def equal_results(run: JudgedRun) -> Iterator[Clue]:
         for one, other in pairwise(calls):
             if one.host == other.host and one.end is not None and other.end is not None:
                 yield Clue(
-                    f"two calls of submit() on server {one.host} returned {text}, at {seconds(one.end)} and "
-                    f"{seconds(other.end)}",
+                    f"two calls of submit() on server {one.host} returned the same result, {text}, at "
+                    f"{seconds(one.end)} and {seconds(other.end)}",
                     (one.end_order, other.end_order),
                     (one.host,),
                 )

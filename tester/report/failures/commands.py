@@ -31,7 +31,7 @@ def _with_failures(folder: Path) -> Path:
 
 def _finite(seconds: float | None) -> float | None:
     if seconds is not None and not math.isfinite(seconds):
-        raise UsageError(f"{seconds} is not a time; write seconds, such as 0.45")
+        raise UsageError(f"{seconds} is not a time; give a number of seconds, such as 0.45")
     return seconds
 
 
@@ -39,8 +39,8 @@ RunName = Annotated[
     str | None,
     typer.Argument(
         help=(
-            "The run to read. Give the name of a test to read its latest failure. You can instead give the name or "
-            "folder of a failure that `tester failures` lists, or a file that pytest --journal wrote."
+            "The saved run to read. Give the name of a test to read its latest failing run. You can instead give the "
+            "name or folder of a run that `tester failures` lists, or a file that pytest --journal wrote."
         ),
         show_default="the latest failure",
     ),
@@ -49,7 +49,7 @@ KeptSeed = Annotated[
     str | None,
     typer.Option(
         "--seed",
-        help="If you name a test, choose the test's saved failure that has this seed.",
+        help="If you name a test, choose the test's saved failing run that has this seed.",
         show_default="the latest failure",
     ),
 ]
@@ -73,7 +73,7 @@ End = Annotated[
 def open_run(run: str | None, seed: str | None, root: Path) -> tuple[Console, Console, KeptRun]:
     """Returns consoles for stdout and stderr, and the run with that name. Warns if the run's code has changed."""
     if seed is not None and run is None:
-        raise UsageError("--seed needs a test; name it first, as in: test_many_elections --seed 2")
+        raise UsageError("--seed needs a test; add the test's name, as in: test_many_elections --seed 2")
     found = find_run(run if seed is None else f"{run}-seed-{parse_seed(seed)}", root)
     err = Console(stderr=True, highlight=False)
     found.warn_of_changes(err)

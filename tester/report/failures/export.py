@@ -46,7 +46,9 @@ def export(console: Console, progress_console: Console, found: KeptRun, *, file_
         raise UsageError(f"unknown format {file_format!r}; choose one of {', '.join(FORMATS)}")
     path = output_path(out) if out else found.journal.with_suffix(FORMATS[file_format])
     if path != STDOUT and path.exists() and path.samefile(found.journal):
-        raise UsageError(f"{path} is the journal itself; give another file, or - for stdout")
+        raise UsageError(
+            f"{path} is the journal itself, which the export would overwrite; give --out another file, or - for stdout"
+        )
     with closing(load(found, progress_console)) as journal:
         count = len(journal)
         columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())

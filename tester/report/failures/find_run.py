@@ -109,7 +109,10 @@ def find_run(name: str | None, root: Path) -> KeptRun:
     if name is None:
         folders = [run.folder for run in kept(root)]
         if not folders:
-            raise UsageError(f"no failing run is saved in {root / FOLDER}; run pytest first, or name a journal")
+            raise UsageError(
+                f"no failing run is saved in {root / FOLDER}; run pytest first, or give a file that `pytest "
+                "--journal` wrote"
+            )
         return _run_in(folders[0])
     path = Path(name)
     try:
@@ -124,7 +127,9 @@ def find_run(name: str | None, root: Path) -> KeptRun:
             return _run_in(of_test[0])
     except (OSError, ValueError) as error:  # the name is too long, or contains NUL
         raise UsageError(f"cannot look for run {name!r}: {error}") from error
-    raise UsageError(f"there is no run {name!r}: it is not a journal or a failure's folder, {_kept_runs_text(root)}")
+    raise UsageError(
+        f"there is no run {name!r}: it is not a journal file or the folder of a saved run, {_kept_runs_text(root)}"
+    )
 
 
 def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
@@ -186,7 +191,9 @@ def load(run: KeptRun, console: Console) -> Journal:
 def _run_in(folder: Path) -> KeptRun:
     path = folder / JOURNAL
     if not path.is_file():
-        raise UsageError(f"there is no {JOURNAL} in {folder}; name a journal, or the folder of a failure")
+        raise UsageError(
+            f"there is no {JOURNAL} in {folder}; give a journal file, or a run that `tester failures` lists"
+        )
     return KeptRun(path, failure_in(folder))
 
 
@@ -194,4 +201,4 @@ def _kept_runs_text(root: Path) -> str:
     names = [run.folder.name for run in kept(root)]
     if not names:
         return f"and no failing run is saved in {root / FOLDER}"
-    return f"and in {root / FOLDER} there are {some(names)}"
+    return f"and the runs saved in {root / FOLDER} are {some(names)}"

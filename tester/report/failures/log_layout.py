@@ -43,7 +43,10 @@ def choose_layout(
             return layout
         enough = out.width >= _LEAST_WIDTH_SIDE_BY_SIDE
         hint = "choose some with --server" if enough else f"{_LEAST_WIDTH_SIDE_BY_SIDE} are needed"
-        text = f"{out.width} columns are too few for {len(wanted)} hosts side by side ({hint}); showing a list"
+        text = (
+            f"the terminal's {out.width} columns are too few for {len(wanted)} hosts side by side ({hint}); showing a "
+            "list"
+        )
         err.print(Text(text, style="dim"), soft_wrap=True)
     return LogList(survey, paint, out.width if out.is_terminal else None)
 

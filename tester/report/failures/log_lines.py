@@ -109,7 +109,7 @@ class Survey:
         """Raises `UsageError` if one of `topics` does not occur in the run, unless the run has no lines at all."""
         for topic in topics:
             if self.count and topic not in self.topics:
-                raise UsageError(f"no line has topic {topic!r}; there are {', '.join(sorted(self.topics))}")
+                raise UsageError(f"no line has topic {topic!r}; the run's topics are {', '.join(sorted(self.topics))}")
 
 
 def log_lines(events: Iterable[Any], survey: Survey) -> Iterator[LogLine]:

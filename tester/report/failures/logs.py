@@ -32,8 +32,8 @@ from tester.report.failures.log_lines import LogLine, Survey, log_lines
 __all__ = ["register", "show_logs"]
 
 _HINT = (
-    "to see lines here, let the code under test call print(...), the logging module, or "
-    'labrpc.annotate("topic", "text"); with annotate("topic", "text"): ... also shows how long something lasted'
+    "to see lines here, use print(...), the logging module, or "
+    'labrpc.annotate("topic", "text") in your code; a `with annotate(...):` block also shows how long it took'
 )
 
 

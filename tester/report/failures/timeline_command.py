@@ -58,7 +58,9 @@ def show_timeline(
     """
     since, until = period_ns(start, end)
     if watched and html is not None:
-        raise UsageError("--watch and --html cannot be combined; the page already shows all fields")
+        raise UsageError(
+            "--watch and --html cannot be combined; the HTML page already shows all attributes of your servers"
+        )
     if watched:
         return _watch(out, err, found, watched, servers, since or 0, until)
     with closing(load(found, err)) as journal:
@@ -68,7 +70,7 @@ def show_timeline(
         trace = read(events, last=_NEAR_THE_END if is_part else _MOST_EVENTS, end=ended)
     hosts = hosts_named(servers, [*trace.servers, *trace.clerks])
     if start is not None and start * 1e9 > trace.end:
-        raise UsageError(f"--from {start:g} is after the end, {trace.end / 1e9:.6f} s")
+        raise UsageError(f"--from {start:g} is after the end of the run ({trace.end / 1e9:.6f} s)")
     if not trace.is_whole:
         how = "--to T shows the part before T" if trace.left_out else "`tester replay --until T` shows any moment"
         err.print(Text(f"{trace.what_is_left_out}; {how}"), soft_wrap=True)
@@ -120,12 +122,14 @@ def _watch(
     recording = found.recording()
     if recording is None:
         raise UsageError(
-            f"{found.title} has no recorded fields; run the failing test again under pytest, "
+            f"{found.title} has no recorded attributes for --watch to show; run the failing test again under pytest, "
             "on the virtual clock and with --servers threads"
         )
     hosts = hosts_named(servers, sorted({change.origin.host for change in recording.changes}))
     if start < recording.begin:
-        err.print(f"the run is long: its fields are recorded from {recording.begin / 1e9:.3f} s on")
+        err.print(
+            f"the run is long, so your servers' attributes are recorded only from {recording.begin / 1e9:.3f} s on"
+        )
     _print_rows(out, watch_lines(recording, names, width=out.width, hosts=hosts, start=start, end=end))
 
 

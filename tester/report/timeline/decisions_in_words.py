@@ -87,11 +87,11 @@ def _about_message(kind: str, value: int, name: str, message: Sent) -> str:
         case "reorder-delay":
             return f"{name}, is held back {span(value / 1e9)} more"
         case "split":
-            return f"{name}, is only the first part of what was sent"
+            return f"{name}, is split by the network, so the rest of its data arrives separately"
         case "duplicate":
             return f"{name}, arrives twice"
         case "notice":
-            return f"{name}, gets no reply, and its sender learns that {span(value / 1e9)} later"
+            return f"{name}, gets no reply; the network takes {span(value / 1e9)} to report the failure to the sender"
     return f"{name}: {kind} {value}"
 
 
@@ -110,15 +110,15 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
             first, *others = (f'"{name}"' for name in detail.split("\n"))
             return f"{host}'s thread {first} runs before {', '.join(others)}"
         case "sync save":
-            return f"a synchronous save of {host} takes {span(value / 1e9)}"
+            return f"a synchronous save on {host} takes {span(value / 1e9)}"
         case "save":
-            return f"an asynchronous save of {host} takes {span(value / 1e9)}"
+            return f"an asynchronous save on {host} takes {span(value / 1e9)}"
         case "fsync":
-            return f"an fsync of {host} takes {span(value / 1e9)} longer"
+            return f"an fsync on {host} takes {span(value / 1e9)} longer"
         case "power loss":
             return fault_of(origin.kind).describe_start(f"{origin.place} {detail}")
         case "survive":
-            return f"{host} crashes, and keeps {value} of its pending saves"
+            return f"{host} crashes, and its disk keeps {value} of the unfinished saves"
         case "crash":
             return _crash(detail)
         case kind if kind in COMMANDS:
@@ -133,7 +133,9 @@ def _crash(detail: str) -> str:
     server, _, when = detail.partition(" ")
     crashes = f"{host_title(server)} crashes"
     return (
-        f"{crashes} during its next sends and saves, just before number {when.rpartition(' ')[2]}" if when else crashes
+        f"{crashes} just before its send or save number {when.rpartition(' ')[2]}, counted from now"
+        if when
+        else crashes
     )
 
 

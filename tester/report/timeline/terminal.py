@@ -201,7 +201,11 @@ class _Drawing:
                 marks.update(self._marks(row))
 
         if nothing:
-            yield Text("nothing but routine messages, replies and saves: --full shows them", style="dim", end="")
+            yield Text(
+                "nothing but routine messages, replies and saves; `tester timeline --full` shows them",
+                style="dim",
+                end="",
+            )
         explained = "; ".join(text for mark, text in _MARKS.items() if mark in marks)
         if explained:
             yield from _wrapped(Text(explained, style="dim", end=""), self._width)
@@ -221,7 +225,7 @@ class _Drawing:
 
     def _gap(self, gap: Gap) -> Iterator[Text]:
         rows = "1 row" if gap.count == 1 else f"{gap.count} rows"
-        yield Text(f"{' ' * self._brackets}       …   {rows} up to {gap.end / 1e9:.4f} s", style="dim", end="")
+        yield Text(f"{' ' * self._brackets}       …   {rows} hidden, up to {gap.end / 1e9:.4f} s", style="dim", end="")
 
     def _row(self, row: Row) -> Iterator[Text]:
         if self._states.advance(row.order):

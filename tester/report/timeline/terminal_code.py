@@ -29,7 +29,9 @@ def watch_lines(
     for name in names:
         found = [field for field in fields if f".{field}".endswith(f".{name}")]
         if not found:
-            raise UsageError(f"no host has a field {name}; there are {some(fields, 60) or 'none'}")
+            raise UsageError(
+                f"no server or client has an attribute {name}; recorded attributes: {some(fields, 60) or 'none'}"
+            )
         wanted.update(found)
     changes = [
         change for change in recording.changes if change.field in wanted and (not hosts or change.origin.host in hosts)

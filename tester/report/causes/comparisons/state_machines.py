@@ -89,9 +89,9 @@ def _describe(
     events = _latest(trace, after.origin, ("boot", "snapshot"))
     if refusal is None:
         found = difference(field, before.fields[field], after.fields[field], verdict.facts.get("key"))
-        text += f": {found.path} was {found.one} at the snapshot, and {found.other} once restored"
+        text += f": {found.path} was {found.one} at the snapshot, but {found.other} after restore()"
     else:
-        text += ", and then refused a repeated put that had taken effect"
+        text += ", and then refused a repeated put request that had already taken effect"
         events += (refusal.order,)
     methods, names = {"snapshot": before.origin, "restore": after.origin}, (attribute_of(field), *_INDIRECT)
     if blind := [name for name, origin in methods.items() if source.distance(origin.stack[0], names) is None]:

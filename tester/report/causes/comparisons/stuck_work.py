@@ -142,10 +142,10 @@ class _EndOfRun:
                 note = next((note for note in applied if note.value >= wait.log_index), None)
                 is_in_submit = any(self._source.function(site) == "submit" for site in wait.origin.stack)
                 if note is not None and is_in_submit and self._is_old(note.at):
-                    what = "a snapshot that covers it" if note.kind == "snapshot" else f"index {note.value}"
+                    what = "a snapshot that includes that index" if note.kind == "snapshot" else f"index {note.value}"
                     text = (
-                        f"submit() on {host_title(host)} got index {wait.log_index} from start(), and still waits at "
-                        f"{self._source.place(wait.origin.stack[0])}, although {what} had already been applied at "
+                        f"submit() on {host_title(host)} still waits for index {wait.log_index} "
+                        f"({self._source.place(wait.origin.stack[0])}), although {what} had already been applied at "
                         f"{seconds(note.at)}"
                     )
                     yield Finding(text, (wait.origin,), (note.order,), is_cause=True, log_index=wait.log_index)
@@ -177,7 +177,7 @@ class _EndOfRun:
                 )
                 what = f"accepted index {answered.last}" if answered.accepted else f"refused {refused}"
                 events = answered.message.order, answered.reply.order
-                yield self._finding(f"{text} (it last {what})", sender, events)
+                yield self._finding(f"{text} (its last reply {what})", sender, events)
         if own.commit_index < index:
             appends = self._run.appends_by_leader.get((leader, term), [])
             replies = {
@@ -210,8 +210,8 @@ class _EndOfRun:
         own = [vote for vote in votes if (vote.message.source, vote.term) == (request.source, term)]
         asked, granted = {vote.message.target for vote in own}, {vote.message.target for vote in own if vote.granted}
         text = (
-            f"{host_title(request.source)} last asked for votes in term {term} at "
-            f"{seconds(request.sent)}, and {len(granted)} of {len(asked)} granted it"
+            f"{host_title(request.source)} last asked for votes in term {term} at {seconds(request.sent)}, and "
+            f"{len(granted)} of {len(asked)} servers voted for it"
         )
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
@@ -244,12 +244,12 @@ class _EndOfRun:
                 if request.arrivals and not has_reply and (handler := next(handlers, None)):
                     text = f"{host_title(request.target)} has not answered {request.method} from {title}"
                     yield self._finding(text, handler, (request.order,))
-                text = f"{title} has no answer to its last {request.method}, to {host_title(request.target)}"
+                text = f"{title} has no answer from {host_title(request.target)} to its last {request.method} request"
                 yield self._finding(text, wait, (request.order,))
             if own := self._progress.get(host):
                 role = _ROLES.get(self._roles[host].role)
                 who = f"{title}, {role} according to its messages," if role else title
-                yield self._finding(f"{who} has applied index {own.applied_index} of {own.last_index}", wait)
+                yield self._finding(f"{who} has applied {own.applied_index} of its {own.last_index} log entries", wait)
             yield self._finding(f"{title} has sent no request", wait)
 
     def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:

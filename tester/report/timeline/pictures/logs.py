@@ -69,7 +69,7 @@ def logs_picture(scene: Scene) -> Picture | None:
             lines += wrapped(note, style, first=f"{'':<{names}}└ ")
     described = {note.order for notes in scene.applied.values() for note in notes}
     lines += scene.captions(event for event in scene.verdict.events[::-1] if event not in described)
-    signs = ["* the disputed entry"] if "*" in heads else []
+    signs = ["* the verdict's entry"] if "*" in heads else []
     lines += wrapped("; ".join([*signs, *(text for sign, text in _SIGNS.items() if sign in drawn)]), "dim")
     return Picture("the logs: each box is the term of an entry that was sent or acknowledged", lines)
 
@@ -184,8 +184,8 @@ def _copies(scene: Scene) -> str:
     own = logs.get(scene.host, ([0], 0))[0][index : index + 1]
     others = (logs[name][0] for name in scene.cast if name != scene.host and name in logs)
     count = 1 + sum(bool(own) and terms[index : index + 1] == own for terms in others)
-    entry = f", an entry of term {own[0]}" if any(own) else ""
-    return f"treats index {index} as committed{entry}, which {count} of {len(scene.cast)} servers are known to have"
+    entry = f" (term {own[0]})" if any(own) else ""
+    return f"treats index {index}{entry} as committed; {count} of {len(scene.cast)} servers are known to have it"
 
 
 def _refusals(appends: Sequence[Append]) -> str:
@@ -211,6 +211,6 @@ def _applied(scene: Scene, server: str) -> str:
         elif note.kind == "apply":
             parts.append(f"applied {(first := note.value)}")
         elif note.kind == "snapshot" or note.value > 1:
-            parts.append(f"applied the snapshot of {note.value}" if note.kind == "snapshot" else "restarted")
+            parts.append(f"applied a snapshot up to {note.value}" if note.kind == "snapshot" else "restarted")
         last = note.value if note.kind == "apply" and type(note.value) is int else None
     return ", then ".join(parts[-_FEW:]) or "applied nothing"

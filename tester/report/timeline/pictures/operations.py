@@ -63,7 +63,7 @@ def operations_picture(scene: Scene) -> Picture | None:
         lines += scene.captions(faults)
     elif not scene.verdict.events:
         lines += scene.captions()
-    lines += wrapped("► the disputed operation  ├─┤ call and return  • an attempt  ✕ a lost message", "dim")
+    lines += wrapped("► the verdict's operation  ├─┤ call and return  • an attempt  ✕ a lost message", "dim")
     # A submit has no attempts, and the attempts of an endless call do not show whether there was a leader.
     if scene.trace.has_raft and (not is_clerk(blamed.host) or (blamed.end is None and scene.cast == scene.servers)):
         lines += strip_lines(scene, max(blamed.start - _LONG_NS, scene.trace.begin), blamed.end or scene.trace.end)
