@@ -105,7 +105,7 @@ def test_endless(raft_cluster, servers):
 def test_a_time_limit_ends_one_test_and_not_the_session(lab):
     (lab / "endless.py").write_text(ENDLESS)
     said = windows(lab, "pytest", "endless.py", "--solution=right", "--timeout", "2", code=1)
-    assert "more than 2 s of wall time" in said
+    assert "more than 2 s of real time" in said
     assert "2 failed" in said
 
 

@@ -94,7 +94,7 @@ def changed(tmp_path, file: str, before: str, after: str):
         ),
         (
             "test_store_configuration",
-            "while 1 was current",
+            "can follow the current configuration 1",
             (CONTROLLER, "return new == current.configuration", "return True"),
         ),
         (
@@ -137,7 +137,7 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
     ("test", "phrase", "before", "after"),
     [
         ("test_initial_election", "after an election", "term >= 1", "False"),
-        ("test_long_outage", "while servers 0 and 1", "any(server.get_state()[1] for server in others)", "False"),
+        ("test_long_outage", "kept servers 0 and 1", "any(server.get_state()[1] for server in others)", "False"),
         (
             "test_deaf_leader",
             "still in term",
@@ -159,9 +159,9 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
         ),
         ("test_persist_alone", "after a restart", "assert is_next", "assert not last"),
         ("test_put_concurrent", "puts that returned OK", "version == puts", "False"),
-        ("test_lock_many_clients", "after it was free", "waited <= 2", "False"),
-        ("test_rsm_leader_partition", "after a message", "cluster.now <= heard + 1", "False"),
-        ("test_other_keys_do_not_wait", "was interrupted", "> OTHERS_WITHIN", "> 0"),
+        ("test_lock_many_clients", "after its release", "waited <= 2", "False"),
+        ("test_rsm_leader_partition", "after that server heard", "cluster.now <= heard + 1", "False"),
+        ("test_other_keys_do_not_wait", "had interrupted a commit", "> OTHERS_WITHIN", "> 0"),
     ],
 )
 def test_the_verdict_of_a_test_that_is_made_to_fail_names_its_events(test, phrase, before, after):
@@ -178,7 +178,7 @@ def test_the_verdict_of_a_test_that_is_made_to_fail_names_its_events(test, phras
     ("test", "phrase"),
     [
         ("test_unreliable_put", "the last put wrote"),
-        ("test_speed", "299 last"),
+        ("test_speed", "the last value was 299"),
         ("test_one_group", "was the last value written"),
         ("test_one_group", "never written"),
         ("test_store_configuration", "after change_to() has refused"),
@@ -200,7 +200,7 @@ def test_the_verdict_of_a_demand_names_its_events(test, phrase, monkeypatch):
 @pytest.mark.slow
 def test_the_last_try_of_a_clerk_that_is_held_up_is_named(monkeypatch):
     monkeypatch.setattr("tester.clusters.txn_traffic.GOES_ON_WITHIN", 0.001)
-    assert_names_its_events(graded_test("test_clerk_dies_at_each_request"), "the last time with")
+    assert_names_its_events(graded_test("test_clerk_dies_at_each_request"), "s; its last ")
 
 
 @pytest.mark.slow

@@ -46,14 +46,14 @@ def run(command: str, *arguments: str, cwd: Path, installed: Path = ROOT) -> str
 def test_a_skeleton_gets_no_points_though_the_reference_is_installed(skeleton):
     told = run("pytest", *ELECTION, cwd=skeleton)
     assert "0 of 10 points in 1 test" in told
-    assert f"code under test: {skeleton}; judged by the lab in {skeleton}" in told
+    assert f"code under test: {skeleton}; judged by raftlab in {skeleton}" in told
 
 
 @pytest.mark.slow
 def test_finished_work_gets_its_points_though_a_skeleton_is_installed(skeleton):
     told = run("pytest", *ELECTION, cwd=ROOT, installed=skeleton)
     assert "10 of 10 points in 1 test" in told
-    assert f"code under test: {ROOT}; judged by the lab in {ROOT}" in told
+    assert f"code under test: {ROOT}; judged by raftlab in {ROOT}" in told
 
 
 @pytest.mark.slow
@@ -66,14 +66,14 @@ def test_workers_and_folders_below_test_the_same_tree(skeleton):
 def test_elsewhere_the_tests_that_are_named_belong_to_their_tree(skeleton, tmp_path):
     told = run("pytest", str(skeleton / "tests" / "labs"), *ELECTION, cwd=tmp_path)
     assert "0 of 10 points in 1 test" in told
-    assert f"code under test: {skeleton}; judged by the lab in {skeleton}" in told
+    assert f"code under test: {skeleton}; judged by raftlab in {skeleton}" in told
 
 
 @pytest.mark.slow
 def test_from_the_folder_above_a_lab_its_tests_are_its_own(skeleton):
     told = run("pytest", *ELECTION, cwd=skeleton.parent)
     assert "0 of 10 points in 1 test" in told
-    assert f"code under test: {skeleton}; judged by the lab in {skeleton}" in told
+    assert f"code under test: {skeleton}; judged by raftlab in {skeleton}" in told
 
 
 @pytest.mark.slow
@@ -87,7 +87,7 @@ def test_code_without_a_lab_is_judged_by_the_installed_one(skeleton, tmp_path):
     shutil.copytree(skeleton / "raft", tmp_path / "raft")
     (tmp_path / "test_mine.py").write_text("def test_leads(raft_cluster):\n    raft_cluster(servers=3).one_leader()\n")
     told = run("pytest", "-p", "no:cacheprovider", "--keep-no-failures", cwd=tmp_path)
-    assert f"code under test: {tmp_path}; judged by the lab in {ROOT}" in told
+    assert f"code under test: {tmp_path}; judged by raftlab in {ROOT}" in told
     assert "is not implemented yet" in told
 
 

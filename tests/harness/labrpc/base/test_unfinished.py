@@ -19,7 +19,7 @@ def test_a_run_that_nobody_holds_stays_until_it_is_closed():
     gc.collect()
 
     events = len(held().journal)
-    held().sleep(1_000_000_000)
+    held().sleep_ns(1_000_000_000)
     assert len(held().journal) > events, "its servers still send heartbeats"
     held().close()
     assert not UNFINISHED - before  # the collection may have closed runs of earlier tests

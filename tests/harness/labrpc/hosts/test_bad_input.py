@@ -58,7 +58,7 @@ CALLS = {
         '    def go(self): self.ends[1].call("Server.ping", Ping(lambda: 1))\n',
         "by its name; define it at the top of a module",
     ),
-    "a forgotten @rpc": ('    def go(self): self.ends[1].call("Server.go", 1)\n', "Server.go is no handler: put @rpc"),
+    "a forgotten @rpc": ('    def go(self): self.ends[1].call("Server.go", 1)\n', "Server.go is not an RPC handler; put @rpc"),
     "unknown service": (
         '    def go(self): self.ends[1].call("Raft.ping", Ping(1))\n',
         "1 refused Raft.ping of 0: 1 has no service Raft; it has Server",

@@ -295,7 +295,7 @@ def check_that_nothing_is_left_of_forever(folder: Path) -> None:
     ("kill", "number", "told"),
     [
         (os.killpg, signal.SIGINT, "KeyboardInterrupt"),
-        (os.kill, signal.SIGALRM, "the test took more than 60 s of wall time"),
+        (os.kill, signal.SIGALRM, "the test took more than 60 s of real time"),
     ],
     ids=["ctrl-c", "time-limit"],
 )

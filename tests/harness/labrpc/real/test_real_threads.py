@@ -407,7 +407,7 @@ def test_the_wall_time_limit_shows_where_every_thread_is(run_pytest, tmp_path):
         "--clock", "real", "-k", "sleeps", "--timeout", "60", tests=str(tmp_path / "test_slow.py"), own_process=True
     )
     text = result.stdout.str()
-    assert "the test took more than 60 s of wall time" in text
+    assert "the test took more than 60 s of real time" in text
     assert "server 0: lab disk:\n" in text or "election timer:\n" in text
     assert "in _election_timer\n" in text
 

@@ -51,7 +51,7 @@ def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loade
     assert (rules.parts[0], rules.parts[-1], rules.points_of("7A")) == ("2A", "7A", 30)
     assert (PARTS["7A"], PACKAGES[-1]) == ("a register on quorums", "quorum")
 
-    with pytest.raises(UsageError, match="a course's own part needs --course"):
+    with pytest.raises(UsageError, match="if your course defines this part, add `--course"):
         load_course(None, parts=["7A"])
     assert (list(PARTS), tuple(PACKAGES)) == ([part.name for part in LAB_PARTS], LAB_PACKAGES)
     assert Course("", ()).with_parts_of(rules.as_json()).parts == rules.parts, "a gradebook needs no course"
@@ -60,7 +60,7 @@ def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loade
 @pytest.mark.parametrize(
     ("file", "before", "after", "complaint"),
     [
-        ("course.toml", "7A", "2A", "part.2A is a part of the lab; remove title and packages"),
+        ("course.toml", "7A", "2A", "part.2A is a built-in part; remove the keys `title` and `packages`"),
         ("course.toml", "7A", "quorum", "a digit and a capital letter"),
         ("course.toml", "7A", "7B", r"has no tests; write them in .*tests/labs/test_7b_NAME\.py"),
         ("course.toml", "title =", "titel =", "needs a title"),
@@ -69,11 +69,11 @@ def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loade
         ("course.toml", '["quorum"]', '["queue"]', "a name that Python or the lab uses"),
         ("course.toml", '["quorum"]', '["tester"]', "a name that Python or the lab uses"),
         ("course.toml", '["quorum"]', '["quorum"]\npoints = 3', "part.7A.points is not a key"),
-        ("course.toml", "runs = 5", "[part.8A]", "a part of your own needs title and packages"),
+        ("course.toml", "runs = 5", "[part.8A]", "to define a new part, set `title` and `packages`"),
         (TESTS, "class Register", "from quorum import Client\nclass Register", "imports quorum, but"),
         (TESTS, "class Register", "import helpers\nclass Register", "cannot be imported: No module named 'helpers'"),
         (TESTS, "solution_cluster", "own_cluster", "takes own_cluster, but `tester grade` supports neither fixtures"),
-        (TESTS, "test_write_survives_crashes", "test_re_election", "both have a test_re_election"),
+        (TESTS, "test_write_survives_crashes", "test_re_election", "both define test_re_election"),
         (TESTS, '"7A"', '"7B"', "part 7B is not one of"),
         (TESTS, "@part", "# @part", "there are no graded tests of part 7A in .*course"),
         (TESTS, "points=10", 'points="10"', "give a whole number"),
@@ -177,7 +177,12 @@ def test_students_get_the_skeleton_the_tests_and_the_handout(course):
         (CODE, "# BEGIN SOLUTION 7A: keep", "# begin solution 7A: keep", r":19: the next mark must be # BEGIN"),
         (CODE, "return self.entry\n        # END SOLUTION", "return self.entry", "the next mark must be # END"),
         (CODE, "values())\n\n    # END SOLUTION", "values())", "this solution has no end"),
-        (CODE, " 7A: return the newest value, once a majority has it", "", "is not Python without its solution"),
+        (
+            CODE,
+            " 7A: return the newest value, once a majority has it",
+            "",
+            "is not valid Python once its solution is removed",
+        ),
         (HANDOUT, "Complete", "return max(replies.values())", r"7a\.md:8 contains a line of the solution"),
         (HANDOUT, "", None, "part 7A has no handout"),
         (CODE, "", None, "put the reference solution there"),

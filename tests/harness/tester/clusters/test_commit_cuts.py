@@ -58,7 +58,7 @@ def test_a_request_has_taken_effect_when_its_answer_is_lost():
         assert locked_in_each_round(bank, Cut.REQUEST) == [0, 1, 2, 2, 1, 0]
         assert locked_in_each_round(bank, Cut.ANSWER) == [1, 2, 2, 1, 0]
         stage = bank.cluster.stage_at(len(bank.cluster.journal))
-        assert stage == "in or after the round that interrupts a commit of clerk 6 at answer 6"
+        assert stage == "during or after the round in which the test interrupts a commit of clerk 6 at answer 6"
         assert locked_in_each_round(bank, Cut.BETWEEN_GROUPS) == []
 
 

@@ -40,7 +40,10 @@ def test_a_mistake_is_caught(tmp_path, name):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "clue"),
-    [("map-files-written-in-place", "had written half of it"), ("one-draft-for-a-task", "had renamed that file")],
+    [
+        ("map-files-written-in-place", "had written only half of it"),
+        ("one-draft-for-a-task", "had already renamed that file"),
+    ],
 )
 def test_a_clue_names_the_other_worker(tmp_path, name, clue):
     assert clue in first_failure(plant_mutant(name, tmp_path), [graded_test("test_worker_comes_back")])

@@ -120,7 +120,7 @@ def test_a_worker_with_another_judge_is_refused(cluster, submissions, tmp_path, 
     cluster.start_worker()
     pool = DaskPool(cluster.address, allow_unsandboxed=True)
     monkeypatch.setattr(pool, "_suite", "another")
-    with pytest.raises(UsageError, match="has another version of raftlab than"):
+    with pytest.raises(UsageError, match="has another version of raftlab or of the tests than"):
         graded(tmp_path / "out", submissions, pool)
     pool.close()
 

@@ -211,7 +211,10 @@ def test_who_is_late_and_what_is_due_later_is_added_to_what_was_graded(folder, s
     command_line("grade", students[0].path, "--parts", "2A", "--only", *fixed)
     assert table() == {"student-000": total}
     stricter = command_line("grade", students[2].path, "--parts", "2A", "--runs", 2, *fixed)
-    assert "2A was graded by other rules before, but the new rules now apply to all: use the earlier" in stricter.stderr
+    assert (
+        "2A was graded by other rules before, but the new rules now apply to the earlier results too: use the earlier"
+        in stricter.stderr
+    )
     assert table()["student-000"]["status"] == "pending"
 
 
@@ -406,7 +409,7 @@ def test_another_secret_is_refused(folder, students):
         (["."], "choose the seeds with either --hidden-seed-file FILE"),
         ([".", "--seeds", "seeds", "--hidden-seed-file", "secret"], "choose the seeds with"),
         ([".", "--seeds", "seeds", "--parts", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
-        ([".", "--seeds", "seeds", "--runs", "4"], "4 runs of a test need as many seeds, and there are 3"),
+        ([".", "--seeds", "seeds", "--runs", "4"], "4 runs of a test need 4 seeds, but the list of seeds has only 3"),
         ([".", "--seeds", "seeds", "--course", "none.toml"], "none.toml cannot be read"),
         ([".", "--seeds", "seeds", "--submitted", "a", "--late-by-commit"], "each say how late a submission is"),
         ([".", "--seeds", "none"], "--seeds none cannot be read"),
@@ -425,7 +428,7 @@ def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkey
     monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "no seccomp")
     result = grade(students[:1])
     assert isinstance(result.exception, UsageError)
-    assert "would not be sandboxed (no seccomp); grade on Linux on x86_64 or ARM, or accept" in str(result.exception)
+    assert "would not be sandboxed (no seccomp); grade on Linux on x86_64 or ARM, or add" in str(result.exception)
     allowed = grade(students[:1], "--allow-unsandboxed")
     assert allowed.exit_code == 0
     assert "not sandboxed: no seccomp" in allowed.stderr
@@ -492,7 +495,7 @@ def test_a_check_tells_part_by_part_and_stopped_what_it_knows(students):
         rest = running.stdout.read()
     assert running.returncode == CODE_OF_STOPPED
     assert re.search(rf"part 2B, log: \d+ of {sum(test.points for test in graded_tests('2B'))} points", rest)
-    assert re.search(r"test_backup: unresolved: \d+ of 3 runs were not made; points pending: 0 to 5", rest)
+    assert re.search(r"test_backup: unresolved: \d+ of 3 runs were not carried out; points pending: 0 to 5", rest)
 
 
 def test_what_would_be_refused_is_told_to_the_student(folder):
@@ -500,7 +503,7 @@ def test_what_would_be_refused_is_told_to_the_student(folder):
     (folder / "raft" / "__init__.py").symlink_to("/etc/passwd")
     result = command_line("check", ".", "--parts", "2A")
     assert isinstance(result.exception, UsageError)
-    assert ". would be refused: 'raft/__init__.py' is a link" in str(result.exception)
+    assert ". would be refused as a submission: 'raft/__init__.py' is a link" in str(result.exception)
 
 
 @pytest.mark.slow

@@ -138,7 +138,7 @@ def test_a_request_is_no_vote_though_the_granted_vote_carried_an_earlier_term():
     wire = Wire(3)
     wire.answer_vote(wire.deliver(wire.ask_vote(0, 1, 7)), 1, 0, 6)
     request = wire.ask_vote(1, 2, 7)
-    assert "server 1 asks for votes in term 7, in which it has voted for 0" in wire.warnings[-1]
+    assert "server 1 asks for votes in term 7, in which it has voted for server 0" in wire.warnings[-1]
     wire.answer_vote(request, 2, 1, 7)
     with breaks(ONE_VOTE, 1, term=7):
         wire.heartbeat(1, 2, 7)

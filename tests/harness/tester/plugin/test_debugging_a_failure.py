@@ -73,7 +73,7 @@ def test_such_an_error_fails_our_own_tests(session, monkeypatch):
 
 def test_a_pass_after_an_edit_comes_with_the_command_for_more_seeds(session):
     assert "more seeds" not in session().stdout.str() + session(*BUG).stdout.str()
-    [line] = [line for line in session().stdout.lines if "may only have changed the schedule" in line]
+    [line] = [line for line in session().stdout.lines if "may only have changed the timing" in line]
     assert line.endswith(": pytest test_mine.py::test_votes --seed 2 --solution mine --runs 50")
 
 

@@ -49,7 +49,7 @@ def test_every_way_to_write_a_path_tests_that_solution(home, written):
     done = run(home, "pytest", "-m", "2A", "--collect-only", "-p", "no:cacheprovider", *arguments)
     assert done.returncode == 0, done.stderr
     assert f"rootdir: {ROOT}\n" in done.stdout
-    assert "my raft; judged by the lab in" in done.stdout
+    assert "my raft; judged by raftlab in" in done.stdout
     assert "test_many_elections" in done.stdout
 
 
@@ -75,7 +75,7 @@ def test_the_solution_is_not_taken_for_the_lab(home, tmp_path):
     done = subprocess.run(
         [sys.executable, "-m", *command, "--solution", str(tree)], cwd=tmp_path, capture_output=True, text=True
     )
-    assert f"judged by the lab in {ROOT}" in done.stdout
+    assert f"judged by raftlab in {ROOT}" in done.stdout
 
 
 @pytest.mark.slow

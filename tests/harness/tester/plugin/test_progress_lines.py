@@ -134,8 +134,8 @@ def test_the_first_failure_of_a_test_is_told_at_once(piped, tmp_path):
 @pytest.mark.slow
 def test_a_session_that_was_stopped_says_how_many_runs_were_made(piped, tmp_path):
     (tmp_path / "test_lab.py").write_text(TESTS + "\n    assert False\n")
-    assert "\nonly 2 of 20 runs were made\n" in piped("-n0", "-x", expected=1)
-    assert "were made" not in piped("-n0", "-k", "quick")
+    assert "\npytest stopped early, after 2 of 20 runs\n" in piped("-n0", "-x", expected=1)
+    assert "stopped early" not in piped("-n0", "-k", "quick")
 
 
 @pytest.mark.slow
@@ -145,7 +145,7 @@ def test_a_run_that_does_not_end_is_told_to_who_waits(command, tmp_path, argumen
     (tmp_path / "conftest.py").write_text("import tester.plugin.progress\ntester.plugin.progress.LONG_S = 0.001\n")
     (tmp_path / "test_lab.py").write_text(TESTS + ".sleep(20)\n")
     shown = on_terminal([*command, "-n0", *arguments, "-k", "other"], tmp_path)
-    assert "test_other is still running after 0.001 s; --timeout N stops a run after N s, and says what" in shown
+    assert "test_other is still running after 0.001 s; --timeout N stops a run after N s of real time, and" in shown
 
 
 @pytest.mark.slow

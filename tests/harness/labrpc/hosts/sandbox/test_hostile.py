@@ -568,7 +568,7 @@ RAFTS = {
     "applies what is no message": (
         "        self.apply_ch = apply_ch",
         "        self.apply_ch = apply_ch\n        peers[0]._host.apply([1])",
-        r"^server 0 put \[1\] into apply_ch, not an ApplyMsg",
+        r"^server 0 put \[1\] into apply_ch, expected an ApplyMsg",
     ),
     "says that it leads, whatever it is asked": (
         "        self.apply_ch = apply_ch",

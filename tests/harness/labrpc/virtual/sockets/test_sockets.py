@@ -262,7 +262,7 @@ def test_the_timeline_shows_connections_and_text(connected):
     told = [row.text for row in rows_of(read(cluster.journal)) if row.kind.startswith("request")]
     assert [text.rpartition(": ")[2] for text in told] == [
         "connects to port 80 of {targets} (connection 1)",
-        "accepts connection 1 of {targets}",
+        "accepts connection 1 from {targets}",
         "'größe {span}\\n'",
         "13 bytes with 'some json'",
         "50 bytes",
@@ -335,7 +335,10 @@ if __name__ == "__main__":
 @pytest.mark.parametrize(
     ("then", "warning"),
     [
-        ("threading.Timer(1, print).start()", "server 0: it exits with status 0; its last line: hello ann glad typed"),
+        (
+            "threading.Timer(1, print).start()",
+            "server 0: it exits with status 0; its last line of output: hello ann glad typed",
+        ),
         ("try: 1 / 0\nexcept Exception: sys.exit(3)", "server 0: it exits with status 3 after ZeroDivisionError"),
         ("try: {}[1]\nexcept Exception: os._exit(4)", "server 0: it exits with status 4 after KeyError"),
         ("[][0]", "thread MainThread died: IndexError"),
@@ -362,4 +365,6 @@ def test_each_script_that_ends_gets_a_warning_of_its_own(build, tmp_path):
     cluster = build({name: Script("node.py", f"--{name}") for name in ("north", "south")}, root=tmp_path)
     cluster.sleep(1)
     for name, warning in zip(("north", "south"), sorted(cluster.coordinator.warnings), strict=True):
-        assert re.fullmatch(rf".*{name}: it exits with status 2; its last line: .* arguments: --{name}", warning)
+        assert re.fullmatch(
+            rf".*{name}: it exits with status 2; its last line of output: .* arguments: --{name}", warning
+        )

@@ -61,7 +61,7 @@ def test_hours_of_grace_are_elapsed_hours():
         ('timezone = "America/NewYork"', "did you mean America/New_York"),
         ('timezone = "../x"', "not a time zone"),
         (f"{NEW_YORK}due = 2026-11-15T23:59:00-04:00", "which is 22:59 in America/New_York"),
-        (f"{NEW_YORK}due = 2026-03-08T02:30:00", "add its offset from UTC"),
+        (f"{NEW_YORK}due = 2026-03-08T02:30:00", "add a UTC offset"),
     ],
 )
 def test_a_zone_or_due_date_that_cannot_be_right_is_an_error(text, expected):

@@ -255,7 +255,7 @@ def test_commits_say_who_is_late():
         ("name,days_late\nann,nan\n", "'nan' is not a number of days"),
         ("name,days_late\nann,1,2\n", "line 2: there are 3 cells, but 2 columns"),
         ("name,days_late\nann,1\nann,2\n", "line 3: ann occurs twice"),
-        ("name,timestamp\nann,2026-10-02\n", "write due = … in course.toml"),
+        ("name,timestamp\nann,2026-10-02\n", "write `due = …` in course.toml"),
     ],
 )
 def test_a_mistake_in_the_file_is_told_with_its_line(tmp_path, text, expected):
@@ -368,7 +368,7 @@ def test_jobs_are_of_the_parts_that_there_is_something_for():
 
 
 def test_more_runs_than_seeds_are_told():
-    with pytest.raises(UsageError, match=r"20 runs .* and there are 2; add seeds, or use --runs 2"):
+    with pytest.raises(UsageError, match=r"20 runs .* has only 2; add seeds, or use --runs 2"):
         check_runs(load_course(None), PublicSeeds([1, 2]))
     check_runs(load_course(None), HiddenSeeds(SECRET))
 

@@ -73,7 +73,7 @@ def test_points_follow_the_policy(policy: str, passes: int, points: str) -> None
 def test_the_sentence_says_passes_and_interval() -> None:
     rule = a_rule("2A", "test_x")
     score = score_test(rule, outcomes("d", rule, [PASSED] * 17 + [FAILED] * 3))
-    assert score.sentence == "passes 17 of 20, 95 % interval 64–95 %"
+    assert score.sentence == "passes 17 of 20 runs, 95 % confidence interval 64–95 %"
     assert score.flaky
 
 
@@ -92,7 +92,8 @@ def test_runs_that_the_harness_failed_count_for_nobody() -> None:
     assert score.points is None
     assert (score.counted, score.lowest, score.highest) == (18, Decimal("8.5"), Decimal("9.5"))
     assert score.sentence == (
-        "passes 17 of 18, 95 % interval 74–99 %; unresolved: the harness failed in 2 of 20 runs, which do not count; "
+        "passes 17 of 18 runs, 95 % confidence interval 74–99 %; "
+        "unresolved: the autograder's harness failed in 2 of 20 runs, which do not count; "
         "points pending: 8.5 to 9.5"
     )
 
@@ -100,8 +101,8 @@ def test_runs_that_the_harness_failed_count_for_nobody() -> None:
 @pytest.mark.parametrize(
     ("status", "end"),
     [
-        (PASSED, "unresolved: 1 of 20 runs was not made; points pending: 0 to 10"),
-        (FAILED, "passes 0 of 19; final: the other run cannot change the points"),
+        (PASSED, "unresolved: 1 of 20 runs was not carried out; points pending: 0 to 10"),
+        (FAILED, "passes 0 of 19; stopped early because the other run cannot change the points"),
     ],
 )
 def test_runs_that_were_not_made_keep_points_pending_if_they_could_change_them(status: Status, end: str) -> None:

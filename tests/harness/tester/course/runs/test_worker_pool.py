@@ -170,7 +170,7 @@ def test_the_submissions_files_are_where_we_put_them(worker, tmp_path):
     assert tree.name == digest_of(REFERENCE)
     answer = worker.do(Task(Job("f" * 64, "2A", "test_initial_election", 0, 1), {"../../evil.py": b""}))
     assert isinstance(answer, Lost)
-    assert "is no name of a student's file" in answer.reason
+    assert "is not a valid name for a submitted file" in answer.reason
     assert not list(tmp_path.rglob("evil.py"))
 
 

@@ -62,7 +62,7 @@ def test_a_lone_file_that_fits_no_package_is_refused_wherever_it_lies(tmp_path):
     make_folder(tmp_path / "class" / "ann", GOOD)
     alone = make_folder(tmp_path / "class", {"zoe.py": b"print(1)"}) / "zoe.py"
     _, zoe = (taken.result for taken in take_all([str(alone.parent)]))
-    assert zoe.reason.endswith("there is zoe.py: put it into the folder of its part")
+    assert zoe.reason.endswith("move zoe.py into the package folder that it belongs to")
     assert zoe == take_all([str(alone)])[0].result
     assert passed_over([str(alone.parent)]) == []
     many = {f"{name}/{path}": content for name in ("ann", "bob") for path, content in GOOD.items()}
@@ -136,7 +136,8 @@ def test_many_come_in_a_folder_in_an_archive_or_as_arguments(tmp_path):
     assert found["student-000"].digest != found["student-001"].digest
     assert {name: result.reason for name, result in found.items() if isinstance(result, Refusal)} == {
         "broken": "it is not a zip, tar, tar.gz, tar.xz or tar.bz2, or it is damaged",
-        "s": "s.rar is an archive that cannot be read; submit one of " + ", ".join(folders_and_archives.ARCHIVES),
+        "s": "s.rar is an archive that cannot be read; use one of the formats "
+        + ", ".join(folders_and_archives.ARCHIVES),
         "aside": "it is a symbolic link",
     }
     given = take_all([str(each.path) for each in students])
@@ -174,7 +175,10 @@ def test_one_students_work_that_looks_like_a_class_is_told_of(tmp_path):
     make_zip(tmp_path / "bob.zip", two)
     for name, inside in (("late/ann", "lab"), ("bob.zip", "new, old")):
         (text,) = doubtful(take_all([str(tmp_path / name)]))
-        assert text.startswith(f"{tmp_path / name} is graded as a class: {inside}; if it is one student's work, grade")
+        assert text.startswith(
+            f"{tmp_path / name} is treated as a whole class, with these submissions: {inside}; "
+            "if that path is really one student's work, pass"
+        )
     shutil.copytree(tmp_path / "late" / "ann", tmp_path / "late" / "cid")
     assert doubtful(take_all([str(tmp_path / "late"), str(tmp_path / "late" / "ann" / "lab")])) == []
 
@@ -225,7 +229,10 @@ def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
         ({"a/raft/x.py": b"", "b/raft/x.py": b""}, "raft/ is in several folders, a/ and b/"),
         ({"a/mapreduce/x.py": b"", "b/mapreduce/x.py": b""}, "mapreduce/ is in several folders, a/ and b/"),
         ({"a/raft/x.py": b"", "b/kvraft/x.py": b""}, "raft/ or kvraft/ is in several folders, a/ and b/"),
-        ({"raft/x.py": b"", "b/kvraft/x.py": b""}, "raft/ is at its top, but kvraft/ in b/: put both at the top"),
+        (
+            {"raft/x.py": b"", "b/kvraft/x.py": b""},
+            "raft/ is at the submission's top level, but kvraft/ is in b/: put both at the top level",
+        ),
         ({"Raft/x.py": b""}, "the folder 'Raft' must be called raft"),
         ({"raft": b"", "kvraft/x.py": b""}, "raft is a file but must be a folder"),
         ({"raft/größe.py": b""}, "has characters other than A-Z"),
@@ -240,7 +247,10 @@ def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
         ({"raft/x.py": b"\r# coding=rot13\r"}, "declares the encoding b'rot13'"),
         ({"raft/x.py": b"#" * (folders_and_archives.MOST_FILE + 1)}, "raft/x.py has more than 512 KiB"),
         ({f"raft/x{n}.py": b"" for n in range(MOST_FILES + 1)}, "has 301 Python files"),
-        ({f"raft/x{n}.py": b"#" * folders_and_archives.MOST_FILE for n in range(9)}, "its files have more than 4 MiB"),
+        (
+            {f"raft/x{n}.py": b"#" * folders_and_archives.MOST_FILE for n in range(9)},
+            "the files to grade exceed the limit of 4 MiB",
+        ),
     ],
     ids=lambda value: value[:30] if isinstance(value, str) else "",
 )
@@ -255,7 +265,7 @@ def test_what_cannot_be_understood_or_is_too_large_is_refused(tmp_path, files, e
 
 @pytest.mark.parametrize("file", ["mine.py", "lab/mine.py"])
 def test_code_in_another_place_is_pointed_at(tmp_path, file):
-    expected = f"; there is {file}: put it into the folder of its part"
+    expected = f"; move {file} into the package folder that it belongs to"
     folder = make_folder(tmp_path / "class" / "s", {file: b""})
     assert reason(folder.parent).endswith(expected)
     assert reason(make_zip(tmp_path / "s.zip", {file: b""})).endswith(expected)

@@ -193,8 +193,8 @@ def test_a_sparse_file_is_refused(tmp_path):
 def test_too_many_members_are_refused(tmp_path, monkeypatch):
     monkeypatch.setattr(folders_and_archives, "MOST_MEMBERS", 50)
     many = {**GOOD, **{f"junk/{n}": b"" for n in range(60)}}
-    assert "more than 50 members" in reason(make_zip(tmp_path / "s.zip", many))
-    assert "more than 50 members" in reason(make_tar(tmp_path / "s.tar", many))
+    assert "more than 50 files and folders" in reason(make_zip(tmp_path / "s.zip", many))
+    assert "more than 50 files and folders" in reason(make_tar(tmp_path / "s.tar", many))
 
 
 def test_an_archive_beside_the_code_is_not_opened(tmp_path):

@@ -135,7 +135,7 @@ def test_both_archives_share_the_limits(tmp_path, monkeypatch, limit):
     monkeypatch.setattr(folders_and_archives, limit, together)
     assert isinstance(take_file(outer, ["2A"]), Submission)
     monkeypatch.setattr(folders_and_archives, limit, together - 1)
-    assert "the archive around it" in take_file(outer, ["2A"]).reason
+    assert "the inner and outer archives together" in take_file(outer, ["2A"]).reason
 
 
 @pytest.mark.parametrize(

@@ -179,7 +179,7 @@ def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, mon
     after = contents(tree)
     assert (after["Makefile"], after["Makefile.new"]) == ("all:\nmine:\n", "all: test\n")
     assert 'version = "0.2.0"' in after["pyproject.toml"]
-    assert "  Makefile, to compare with Makefile.new\n" in told
+    assert "  Makefile (the new version is in Makefile.new)\n" in told
     (tree / "Makefile.new").unlink()
     assert "Makefile.new" not in update(tree), "it is said once"
 
@@ -187,7 +187,7 @@ def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, mon
 def test_packages_that_the_lab_needs_now_are_to_be_installed(tree, monkeypatch):
     needs = release_of(NEXT | {"pyproject.toml": '[project]\nversion = "0.1.0"\ndependencies = ["rich", "attrs"]\n'})
     monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: needs)
-    assert "the lab needs more packages now: python3 install.py" in update(tree)
+    assert "the lab needs more packages now; run: python3 install.py" in update(tree)
 
 
 # ------------------------------------------------------------------ what a course left out
@@ -200,7 +200,7 @@ def test_parts_that_a_course_left_out_stay_out_and_new_parts_come(tree):
     after = contents(tree)
     assert not [file for file in after if "4a" in file]
     assert {"tests/labs/test_2e_slow.py", "docs/handouts/2e.md"} <= after.keys()
-    assert "not added (--restore adds them):\n  part 4A\n" in told
+    assert "your lab lacks (`tester update --restore` adds them):\n  part 4A\n" in told
     assert "part 4A" in update(tree)
     update(tree, "--restore")
     assert "tests/labs/test_4a_service.py" in contents(tree)
@@ -228,7 +228,7 @@ def test_a_page_that_was_deleted_stays_away_but_the_lab_is_made_whole(tree):
     (tree / "docs/handouts/2a.md").unlink()
     (tree / "labrpc/network.py").unlink()
     told = update(tree)
-    assert "not added (--restore adds them):\n  docs/handouts/2a.md\n" in told
+    assert "your lab lacks (`tester update --restore` adds them):\n  docs/handouts/2a.md\n" in told
     assert (tree / "labrpc/network.py").read_text() == NEXT["labrpc/network.py"]
 
 
@@ -370,7 +370,7 @@ def test_setup_py_stays_as_long_as_an_edited_pyproject_needs_it(tree_with_setup_
 
 def test_something_else_in_the_place_of_a_file_is_an_error(tree):
     write(tree, {"labrpc/clock.py/x": ""})
-    with pytest.raises(UsageError, match=r"the lab has a file labrpc/clock.py, but .* blocks that path"):
+    with pytest.raises(UsageError, match=r"the update needs the path labrpc/clock.py, but .* blocks that path"):
         update(tree)
 
 
@@ -387,11 +387,11 @@ def test_only_students_trees_are_updated(tmp_path, tree):
 
 def test_an_older_lab_does_not_replace_a_newer_one(tree):
     write(tree, {"pyproject.toml": '[project]\nversion = "0.10.0"\n'})
-    with pytest.raises(UsageError, match=r"has version 0\.10\.0 of the lab, and the one in .* is 0\.1\.0"):
+    with pytest.raises(UsageError, match=r"has version 0\.10\.0 of the lab, but .* has the older version 0\.1\.0"):
         update(tree)
 
 
 def test_a_lab_cannot_update_itself(monkeypatch, tree):
     monkeypatch.setattr("tester.course.update.update_tree.LAB", tree.resolve())
-    with pytest.raises(UsageError, match="cannot update itself: install a newer package"):
+    with pytest.raises(UsageError, match="cannot update itself: install a newer version of raftlab"):
         update(tree)

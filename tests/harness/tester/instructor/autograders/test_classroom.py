@@ -164,7 +164,7 @@ def test_other_places_are_refused(tmp_path, monkeypatch):
     monkeypatch.delenv("GITHUB_OUTPUT", raising=False)
     with golden_error():
         command("classroom", tmp_path)
-    with pytest.raises(UsageError, match="--github is for a step of GitHub Actions"):
+    with pytest.raises(UsageError, match="--github works only in GitHub Actions"):
         command("check", tmp_path, "--github")
 
 

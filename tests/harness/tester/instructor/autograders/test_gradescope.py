@@ -245,7 +245,10 @@ def test_a_submission_is_graded_and_has_results(autograder: Callable[..., Path])
     assert f"1.5 days late: {earned * 0.2:g} of {earned} points are deducted" in results["output"]
     assert results["score"] == pytest.approx(earned * 0.8)
     failing = results["tests"][1]
-    assert failing["output"].splitlines()[0] == "passes 1 of 2; final: the other run cannot change the points"
+    assert (
+        failing["output"].splitlines()[0]
+        == "passes 1 of 2; stopped early because the other run cannot change the points"
+    )
     assert "replay: tester replay test_re_election --seed 71" in failing["output"]
 
 
@@ -259,7 +262,7 @@ def test_when_the_time_is_over_the_finished_runs_are_scored(autograder: Callable
     first, second, *others = graded_here("2A")
     assert [test["score"] for test in results["tests"]] == [first.points, second.points, *[0] * len(others)]
     assert results["score"] == first.points + second.points
-    assert "2 of 3 runs were not made" in results["tests"][1]["output"]
+    assert "2 of 3 runs were not carried out" in results["tests"][1]["output"]
     assert all(f"time ran out after 4 of {3 * len(others) + 6} runs" in text for text in (results["output"], stdout))
     assert "stopped after 15 s" in stdout
 
@@ -395,5 +398,5 @@ def test_mistakes_are_found_before_anything_is_uploaded(
 
 
 def test_a_place_without_the_project_is_refused(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
-    with pytest.raises(UsageError, match="needs the project itself"):
+    with pytest.raises(UsageError, match="needs the instructors' version of raftlab"):
         autograder_zip(*inputs, AutograderSettings(), root=tmp_path)

@@ -143,7 +143,10 @@ def test_a_course_systems_class_is_no_doubtful_one(tmp_path):
         one = unpacked(files, tmp_path / str(number))
         assert doubtful(take_all([str(one)])) == []
     (tmp_path / "plain.zip").write_bytes(zipped(PLAIN))
-    assert "plain.zip is graded as a class: jane, li, zoe" in doubtful(take_all([str(tmp_path / "plain.zip")]))[0]
+    assert (
+        "plain.zip is treated as a whole class, with these submissions: jane, li, zoe"
+        in doubtful(take_all([str(tmp_path / "plain.zip")]))[0]
+    )
 
 
 @pytest.mark.slow
@@ -217,7 +220,7 @@ def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
         "cid": "a.zip: there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/; it has readme",
         "dan": "one",
         "eve": "there are no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/; "
-        "there is eve_1_2_a.py: put it into the folder of its part",
+        "move eve_1_2_a.py into the package folder that it belongs to",
         "fay": (
             "fay_2_3_a.pdf is not an archive; submit one with the whole package, such as raft/; fay_2_text.html is "
             "not an archive; submit one with the whole package, such as raft/"

@@ -122,7 +122,7 @@ def test_a_time_with_an_offset_is_read(tmp_path, time):
         ),
         (
             "name,timestamp\njdoe,10/2/2026 8:30",
-            "line 2: in '10/2/2026 8:30', 10 and 2 may be day or month; write it like",
+            "line 2: in '10/2/2026 8:30', either 10 or 2 could be the month; write it like",
         ),
         ("name,timestamp\njdoe,13.10.2026", "'13.10.2026' cannot be read as a date and a time"),
         ("name,timestamp,days_late\n", "has both days_late and timestamp, which may differ: remove one"),
@@ -154,7 +154,9 @@ def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
         late(tmp_path / "late.csv", "name,days_late\njdoe,1\nasmit,2\n")
     with pytest.raises(UsageError, match="there is no submission of Jörg"):
         late(tmp_path / "late.csv", "name,days_late\nJörg,1\n".encode("cp1252"))
-    with pytest.raises(UsageError, match="Zoe Muller may be Zoé Muller or Zoë Müller; write the name as it is there"):
+    with pytest.raises(
+        UsageError, match="Zoe Muller may be Zoé Muller or Zoë Müller; identify the student by the exact name"
+    ):
         late(tmp_path / "late.csv", "name,days_late\nZoe Muller,1\n", ["Zoë Müller", "Zoé Muller"])
 
 
@@ -334,7 +336,7 @@ def test_days_count_from_an_extension_that_the_course_system_knows(tmp_path):
 
 def test_a_time_without_an_offset_is_in_the_courses_zone_unless_the_clocks_show_it_twice(tmp_path):
     assert late(tmp_path / "l.csv", "name,timestamp\nann,2026-11-02 08:00", ["ann"], NEW_YORK + AUTUMN) == {"ann": 1.5}
-    with pytest.raises(UsageError, match="line 2: the clocks in America/New_York are changed at 2026-11-01 01:30"):
+    with pytest.raises(UsageError, match="line 2: 2026-11-01 01:30:00 occurs twice or never in America/New_York"):
         late(tmp_path / "l.csv", "name,timestamp\nann,2026-11-01 01:30", ["ann"], NEW_YORK + AUTUMN)
 
 

@@ -187,12 +187,12 @@ def test_anonymous_work_keeps_its_points_when_the_names_are_revealed(term, downl
 def test_comments_are_uploaded_only_on_request_and_with_a_warning(term):
     term.download("single")
     term.grade_and_upload()
-    assert "empties the grade" not in term.printed
+    assert "erases that student's grade" not in term.printed
     assert term.run("gradebook", "--comments") == 0
     assert term.rows("upload.csv")[0]["Feedback comments"].endswith(
         "Tess    [Points: 7A 100 of 100. See the attached report.]"
     )
-    assert "empties the grade" in term.printed
+    assert "erases that student's grade" in term.printed
 
 
 @pytest.mark.exhaustive

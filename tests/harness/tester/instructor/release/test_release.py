@@ -176,9 +176,11 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
         ('cut."RSM.submit"', 'cut."RSM.submitted"', "RSM.submitted no longer exists"),
         ('[absence]', '[absence]\nextra = 1', "unknown field `extra`"),
         ('lines = [', 'lines = ["no such line at all, anywhere", ', "is no longer a line of the solution"),
-        ('tables = [', 'tables = ["tool.black", ', "names tool.black of pyproject.toml, which no longer exists"),
+        ('tables = [', 'tables = ["tool.black", ', (
+            "names the key tool.black, which no longer exists in pyproject.toml"
+)),
         ('addopts_without = [', 'addopts_without = ["-q", ', "addopts no longer contain -q"),
-        ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "rules for exactly the modules under made"),
+        ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "rules for exactly the modules under `made`"),
         ('given = ["StateMachine"]', 'given = "StateMachine"', "expected `array`, got `str`"),
         ('tables =', 'tables', "tester/instructor/release/release.toml is not TOML: "),
     ],
@@ -290,7 +292,7 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     tree["raft/log.py"] = b""
     del tree["kvraft/rpc.py"]
     said = strangers(manifest, tree)
-    assert "raft/log.py is in the lab, but release.toml does not release it" in said
+    assert "raft/log.py would be given to students, but release.toml does not list it" in said
     assert "kvraft/rpc.py is missing from the lab" in said
     line = tree["kvraft/clerk.py"].split(b"from kvraft.rpc")[0].count(b"\n") + 1
     assert f"kvraft/clerk.py:{line} imports kvraft.rpc, which is not in the lab" in missing_modules(tree)

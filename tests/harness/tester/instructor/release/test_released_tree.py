@@ -282,7 +282,7 @@ def with_election(lab: Path, bodies: dict[str, str] = ELECTION) -> Path:
 @pytest.mark.exhaustive
 def test_who_has_written_only_request_vote_can_check_it_in_dialogues(own):
     command = "-m", "tester", "dialogues", "--seed", "1", "--runs", "20"
-    assert "begin with request_vote" in run(own, *command, check=False)
+    assert "implement request_vote() first" in run(own, *command, check=False)
     state = re.sub(r"(?s) *threading.Thread.*(?=\n    def is_newer)", "", ELECTION["__init__"])
     file = with_election(own, {"__init__": state, "request_vote": ELECTION["request_vote"]}) / "raft" / "raft.py"
     run(own, *command)

@@ -115,7 +115,10 @@ def test_of_a_file_with_only_secret_tests_nothing_but_their_list_is_left(tmp_pat
 @pytest.mark.parametrize(
     ("more", "complaint"),
     [
-        ("def test_other(raft_cluster): test_hidden(raft_cluster)", "uses the secret test_hidden; move what"),
+        (
+            "def test_other(raft_cluster): test_hidden(raft_cluster)",
+            "uses the secret test test_hidden; move the shared",
+        ),
         ("class TestMore:\n    @pytest.mark.secret\n    def test_more(self): ...", "directly on a function"),
         ("HUSH.append(3); OPEN = 1", "a line of its own"),
     ],

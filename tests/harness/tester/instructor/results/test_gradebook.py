@@ -80,7 +80,7 @@ def test_canvas_gets_one_assignment_and_only_students_with_points(tmp_path, form
     graded(tmp_path / "g", files)
     result = CliRunner().invoke(app, [str(tmp_path / each) if "." in each or each == "g" else each for each in command])
     assert result.exit_code == 0, result.output
-    assert "'Lab 2A (4711)' of 2 students" in " ".join(result.stderr.split())
+    assert "'Lab 2A (4711)' for 2 students" in " ".join(result.stderr.split())
     assert read(tmp_path / "up.csv") == [
         ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", "Lab 2A (4711)"],
         ["    Points Possible", "", "", "", "", "30.00"],
@@ -115,7 +115,7 @@ def test_who_gets_no_points_is_named(tmp_path):
     found = fill(tmp_path / "list.csv", grades=grades, parts=["2A"], column="points")
     assert found.count == 0
     assert found.left_out == (
-        "cid: refused, so there are no points",
+        "cid: the submission was refused, so there are no points",
         f"ann: not in {tmp_path / 'list.csv'}",
         "bob: some points are pending; run `tester grade` again",
     )
@@ -124,11 +124,11 @@ def test_who_gets_no_points_is_named(tmp_path):
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        ({"parts": ["2B"]}, "must name some of the parts in .*: 2A"),
-        ({"column": "Lab"}, r"has no column 'Lab'; there are Student, ID"),
+        ({"parts": ["2B"]}, "must name one or more of the parts graded in .*: 2A"),
+        ({"column": "Lab"}, r"has no column 'Lab'; its columns are Student, ID"),
         (
             {"column": "Lab 2B (4712)"},
-            r"'Lab 2B \(4712\)' is out of 40 points, but the points are out of 30: .* --of 40",
+            r"'Lab 2B \(4712\)' is out of 40 points, but raftlab's points are out of 30: .* --of 40",
         ),
         ({"grades": Path("none")}, "none has no results of `tester grade`"),
     ],

@@ -132,4 +132,4 @@ def test_check_grades_untidy_work_with_the_same_note(path):
     result = CliRunner().invoke(app, command)
     assert (result.exit_code, unzipped(Path("out.zip").read_bytes())) == (1, WORK)
     assert "graded from Desktop/lab/" in result.output
-    assert ("replay commands run" in result.output) == (path == "lab.zip")
+    assert ("replay commands below run" in result.output) == (path == "lab.zip")

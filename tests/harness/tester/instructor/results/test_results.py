@@ -103,7 +103,7 @@ def test_a_test_says_its_passes_verdict_and_replay_command(tmp_path: Path) -> No
     first = result["tests"][0]
 
     assert first["output"] == (
-        "passes 17 of 20, 95 % interval 64–95 %\n"
+        "passes 17 of 20 runs, 95 % confidence interval 64–95 %\n"
         "it earns its points if every run passes\n\n"
         "3 runs: no leader within 5.17 s\n"
         f"replay: tester replay test_initial_election --seed {seed}\n\n"
@@ -602,7 +602,7 @@ def test_a_report_is_shown_and_cut_when_it_is_endless(tmp_path: Path) -> None:
     store.kept[failed.job] = {"report.txt": b"line\n" * 100_000, "timeline.html": b"<p>"}
     write(store, COURSE, tmp_path)
     page = (tmp_path / "submissions" / "ada" / "report.html").read_text(encoding="utf-8")
-    assert "The whole report is in its file" in page
+    assert "The full text is in report.txt" in page
     assert len(page) < 100_000
 
 

@@ -186,5 +186,5 @@ def test_the_export_has_the_forms_of_the_three_programs_and_replaces_nothing(tmp
         lines = list(csv.DictReader(archive.read("info.csv").decode().splitlines()))
         assert [line["ignored"] for line in lines] == ["true", "false", "false"]
         assert [OWN["raft/raft.py"] in archive.read(line["filename"]) for line in lines] == [False, True, True]
-    with pytest.raises(UsageError, match="is in use"):
+    with pytest.raises(UsageError, match="is not an empty folder"):
         export([found], tmp_path / "x")

@@ -175,13 +175,13 @@ def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tm
     ("lines", "error"),
     [
         ("ann,2A,,,3,\n", "need a reason"),
-        ("ann,2A,,51,,why\n", "51 is not in 0..50"),
+        ("ann,2A,,51,,why\n", "51 is not between 0 and 50"),
         ("ann,2A,,,nan,why\n", "not a number"),
         ("ann,2X,1,,,\n", "the part is '2X'"),
         ("ann,,1,,,\n", "the part is ''"),
         ("ann,2A,-1,,,\n", "ends before the due date"),
         ("ann,2A,2026-10-01 20:00,,,\n", "ends before the due date"),
-        ("ann,2A,1,,,\nann,2A 2B,2,,,\n", "line 3: an earlier line gives ann an extension for 2A"),
+        ("ann,2A,1,,,\nann,2A 2B,2,,,\n", "line 3: an earlier line already gives ann an extension for 2A"),
     ],
 )
 def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):
@@ -192,7 +192,7 @@ def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):
 def test_a_line_without_effect_is_named_unless_its_part_is_not_graded_yet(tmp_path, course):
     found, [nobody, nothing] = exceptions(tmp_path, course, "anm,2A,1,,,\nann,2A,,,,ill\ncid,4A,1,,,\n")
     assert not found
-    assert nobody.endswith("no download or list has anm (did you mean ann?)")
+    assert nobody.endswith("no submission or list of students has the name anm (did you mean ann?)")
     assert "line 3 has no effect" in nothing
 
 

@@ -71,7 +71,7 @@ def test_a_new_policy_that_wants_more_runs_asks_for_another_grading(course: Quic
     for policy, is_asked in (("all", False), ("fraction", True)):
         course.write("course.toml", f'runs = "tuned-1"\npolicy = "{policy}"\npart.2B.runs = 1')
         said = course.grade("2B", [File("ann.zip")])
-        assert any(each.startswith("2A has a new policy") for each in said) == is_asked
+        assert any(each.startswith("2A has a new scoring policy") for each in said) == is_asked
 
 
 @pytest.mark.parametrize(("exception", "grades"), [("", []), ("Ann Ames,2B,,50,,an oral exam", ["50", "100"])])

@@ -207,7 +207,7 @@ def test_a_race_is_shown_only_if_it_was_seen_on_the_verdicts_host_before_the_fai
 
 
 @pytest.mark.parametrize(
-    ("host", "lines"), [("1", ["clue: data race on Raft.log"]), ("2", ["--race shows 1 data race"])]
+    ("host", "lines"), [("1", ["clue: data race on Raft.log"]), ("2", ["`pytest --race` shows 1 data race"])]
 )
 def test_a_race_that_is_not_shown_is_counted(host, lines):
     run, access = Run(1), Access("raft.py", 1, "Raft.vote", True)

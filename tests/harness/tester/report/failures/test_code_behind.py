@@ -115,7 +115,9 @@ def test_watch_lists_the_changes_of_a_field_with_their_lines(failed, tmp_path):
     rows = CliRunner().invoke(app, [*command, "voted_for"]).output.splitlines()
     assert [row.split()[5] for row in rows] == ["None", "0", "None", "1"]
     assert "in Raft._become_follower_locked, thread Raft.request_vote" in rows[2]
-    with pytest.raises(UsageError, match=r"no host has a field vote; there are .*Raft\.voted_for"):
+    with pytest.raises(
+        UsageError, match=r"no server or client has an attribute vote; recorded attributes: .*Raft\.voted_for"
+    ):
         CliRunner().invoke(app, [*command, "vote"], catch_exceptions=False)
 
 

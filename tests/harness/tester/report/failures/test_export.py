@@ -295,7 +295,10 @@ MISTAKES = {
     "out is a folder": (["--out", "folder"], "cannot write folder: Is a directory"),
     "out is in no folder": (["--out", "nowhere/file"], "cannot write nowhere/file: No such file or directory"),
     "out is full": (["--out", "/dev/full"], "cannot write /dev/full: No space left on device"),
-    "out is the journal": (["whole", "--out", "whole"], "whole is the journal itself; give another file"),
+    "out is the journal": (
+        ["whole", "--out", "whole"],
+        "whole is the journal itself, which the export would overwrite; give --out another file",
+    ),
 }
 
 

@@ -138,7 +138,9 @@ def test_if_no_run_is_kept_the_error_says_what_to_do(tmp_path):
 def test_the_error_for_an_unknown_run_lists_the_known_ones(tmp_path):
     for seed in range(7):
         keep(tmp_path, "test_x", seed, at=seed)
-    with pytest.raises(UsageError, match=r"there is no run 'test_x-seed-9': .*there are test_x-seed-6, .* and 2 more$"):
+    with pytest.raises(
+        UsageError, match=r"there is no run 'test_x-seed-9': .*runs saved in .* are test_x-seed-6, .* and 2 more$"
+    ):
         find_run("test_x-seed-9", tmp_path)
 
 

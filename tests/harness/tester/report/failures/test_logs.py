@@ -141,7 +141,7 @@ def test_topics_are_listed_with_their_counts(show):
         ({"servers": ["9"]}, "the run has no server '9'; it has 0, 1, 2, c0, c1"),
         (
             {"topics": ["elections"]},
-            "no line has topic 'elections'; there are commit, died, election, print, put, stuck",
+            "no line has topic 'elections'; the run's topics are commit, died, election, print, put, stuck",
         ),
         ({"grep": "("}, r"--grep '\(' is not a regular expression"),
         ({"start": 2, "end": 1}, "--from 2 is after --to 1"),

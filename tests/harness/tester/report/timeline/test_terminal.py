@@ -278,7 +278,7 @@ def test_by_default_the_end_is_shown_and_before_it_what_is_key():
     assert len(shown) <= 60
     assert shown[-1].endswith("» line 499")
     assert any("leads term 3" in line for line in shown)
-    assert any("rows up to" in line for line in shown)
+    assert any("rows hidden, up to" in line for line in shown)
     assert len(drawn(MANY, full=True)) > 500
 
 
@@ -325,7 +325,7 @@ def test_long_lines_count_as_what_they_take():
 
 def test_a_caller_can_say_when_the_failure_was():
     shown = [str(line) for line in lines(read(MANY), width=110, focus=1_100)]
-    assert "rows up to" in shown[-1]
+    assert "rows hidden, up to" in shown[-1]
     assert not any("line 499" in line for line in shown)
 
 

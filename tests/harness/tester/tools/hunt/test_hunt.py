@@ -130,7 +130,7 @@ def test_without_parts_only_those_are_hunted_that_are_written(tmp_path, monkeypa
     [
         ("9Z", "part 9Z is not one of 1A, 2A"),
         ("2AB", "2AB is not a part, a test or a file"),
-        ("test_log_strom", "is test_log_storm meant?"),
+        ("test_log_strom", "did you mean test_log_storm?"),
         ("2A --seconds 0", "--seconds 0 is not a valid duration"),
         ("2A -n 0", "-n 0 is not a number of processes"),
         ("2A --exhaustive -1", "--exhaustive -1 is not a number of faults"),
@@ -297,7 +297,9 @@ def falling_index(pytester):
 def listed_warnings(printed):
     """(text, pytest's arguments) of each."""
     found = re.findall(
-        r"^  (\S.*)\n(?:.* tried to turn it into one\n)? +to see it again: pytest (.*)", printed, re.MULTILINE
+        r"^  (\S.*)\n(?:.* tried to turn this warning into a failure\n)? +to see it again: pytest (.*)",
+        printed,
+        re.MULTILINE,
     )
     return [(text, shlex.split(command)) for text, command in found]
 
@@ -318,7 +320,7 @@ def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pyteste
     code, printed = run_tester("hunt", "test_election_storm", *arguments)
     assert code == 0, printed
     assert any(f"rule {NO_LATE_REQUEST.name}" in text for text, _ in listed_warnings(printed))
-    assert "tried to turn it into one" in printed
+    assert "tried to turn this warning into a failure" in printed
 
 
 @pytest.mark.slow
@@ -385,7 +387,7 @@ def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
     pytester.makepyfile(briefly_wrong=BRIEFLY_WRONG, test_counter=TEST_OF_BRIEFLY_WRONG)
     code, printed = run_tester("hunt", "--seed", "1", "--seconds", "5", *more.split())
     assert code == 1, printed
-    assert "with faults aimed at a warning" in printed
+    assert "with faults chosen to turn a warning into a failure" in printed
     assert_replays(pytester, printed)
 
 

@@ -110,4 +110,4 @@ def test_the_result_counts_undecided_runs_and_says_how_to_decide_them(hunt_in, p
 def test_a_hunt_that_decides_nothing_does_not_succeed(hunt_in):
     code, printed = hunt_in("True", "--seconds", "0.3")
     assert code == 2, printed
-    assert "no history could be checked" in printed
+    assert "history timed out in every run" in printed

@@ -102,7 +102,7 @@ def test_a_run_without_end_is_stopped_as_under_pytest(replay, tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\ntimeout = 2\n")
     code, text = replay("test_lab.py::test_endless", "--seed", "7", own_process=True)
     assert code == 1
-    assert "the test took more than 2 s of wall time; " in text
+    assert "the test took more than 2 s of real time; " in text
 
 
 @pytest.mark.slow
@@ -118,7 +118,7 @@ def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path)
     assert code == 1
     assert text.startswith("too early")
     assert "leads term 1" in text
-    assert "before 90 s" in text
+    assert "before it reached --until 90" in text
     assert (tmp_path / ".raftlab" / "failures" / "test_fails-seed-7" / "timeline.html").exists()
 
 
@@ -129,12 +129,12 @@ def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path)
         (["test_rejion", "--seed", "1"], "there is no graded test test_rejion; did you mean test_rejoin?"),
         (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is not a file"),
         ([SHORT, "--seed", "x"], "--seed x is not a number"),
-        ([SHORT], "which run\\? name its seed with --seed N"),
+        ([SHORT], "no run was chosen to replay; pass --seed N"),
         ([SHORT, "--seed", "1", "--until", "soon"], "--until: soon is not a time"),
         ([SHORT, "--seed", "1", "--break", "time=1"], "--break time=1 does not name a server"),
         (
             [SHORT, "--seed", "1", "--break", "server=1,time=1", "--servers", "processes"],
-            "--break needs servers as threads",
+            "--break works only when the servers run as threads",
         ),
         ([SHORT, "--seed", "1", "--break", "server=1,line=raft/nothing.py:2"], "there is no raft/nothing.py"),
         ([SHORT, "--seed", "1", "--break", "server=1,line=raft/raft.py:2"], "no code on line 2 of raft/raft.py; "),
@@ -190,7 +190,7 @@ def test_until_shows_every_server_as_its_messages_tell_and_asks_it_nothing(repla
 def test_until_an_instant_that_the_run_does_not_live_to_see(replay):
     code, text = replay(SHORT, "--seed", "7", "--until", "90")
     assert code == 0
-    assert re.search(r"it ended at 1\.\d+ s, before 90 s", text)
+    assert re.search(r"the run ended at 1\.\d+ s, before it reached --until 90", text)
 
 
 def test_threads_are_shown_with_the_locks_they_hold(lab):
@@ -288,7 +288,7 @@ def test_what_would_wait_at_the_prompt_is_refused(replay):
 def test_quitting_ends_the_run_without_a_traceback(replay, commands):
     code, text = replay(SHORT, "--seed", "7", "--break", "server=1,time=0.3", commands=commands)
     assert code == 0
-    assert re.search(r"you quit test_short with seed 7 at 0\.4\d+ s, before its end", text)
+    assert re.search(r"you quit test_short with seed 7 at 0\.4\d+ s, before the run ended", text)
     assert "Traceback" not in text
     assert "passes" not in text
 
@@ -358,10 +358,10 @@ def test_breaks_are_read(text, server, expected):
 def test_one_server_alone_does_the_same_again_and_says_what(replay):
     first = replay(SHORT, "--seed", "7", "--server", "0")
     assert first[0] == 0
-    assert "recording server 0: the whole run, once" in first[1]
+    assert "repeating the whole run once to record what server 0 receives" in first[1]
     code, text = replay(SHORT, "--seed", "7", "--server", "0")
     assert code == 0
-    assert "recording" not in text
+    assert not re.search("repeating the whole run|recording it again", text)
     assert "server 0 starts, incarnation 1, with nothing on its disk" in text
     assert re.search(r"0\.\d+  <- Raft\.\w+ \w+Args\(term=1, ", text)
     assert re.search(r"0\.\d+  -> (answers |\d )Raft\.\w+", text)
@@ -404,7 +404,7 @@ def test_print_statements_do_not_change_it_and_other_changes_are_named(replay, t
     code, text = replay(*arguments)
     assert code == 1
     assert re.search(r"server 0 behaves differently from the recorded run, first at 0\.\d+ s", text)
-    was, now = re.search(r"was  (.+)\n +is   (.+)\n", text).groups()
+    was, now = re.search(r"recorded  (.+)\n +now {7}(.+)\n", text).groups()
     assert was != now
     assert replay(*arguments, "--record")[0] == 0
 
@@ -439,7 +439,7 @@ def test_a_damaged_inbox_is_told_and_can_be_made_anew(replay, tmp_path):
     file.write_bytes(file.read_bytes()[:-9])
     code, text = replay(SHORT, "--seed", "7", "--server", "1")
     assert code == 2
-    assert re.search(r"is truncated after \d+ records; --record records it again", text)
+    assert re.search(r"is truncated after \d+ records; add --record to make a new recording", text)
     assert replay(SHORT, "--seed", "7", "--server", "1", "--record")[0] == 0
 
 
@@ -525,7 +525,7 @@ def test_of_long_saves_only_a_digest_is_kept(lab, tmp_path):
             assert (tmp_path / "f").stat().st_size < 2500
         [*_, end] = replay_alone(Inbox.load(tmp_path / "f"), machines.create)
         texts = both_in_words("1", end.difference) if end.difference else None
-        expected = [f"saves 5 bytes and a snapshot of {size}, number 2" for size in (3000, 3001)]
+        expected = [f"saves 5 bytes and a snapshot of {size} (save #2)" for size in (3000, 3001)]
         assert (texts is None) == (last == 3000)
         assert texts is None or [text.partition("  ")[2] for text in texts] == expected
 

@@ -329,15 +329,15 @@ def test_decisions_are_told_in_sentences_with_their_times():
         Decision("host/1/1/disk/sync", 1, 2_000_000, 6_000_000_000, ""),
     ]  # fmt: skip
     assert [(sentence.at / 1e9, sentence.text) for sentence in describe(decisions, [[], []])] == [
-        (0.3, "server 2 crashes during its next sends and saves, just before number 3"),
+        (0.3, "server 2 crashes just before its send or save number 3, counted from now"),
         (0.485, "the test disconnects server 0"),
         (0.902, 'server 1\'s thread "Raft.append" is stalled for 3.1 ms at raft/raft.py:2'),
         (1.0, "the test gives server 4 command 'x'"),
-        (2.0, "server 1 crashes, and keeps 2 of its pending saves"),
+        (2.0, "server 1 crashes, and its disk keeps 2 of the unfinished saves"),
         (3.0, 'server 1\'s thread "Raft.append" gives way to one of higher priority at raft/raft.py:2'),
         (4.0, 'server 1\'s thread "ticker" runs before "Raft.append", "worker"'),
-        (5.0, "an asynchronous save of server 1 takes 2 ms"),
-        (6.0, "a synchronous save of server 1 takes 2 ms"),
+        (5.0, "an asynchronous save on server 1 takes 2 ms"),
+        (6.0, "a synchronous save on server 1 takes 2 ms"),
     ]
     assert remaining_text(decisions * 3, decisions) == "2 faults, 1 command and 6 decisions of 27 remain"
     assert remaining_text(decisions, decisions[:1]) == "1 fault of 9 remains"
@@ -356,7 +356,8 @@ def test_what_befell_a_message_is_told_with_its_number_and_name():
     patterns = (
         r"message \d+, server \d's vote request to server \d, takes [\d.]+ (ms|µs) longer",
         r"message \d+, server \d's answer to server \d's (heartbeat|append of \d+), ",
-        r"message \d+, server \d's heartbeat to server \d, gets no reply, and its sender learns that [\d.]+ ms later",
+        r"message \d+, server \d's heartbeat to server \d, gets no reply; the network takes [\d.]+ ms to report the "
+        r"failure to the sender",
     )
     for pattern in patterns:
         assert any(re.fullmatch(f"{pattern}.*", text) for text in texts), pattern
