@@ -12,7 +12,7 @@ def test_a_run_that_nobody_holds_stays_until_it_is_closed():
     before = set(UNFINISHED)
     cluster = RaftCluster(Run(1), 3)
     cluster.one("x", 3)
-    held = weakref.ref(cluster.coordinator)
+    held, judge = weakref.ref(cluster.coordinator), weakref.ref(cluster.rafts[0])
     assert cluster.coordinator in UNFINISHED
 
     del cluster
@@ -21,5 +21,6 @@ def test_a_run_that_nobody_holds_stays_until_it_is_closed():
     events = len(held().journal)
     held().sleep_ns(1_000_000_000)
     assert len(held().journal) > events, "its servers still send heartbeats"
+    judge().close()
     held().close()
     assert not UNFINISHED - before  # the collection may have closed runs of earlier tests

@@ -334,7 +334,7 @@ def test_a_full_disk_leaves_the_tree_as_it_was(tree, monkeypatch):
 def test_a_folder_that_leads_elsewhere_is_not_written_to(tree, tmp_path):
     (tree / "labrpc").rename(tmp_path / "shared")
     (tree / "labrpc").symlink_to(tmp_path / "shared")
-    with pytest.raises(UsageError, match=r"labrpc leads out of the lab, to .*; replace the link by a copy"):
+    with pytest.raises(UsageError, match=r"labrpc, .* leads out of the lab, to .*; replace the link by a copy"):
         update(tree)
     assert (tmp_path / "shared" / "network.py").read_text() == FIRST["labrpc/network.py"]
 

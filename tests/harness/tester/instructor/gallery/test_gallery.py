@@ -137,7 +137,7 @@ def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
     folder = tmp_path / "planted"
     result = command_line("plant", "double-vote", str(folder))
     assert result.exit_code == 0
-    assert "one mistake: it votes twice in a term" in result.output
+    assert "bug: it votes twice in a term" in result.output
     assert (folder / "raft" / "raft.py").read_text() != (ROOT / "raft" / "raft.py").read_text()
     assert (folder / "raft" / "log.py").read_text() == (ROOT / "raft" / "log.py").read_text()
     again = command_line("plant", "double-vote", str(folder))
@@ -146,7 +146,7 @@ def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
 
 def test_a_mistake_in_another_design_names_that_design(tmp_path):
     result = command_line("plant", "loop-waits-for-the-service", str(tmp_path / "planted"))
-    assert "holds the design coroutines with one mistake" in result.output
+    assert "the design coroutines with one deliberate bug" in result.output
 
 
 # ------------------------------------------------------------------ the mistakes are caught

@@ -125,7 +125,7 @@ def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path)
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["test_nothing", "--seed", "1"], "there is no graded test test_nothing; name one"),
+        (["test_nothing", "--seed", "1"], "there is no graded test test_nothing; check the name"),
         (["test_rejion", "--seed", "1"], "there is no graded test test_rejion; did you mean test_rejoin?"),
         (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is not a file"),
         ([SHORT, "--seed", "x"], "--seed x is not a number"),
