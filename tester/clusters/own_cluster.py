@@ -5,7 +5,7 @@
     cluster.client(Client).write("x")        an operation: the same, on a client's host, and kept in the history
     cluster.assert_linearizable(Register)
 
-docs/simulator/index.md is the guide.
+The manual's tutorial on testing your own servers is the guide.
 """
 
 from __future__ import annotations

@@ -24,7 +24,7 @@ MS = 1_000_000
 
 @phrase(
     Check.ONLY_SNAPSHOTS,
-    r"in the last (\d+) ms server (\S+) had received only snapshots from leader (\S+)",
+    r"in the last (\d+) ms server (\S+) had received only snapshots from leader ([\w.]+)",
 )
 def _only_snapshots(sentence, span_ms, server, leader):
     since = sentence.journal[-1].at - int(span_ms) * MS

@@ -189,7 +189,7 @@ def test_a_new_attempt_gets_the_same_grade_only_after_it_was_graded(course):
     upload(course, moodle(*EMPTY))
     later = worksheet("Submitted for grading,20 May,", "Draft (not submitted),20 May,", f"{REOPENED},")
     grades, said = upload(course, later)
-    assert (grades, "new download: Ann (33.35); Bo (33.35)" in said) == ({}, True)
+    assert (grades, "was graded: Ann (33.35); Bo (33.35); download" in said) == ({}, True)
     course.grade("2A", [File("Ann", PARTIAL, version=1)])
     assert upload(course, later)[0] == {"Ann": "33.35"}
 
