@@ -358,8 +358,8 @@ class Clerks:
             clauses.append(cause)
         else:
             for source, what in (
-                (operation, "it"),
-                (self._read_before(operation), "the version that it sent came from a get that"),
+                (operation, "the request"),
+                (self._read_before(operation), "the put's version came from a get() that"),
             ):
                 if source is not None and (who := self._answerer(source, story)).server:
                     clauses.append(f"{what} was answered by {who.told}")

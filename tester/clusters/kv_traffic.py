@@ -219,6 +219,6 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
             )
     clerk.demand(
         clerk.get("x") == (str(PUTS - 1), PUTS, "OK"),
-        f"but the clerk has written the key {PUTS} times, and the last value was {PUTS - 1}",
+        f"expected the value '{PUTS - 1}' (version {PUTS}) from the clerk's last put()",
     )
     cluster.assert_linearizable()

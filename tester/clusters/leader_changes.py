@@ -360,6 +360,6 @@ class LeaderChanges:
         is_shrunk = plan.calm or plan.overrides  # then the faults that replace a leader may be left out
         if where not in self._tried and not is_shrunk:
             raise SUBJECT_OCCURS.failed(
-                f"the test could not send a get to {where}; for that, a majority must elect a leader within "
-                f"{_ELECTION:g} s, and a clerk must try every server"
+                f"the test could not send a get request to {where}; check that a majority of your servers elects a "
+                f"leader within {_ELECTION:g} s, and that your clerk tries every server"
             )

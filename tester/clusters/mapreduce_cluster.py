@@ -176,11 +176,13 @@ class MapReduceCluster(ClassCluster):
                     latest(Returned, lambda end: end.at <= ended, host="coordinator"),
                 ):
                     raise WORKERS_LEAVE.failed(
-                        f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done", worker
+                        f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done; run() must "
+                        "return when the job ends",
+                        worker,
                     )
         if not self.is_done():
             with self.examining():
-                raise JOB_ENDS.failed("done() was True, and is False again")
+                raise JOB_ENDS.failed("done() was True, and is False again; it must stay True once the job is done")
         self.close()
 
     def handed_out(self, function: str, subject: str) -> Search:

@@ -55,7 +55,9 @@ class _Methods:
 
         def method(*args: Any, **named: Any) -> Any:
             if named:
-                raise UsageError(f"pass {', '.join(named)} to {name}() by position: keywords cannot be sent")
+                raise UsageError(
+                    f"keyword arguments cannot be sent to a host; pass {', '.join(named)} to {name}() by position"
+                )
             return self.call(name, *args)
 
         method.__qualname__ = name
@@ -241,7 +243,7 @@ class ClassCluster(Cluster):
                 "servers"
             )
         if not (callable(model) or isinstance(model, Model)):
-            raise UsageError(f"pass the class {type(model).__name__} itself as the model, not an object of it")
+            raise UsageError(f"the model is an object, not a class; pass the class {type(model).__name__} itself")
         chosen = model if isinstance(model, Model) else class_model(model, key)
         found = refutation_of(chosen, self.history, timeout=min(timeout, self.run.longest_check_s))
         self._checked = chosen, list(self.history)
@@ -267,7 +269,7 @@ class ClassCluster(Cluster):
         for name in arguments:
             if not any(isinstance(cls, str) or _takes(cls, name) for cls in built):
                 titles = " or ".join(dict.fromkeys(name_of(cls).partition(":")[2] for cls in built)) or "a script"
-                raise UsageError(f"arguments has {name!r}, which is not a parameter of {titles}")
+                raise UsageError(f"arguments= has the key {name!r}, which is not a parameter of {titles}")
         return encode(dict(arguments) if self._messages is None else self._messages.for_hosts(dict(arguments)))
 
     def _boot(self, name: str) -> None:

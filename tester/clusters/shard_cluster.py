@@ -236,7 +236,7 @@ class ShardCluster(WithClerks, Cluster):
             with self.examining():
                 raise CHANGE_SUCCEEDS.failed(
                     f"{host_title(self.controller.name)}'s change_to() returned False for configuration {new.number}, "
-                    "which follows the current one, though no other controller is active",
+                    "expected True because that is the next configuration and no other controller is active",
                     self.controller.name,
                 )
         self.demand_current([new], "after change_to() has returned True")

@@ -56,7 +56,8 @@ class Keys:
             value, version = self._entries[shard]
             reader.demand(
                 reader.get(key_in(shard)) == (value, version, "OK"),
-                f"but {value!r} (version {version}) was the last value written to this key of shard {shard}",
+                f"expected the value {value!r} (version {version}) from the last put() of this key, which is in shard "
+                f"{shard}",
             )
 
     def check_aside(self, shard: int, clerk: Clerk | None = None) -> Task:

@@ -41,5 +41,8 @@ class SolutionCluster(ClassCluster):
 
     def _boot_object(self, host: str, cls: str, **more: Any) -> None:
         if cls.partition(":")[0].partition(".")[0] not in PACKAGES:
-            raise UsageError(f"{cls} is in none of {', '.join(PACKAGES)}; add its package to the part's `packages`")
+            raise UsageError(
+                f"class {cls} is in none of the packages {', '.join(PACKAGES)}; add its package to the part's "
+                "`packages` in course.toml"
+            )
         super()._boot_object(host, cls, **more)

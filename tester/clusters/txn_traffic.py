@@ -79,7 +79,10 @@ class Bank:
         for _ in range(_MOST_CONFLICTS):
             if (found := clerk.commit(expected, writes)) != "CONFLICT":
                 break
-            text = f"{host_title(clerk.name)}'s commit() returned CONFLICT, though no other clerk was using its keys"
+            text = (
+                f"{host_title(clerk.name)}'s commit() returned CONFLICT, though no other clerk was using the "
+                "transaction's keys"
+            )
             verdict = JUSTIFIED_CONFLICT.broken(text, clerk.name)
             self.cluster.coordinator.rule_broken(naming(verdict, self.cluster.journal, self.cluster.latest_call()))
         if found != outcome:
@@ -305,6 +308,6 @@ class CutOffCommit:
             self._cluster.assert_linearizable()
         with self._cluster.examining(self._task):
             assert self._outcome == "COMMITTED", (
-                f"{host_title(self._clerk.name)}'s commit() returned {self._outcome}, though no other transaction "
-                "used its keys; if a group does not reply, ask again instead of aborting"
+                f"{host_title(self._clerk.name)}'s commit() returned {self._outcome}, expected COMMITTED because no "
+                "other transaction used the same keys; if a group does not reply, ask again instead of aborting"
             )

@@ -213,7 +213,7 @@ class AppliedLogs(Check):
         if known != data:
             own, agreed = contrasted(command, decode_record(known))
             text = (
-                f"server {server} applied {own} at index {index}, where server {first} had applied "
+                f"server {server} applied the command {own} at index {index}, where server {first} had applied "
                 f"{agreed} (§5.4.3, State Machine Safety)"
             )
             self.fail(SAME_COMMAND, text, server, first, index=index, command=short_repr(command))

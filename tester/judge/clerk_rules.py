@@ -183,7 +183,7 @@ class ClerkRules:
             lock = self.releasing.get(event.host)
             if event.kind == "died" and lock is not None and self._is_overwritten(event.host, lock):
                 clause = self.who_wrote_over(event.host, lock) or f"clerk {event.host[1:]}'s lock was overwritten"
-                text = f"{clause}, and the release failed: {event.text}"
+                text = f"{clause}, and release() failed: {event.text}"
                 self._coordinator.rule_broken(self.lock_taken(text, event.host, lock))
             return
         if kind is Sent:
@@ -316,14 +316,20 @@ def _put_violations(
     unanswered = [attempt for attempt in attempts if attempt.reply is None]
     if result.err != "MAYBE":
         if result.err not in answers:
-            yield TOLD_RESULT, f"{returned}, but no server answered {result.err}"
+            yield (
+                TOLD_RESULT,
+                f"{returned}, but no server answered {result.err}; a clerk must pass on the server's answer",
+            )
     elif not answers & {"OK", "VERSION", "NO_KEY"}:
         yield (
             TOLD_RESULT,
             f"{returned}, but no server answered VERSION; a clerk must retry until a server accepts or refuses the put",
         )
     elif not answers & {"VERSION", "NO_KEY"}:
-        yield JUSTIFIED_MAYBE, f"{returned}, though a server answered OK and none refused the put"
+        yield (
+            JUSTIFIED_MAYBE,
+            f"{returned}, though a server answered OK and none refused the put; the clerk must return OK",
+        )
     # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
     elif len(attempts) == 1 and errors[:1] in (["VERSION"], ["NO_KEY"]):
         yield (

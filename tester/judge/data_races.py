@@ -41,7 +41,7 @@ def verdict_on(races: Sequence[Race]) -> Verdict:
 def describe(race: Race) -> str:
     """Formats `race` as a sentence, followed by an indented line for each access."""
     who = "raftlab reads it" if race.first.by_lab else f"{race.first.function} uses it"
-    why = f"{who} without {race.guard}, which guards it elsewhere" if race.guard else "no lock guards it"
+    why = f"{who} without {race.guard}, which guards the variable elsewhere" if race.guard else "no lock guards it"
     lines = [f"data race on {race.variable}: {why}", *_lines(race.first), *_lines(race.second, callers=not race.guard)]
     if race.others:
         more = len(race.others) - _MOST_OTHERS

@@ -78,7 +78,10 @@ class ExpectedOutput:
         lines = [(name, line) for name, (text, _) in sorted(outputs.items()) for line in str(text).split("\n") if line]
         absent = " and no ".join(name for name in self._files if name not in outputs)
         if absent and others:
-            text = f"there is no {absent}; there is {others[0]}, but this job must write {', '.join(self._files)}"
+            text = (
+                f"there is no {absent}; the workers wrote the file {others[0]}, but this job must write "
+                f"{', '.join(self._files)}"
+            )
             return OUTPUT_FILES.broken(text)
         if sorted(line for _, line in lines) == sorted(self._lines.values()):
             text = f"there is no {absent} (a reduce task without keys must write an empty file)"

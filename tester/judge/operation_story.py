@@ -121,14 +121,19 @@ class OperationStory:
         match self.retry_of(operation):
             case [request, following]:
                 waited = seconds(following.sent - request.sent)
-                return f"its clerk sent it again after {waited} without an answer from server {request.target}", ""
+                return (
+                    f"the clerk sent the request again after {waited} without an answer from server {request.target}",
+                    "",
+                )
             case [request, reply, _]:
                 answer = err_of(reply.body)
                 if answer in _FINAL:  # the journal does not show whether the call was still waiting for this reply
                     took = seconds(reply.arrivals[0] - request.sent)
-                    late = f"the reply from server {request.target} took {took}, so the call may have timed out"
-                    return f"its clerk sent it again; {late}", ""
-                return f"its clerk sent it again after server {request.target} had answered {answer}", answer
+                    late = (
+                        f"the reply from server {request.target} took {took}, so the first attempt may have timed out"
+                    )
+                    return f"the clerk sent the request again; {late}", ""
+                return f"the clerk sent the request again after server {request.target} had answered {answer}", answer
         return "", ""
 
     def retry_of(self, operation: Operation) -> list[Message]:
@@ -150,8 +155,8 @@ class OperationStory:
         moments = [since, *(request.sent for request in sent), until]
         silence, begin = max((after - before, before) for before, after in pairwise(moments))
         if silence < (until - since) / 2:
-            return f"meanwhile it sent {_requests_to([request.target for request in sent])}"
-        text = f"it sent nothing for {silence / 1e9:.1f} s"
+            return f"meanwhile the clerk sent {_requests_to([request.target for request in sent])}"
+        text = f"the clerk sent nothing for {silence / 1e9:.1f} s"
         pending = next((exchange for exchange in reversed(exchanges) if exchange.request.sent <= begin), None)
         if pending is not None and pending.reply is not None and pending.reply.arrivals[0] - begin > silence / 2:
             took = pending.reply.arrivals[0] - pending.request.sent

@@ -113,7 +113,8 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
             had = "fewer" if more else "more"
             text = (
                 f"server {replica} restored a snapshot and continued with index {since}, but server {peer} had "
-                f"executed {had} counter operations before that index than server {replica}"
+                f"executed {had} counter operations before that index than server {replica}; a snapshot must hold "
+                "exactly the state at its index"
             )
             return RIGHT_COUNT.broken(text, replica, peer, index=since)
 
@@ -130,7 +131,7 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
             rule = "each command must be executed only once"
         return RIGHT_COUNT.broken(f"{summary}: {rule}", odd, *most, index=since - 1)
     early = [server for server, record in records.items() if record.first == 1 and record.done_before(1)]
-    summary += f"; server {early[0]} executed some before any command came out of apply_ch" if early else ""
+    summary += f"; server {early[0]} executed operations before any command came out of apply_ch" if early else ""
     return RIGHT_COUNT.broken(summary, odd, *most)
 
 

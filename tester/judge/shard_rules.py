@@ -262,7 +262,10 @@ class ShardRules:
         highest = self._highest.get(place)
         self._moves[event.message] = move, highest
         self._newest[place] = max(self._newest.get(place, 1), move.number)
-        sent = f"{host_title(event.source)} sent group {move.group} the {move}"
+        sent = (
+            f"{host_title(event.source)} sent group {move.group} the {move.kind} request for shard {move.shard} "
+            f"(configuration {move.number})"
+        )
         is_ignored = _is_ignored(move, highest)
 
         def violation(rule: Rule, text: str) -> None:
@@ -274,16 +277,16 @@ class ShardRules:
             self._first_sent[move.kind, *change] = first, group
         if move.kind != DELETE and group != move.group:
             text = (
-                f"{sent}, which {host_title(first)} had sent to group {group} (in one configuration, a shard is "
-                "frozen at one group and installed at one)"
+                f"{sent}, but {host_title(first)} had already sent that request to group {group} (in one "
+                "configuration, a shard is frozen at one group and installed at one)"
             )
             violation(ONE_OWNER, text)
         if move.kind == INSTALL:
             self._installs[place] = max(self._installs.get(place, 0), move.number)
             if body.fields.get("state") not in self._states.get(change, ()):
                 text = (
-                    f"{sent} with a state that no freeze for that configuration had returned (a controller installs "
-                    "exactly the state that the freeze returned)"
+                    f"{sent} with the wrong state; the state must be exactly what a freeze request for that shard and "
+                    "configuration has returned"
                 )
                 violation(INSTALLS_WHAT_FROZE, text)
         if move.kind == DELETE and change not in self._installed:
@@ -300,8 +303,9 @@ class ShardRules:
             self._deleted.add(change)
         if err_of(reply) == "OLD" and self._newest[place] == move.number:
             text = (
-                f"group {move.group} answered the {move} with OLD, though it was sent no newer configuration number "
-                "for that shard (a request that repeats the newest number must not get OLD)"
+                f"group {move.group} answered the {move.kind} request for shard {move.shard} (configuration "
+                f"{move.number}) with OLD, though the group was sent no newer configuration number for that shard (a "
+                "request that repeats the newest number must not get OLD)"
             )
             self._violation(ONLY_OLD_IS_OLD, event, move.shard, text)
         if reply is None or err_of(reply) != "OK":

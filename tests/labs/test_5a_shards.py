@@ -96,7 +96,9 @@ def test_group_joins(shard_cluster):
     if waiting.done:
         with cluster.examining(waiting, latest_crash(), key=key_in(11)):
             raise SHARD_WAITS.failed(
-                "a get of shard 11 was answered while group 2, which owns that shard, was down", shard=11
+                "get() returned for a key of shard 11 while group 2, which owns that shard, was down; the call must "
+                "wait for the shard's owner",
+                shard=11,
             )
     cluster.start_group(2)
     waiting.join()
@@ -120,11 +122,14 @@ def test_moved_shards_are_freed(shard_cluster):
     with cluster.examining(latest_snapshot(group=1), latest_result("change_to")):
         assert old + new <= MOST_GROWTH * before, (
             f"moving shards made the snapshots too large; group 1's snapshot had {before} bytes before half of its "
-            f"keys moved; now it has {old} bytes, and group 2's has {new}; their sum may be at most {MOST_GROWTH} "
-            "times the original size"
+            f"keys moved; now the snapshots of groups 1 and 2 have {old} and {new} bytes; their sum may be at most "
+            f"{MOST_GROWTH} times the original size"
         )
     for key, value in values.items():
-        clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value had been written")
+        clerk.demand(
+            clerk.get(key) == (value, 1, "OK"),
+            "expected the value (version 1) that was written before the shards moved",
+        )
 
 
 @part("5A", points=3)
@@ -420,7 +425,7 @@ def test_requests_come_again(shard_cluster):
     force_snapshots(cluster, keys.clerk, 0)
     cluster.restart_group(1)
 
-    demand("OK", "the request repeats an install that the group has accepted", 1, "install", 5, 3, five)
+    demand("OK", "the group has accepted the same request before", 1, "install", 5, 3, five)
     demand("OLD", "the group has already accepted a request for this shard in configuration 3", 1, "freeze", 5, 2)
     demand("OLD", "the group has already accepted a request for this shard in configuration 3", 1, "delete", 5, 2)
     keys.check([5])

@@ -36,12 +36,14 @@ def test_changes_wait_for_a_group(shard_cluster):
         cluster.sleep(3)
         with cluster.examining(change):
             assert not change.done, (
-                f"change_to() returned {change.join()} while group 2 was down; it must wait for the group"
+                f"change_to() returned {change.join()} while group 2 was down; change_to() must wait for the group"
             )
         cluster.start_group(2)
         is_changed = change.join()
         with cluster.examining(change):
-            assert is_changed, "change_to() returned False, though group 2 is back and no other controller is active"
+            assert is_changed, (
+                "change_to() returned False, expected True because group 2 is back and no other controller is active"
+            )
         cluster.demand_current([new], "after change_to() has returned True")
         keys.check()
     SHARD_MOVED.demand(cluster)

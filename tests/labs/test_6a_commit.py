@@ -136,7 +136,7 @@ def test_other_keys_do_not_wait(txn_cluster):
         for commit in bank.cut_off_commits(cut=cut):
             if (took := time_a_transfer(other)) > OTHERS_WITHIN:
                 when = (
-                    "; the test had interrupted a commit on other keys, which must not delay this one"
+                    "; the test had interrupted a commit on other keys, which must not delay this transfer"
                     * commit.steps.is_cut_off
                 )
                 text = f"a transfer between accounts took {took:.1f} s, but the limit is {OTHERS_WITHIN} s{when}"
@@ -152,7 +152,7 @@ def test_other_keys_do_not_wait(txn_cluster):
                 if needs_no_other_group(other):
                     text = (
                         f"a transfer within one shard took {took:.1f} s, but the limit is {OTHERS_WITHIN} s; a commit "
-                        "on other keys was waiting for the other group, which must not delay this transfer"
+                        "on other keys was waiting for the other group, but that commit must not delay this transfer"
                     )
                     with cluster.examining(transfer):
                         raise COMMITS_IN_TIME.failed(text, other.clerk.name)

@@ -70,7 +70,10 @@ def class_model(make: Callable[[], Any], key: Callable[..., Hashable] | None = N
         state = make()
         for method in sorted({op.input.method for op in history}):
             if not callable(getattr(state, method, None)):
-                raise UsageError(f"a client called {method}(), but the model {type(state).__name__} lacks it; add it")
+                raise UsageError(
+                    f"a client called {method}(), but the model {type(state).__name__} lacks that method; add the "
+                    "method to the model"
+                )
 
     return Model(
         init=lambda: _State(make()), step=_step, partition=partition, validate=validate, describe_operation=_describe

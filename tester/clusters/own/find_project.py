@@ -65,7 +65,9 @@ def find_project(
     _check_imports(settings.imports)
     imports = (*settings.imports, *(_TEST_IMPORTS if settings.test_module in modules else ()))
     if taken := [name for name in (*modules, *dict(scripts)) if is_within(name, imports)]:
-        raise UsageError(f"{taken[0]} has a class under test; take that module out of raftlab_imports")
+        raise UsageError(
+            f"{taken[0]} has a class under test; take that module out of raftlab_imports in your pytest settings"
+        )
     root, folders = settings.root.resolve(), tuple(dict.fromkeys(folder for _, folder in scripts))
     sources: dict[str, Path] = {}
     views = []
@@ -93,7 +95,9 @@ def _reached(
     for name in names:
         place = _place_of(name, first) or _place_of(name, roots[1:])
         if place is None:
-            raise UsageError(f"there is no Python source of {name}; install it, or correct raftlab_packages")
+            raise UsageError(
+                f"there is no Python source of {name}; install it, or correct raftlab_packages in your pytest settings"
+            )
         sources[name] = place
     # A script may add a folder above its own to `sys.path`, often by way of the working directory.
     last = tuple(parent for parent in first[0].parents if parent.is_relative_to(roots[0])) if first else roots[1:]
@@ -113,7 +117,9 @@ def _check_imports(names: tuple[str, ...]) -> None:
     for name in names:
         top = name.partition(".")[0]
         if name in SIMULATED or top in ("labrpc", "concurrent"):
-            raise UsageError(f"servers always get a simulated {name}; take it out of raftlab_imports")
+            raise UsageError(
+                f"servers always get a simulated {name}; take it out of raftlab_imports in your pytest settings"
+            )
         if top not in sys.modules and not (top and importlib.util.find_spec(top)):
             raise UsageError(f"raftlab_imports names {name!r}, which is not installed; give its import name")
 

@@ -110,7 +110,7 @@ class Storm:
             UsageError: a fault, theme or pace is invalid, the cluster was built before the storm, or the storm is over.
         """
         if not cluster.coordinator.disturbance.is_stormy:
-            raise UsageError("make the Storm before its cluster")
+            raise UsageError("the cluster was built before the Storm; make the Storm before its cluster")
         if self._is_over:
             raise UsageError("this storm is over; make a new Storm, and then a new cluster")
         if not pace > 0:

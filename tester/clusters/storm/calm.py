@@ -81,7 +81,8 @@ def demand_rest(cluster: Cluster) -> None:
     [((source, target, method), times)] = sent.most_common(1)
     text = (
         f"{host_title(source)} sends {method} to {host_title(target)} {times / _WINDOW:.0f} times a second, though "
-        "nothing has failed and no client has been active for 5 s"
+        f"nothing has failed and no client has been active for 5 s; the limit is {_MOST_REQUESTS / _WINDOW:.0f} times "
+        "a second"
     )
     with cluster.examining(latest(Sent, source=source, target=target, method=method, reply_to=0)):
         raise COMES_TO_REST.broken(text, source, target).error()

@@ -47,7 +47,8 @@ class Changes:
         elif self._is_alone:
             who = host_title(controller.name)
             text = (
-                f"{who}'s change_to() returned False for configuration {new.number}, though it is the only controller"
+                f"{who}'s change_to() returned False for configuration {new.number}, expected True because there is "
+                "no other controller"
             )
             with self._cluster.examining():
                 raise CHANGE_SUCCEEDS.failed(text, controller.name)
@@ -79,7 +80,11 @@ class Changes:
     def _record_published(self, found: Configuration, controller: Controller) -> None:
         known = self._published.setdefault(found.number, found)
         if known != found or found not in self._wanted:
-            but = f"{described(known)} was published" if known != found else "the test never passed it to change_to()"
+            but = (
+                f"{described(known)} was published"
+                if known != found
+                else "the test never passed that configuration to change_to()"
+            )
             text = f"{host_title(controller.name)} says that {described(found)} is published, but {but}"
             with self._cluster.examining():
                 raise RIGHT_CONFIGURATION.failed(text, controller.name)

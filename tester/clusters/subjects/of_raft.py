@@ -83,7 +83,9 @@ def _await_a_steady_leader(cluster: RaftCluster) -> None:
         if cluster.leader_and_term() == before:
             return
     with cluster.examining(latest_vote_request()):
-        raise STEADY_TERM.failed("the leader keeps changing, though nothing fails")
+        raise STEADY_TERM.failed(
+            "the leader keeps changing, though nothing fails; a leader's heartbeats must prevent new elections"
+        )
 
 
 def _has_refused_old_heartbeats(cluster: RaftCluster) -> bool:

@@ -131,7 +131,10 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False, is_rep
     else:
         cluster.change_to(new)
     if not cluster.rules.has_moved():
-        text = f"configuration {new.number} gives shard {_SHARD} to group {target}, but no group has installed a shard"
+        text = (
+            f"configuration {new.number} gives shard {_SHARD} to group {target}, but no group has installed a shard; "
+            "the controller must send the new owner an install request"
+        )
         with cluster.examining(latest_result("change_to", "recover")):
             raise SUBJECT_OCCURS.failed(text, cluster.controller.name, shard=_SHARD)
     clerk.get(key)
@@ -176,7 +179,10 @@ def _interrupt_a_commit(cluster: TxnCluster) -> None:
     bank, clerk = Bank(cluster, (0, _SHARD), "interrupted"), cluster.clerk()
     CutOffCommit(bank, clerk, 1, cut=Cut.ANSWER).returns()
     if not cluster.has_interrupted_a_commit:
-        text = "commit() returned before any group answered it, so the test could not interrupt the commit"
+        text = (
+            "commit() returned before any group had replied to the clerk; commit() must send the transaction to the "
+            "groups, and wait for a reply"
+        )
         with cluster.examining(latest_result("commit", host=clerk.name)):
             raise SUBJECT_OCCURS.failed(text, clerk.name)
     bank.check()

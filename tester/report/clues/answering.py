@@ -7,6 +7,7 @@ import math
 from collections.abc import Iterator
 from itertools import pairwise
 
+from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, TOLD_RESULT
 from tester.judge.trace.payload_decoding import member_name
@@ -44,8 +45,9 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
         first = bisect.bisect_right(done, request.arrival_orders[0], key=lambda note: note.order)
         if first == len(done) or done[first].order >= reply.order:
             yield Clue(
-                f"server {reply.source} answered {request.source}'s {exchange.asked} with {exchange.error} at "
-                f"{seconds(reply.sent)}, though it had applied no command since the request arrived",
+                f"server {reply.source} answered {host_title(request.source)}'s {exchange.asked} with "
+                f"{exchange.error} at {seconds(reply.sent)}, though the server had applied no command since the "
+                "request arrived, so the answer may be out of date",
                 (request.arrival_orders[0], reply.order),
                 (reply.source, request.source),
                 exchange.key,

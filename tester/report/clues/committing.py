@@ -95,8 +95,8 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
                     owners = sorted(name for name, last in had.items() if last >= held)
                     yield Clue(
                         f"leader {leader} of term {term} has neither applied index {held} nor sent it as "
-                        f"leader_commit; server{'s' * (len(owners) > 1)} {listed(owners)} had acknowledged it by "
-                        f"{seconds(at)}, so {run.majority} of {len(run.servers)} servers have it",
+                        f"leader_commit; server{'s' * (len(owners) > 1)} {listed(owners)} had acknowledged that entry "
+                        f"by {seconds(at)}, so a majority ({run.majority} of {len(run.servers)} servers) has the entry",
                         (order,),
                         (leader,),
                     )

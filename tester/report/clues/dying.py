@@ -69,7 +69,7 @@ def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
         )
     elif at - request.sent > _LATE_NS:
         yield Clue(
-            f"{text}; it arrived late (the request was sent at {seconds(request.sent)})",
+            f"{text}; that message arrived late (the request was sent at {seconds(request.sent)})",
             (order, request.order),
             (server,),
         )

@@ -62,8 +62,8 @@ def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
             f"sent its first heartbeat only at {seconds(first[0].sent)}" if first else "sent no heartbeat in that term"
         )
         yield Clue(
-            f"server {server} had received the votes of a majority for term {term} at {seconds(at)}, and {then}: a new "
-            "leader sends one at once (Fig. 2, Leaders)",
+            f"server {server} had received the votes of a majority for term {term} at {seconds(at)}, and {then}: a "
+            "new leader must send heartbeats at once (Fig. 2, Leaders)",
             (order, *(message.order for message in first)),
             (server,),
         )
@@ -95,7 +95,9 @@ def not_asked(run: JudgedRun) -> Iterator[Clue]:
             others = f"{max(few)} of the {len(run.servers) - 1} other servers for a vote"
             text = f"server {server} started {len(votes_without)} elections in which it asked at most {others}"
         elif waiting is not None and last.message.sent - waiting > _LATE_NS:
-            why += f"; the request that it sent to server {peer} at {seconds(waiting)} was still unanswered"
+            why += (
+                f"; the request that server {server} sent to server {peer} at {seconds(waiting)} was still unanswered"
+            )
             orders += [sent.order for sent in run.sent_by(server) if (sent.sent, sent.target) == (waiting, peer)][-1:]
         yield Clue(text + why, tuple(orders), (server, peer))
 
@@ -158,7 +160,7 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
         granted = [other for other in run.votes if other.granted and other.message.target == reply.source]
         earlier = [other for other in granted if other.reply is not None and other.reply.order < reply.order]
         last = (
-            f"; its latest vote was for server {earlier[-1].message.source} in term {earlier[-1].term}"
+            f"; the voter's latest vote was for server {earlier[-1].message.source} in term {earlier[-1].term}"
             if earlier
             else ""
         )
@@ -184,9 +186,10 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
         if len(ignored) >= _OFTEN and (reply := ignored[-1][1].reply) is not None:
             vote, later = ignored[-1]
             yield Clue(
-                f"server {server} has ignored the newer term of a candidate {len(ignored)} times: it was asked for a "
-                f"vote in term {vote.term}, and still answered with term {later.reply_term} at {seconds(reply.sent)}; "
-                "a server without a leader must adopt that term even if it refuses the vote (Fig. 2, All Servers)",
+                f"server {server} has ignored the newer term of a candidate {len(ignored)} times; server {server} was "
+                f"asked for a vote in term {vote.term}, and still answered with term {later.reply_term} at "
+                f"{seconds(reply.sent)}; a server without a leader must adopt that term even if it refuses the vote "
+                "(Fig. 2, All Servers)",
                 (reply.order,),
                 (server, vote.message.source, later.message.source),
             )
@@ -236,8 +239,9 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
     for server, term, first, last in ended if len(ended) > 1 or run.verdict.breaks(APPLIED_IN_TIME) else ():
         times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
         yield Clue(
-            f"{times} stopped sending heartbeats, though a majority was answering and no newer term had reached it; "
-            f"server {server} acted as the leader of term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
+            f"{times} stopped sending heartbeats, though a majority was answering and no newer term had reached the "
+            f"leader; server {server} acted as the leader of term {term} from {seconds(first.sent)} to "
+            f"{seconds(last.sent)}",
             (last.order, first.order),
             (server,),
         )
@@ -258,7 +262,7 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
             yield Clue(
                 f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
                 f"{seconds(candidacy.sent)}, before leader {before[-1].source} contacted it again; the leader had "
-                f"last sent it a request at {seconds(before[-1].sent)}",
+                f"last sent server {incarnation.server} a request at {seconds(before[-1].sent)}",
                 (before[-1].order, candidacy.order, incarnation.order),
                 (incarnation.server, before[-1].source),
             )
@@ -286,8 +290,8 @@ def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
         since = f"since {seconds(sent[-1].sent)}" if sent else "in its term"
         rest = f", but had sent some to server {min(others)}" if others else ""
         yield Clue(
-            f"server {server} started an election at {seconds(at)}; leader {leader} had sent it no heartbeat or "
-            f"entries {since}{rest}",
+            f"server {server} started an election at {seconds(at)}; leader {leader} had sent that follower no "
+            f"heartbeat or entries {since}{rest}",
             (vote.message.order, *(message.order for message in sent[-1:])),
             (leader, server),
         )

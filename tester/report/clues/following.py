@@ -22,7 +22,8 @@ def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
         if incarnation is not None and came and came[0] > incarnation.order and expected <= append.last < index:
             yield Clue(
                 f"the leader's snapshot of index {append.last} reached server {server} at "
-                f"{seconds(append.message.arrivals[0])}, but its service has not received it through apply_ch",
+                f"{seconds(append.message.arrivals[0])}, but the server's service has not received that snapshot "
+                "through apply_ch",
                 (append.message.arrival_orders[0],),
                 (server,),
             )
@@ -39,8 +40,8 @@ def command_moved(run: JudgedRun) -> Iterator[Clue]:
     if places and index not in places:
         place, message = next(iter(places.items()))
         yield Clue(
-            f"server {server} applied {command} at index {index}, but server {message.source} had sent it that "
-            f"command as index {place}, at {seconds(message.sent)}",
+            f"server {server} applied the command {command} at index {index}, but server {message.source} had sent "
+            f"that command as index {place}, at {seconds(message.sent)}",
             (message.order,),
             (server, message.source),
         )

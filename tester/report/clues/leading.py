@@ -64,7 +64,7 @@ def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < order]
     size = saves[-1].snapshot_size if saves else 0
     if size != sent[-1].size:
-        saved = f"the last snapshot that it had saved has {size} bytes" if saves else "it had saved no snapshot"
+        saved = f"the leader's last saved snapshot has {size} bytes" if saves else "the leader had saved no snapshot"
         yield Clue(
             f"leader {leader} sent a snapshot of {sent[-1].size} bytes for index {sent[-1].last} at "
             f"{seconds(sent[-1].message.sent)}, but {saved}",
@@ -152,7 +152,7 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
             append, had = last
             yield Clue(
                 f"leader {leader} of term {term} resent entries {again} times after server {peer} had acknowledged "
-                f"them; at {seconds(append.message.sent)} it sent the entries from index {append.first} to "
+                f"them; at {seconds(append.message.sent)} the leader sent the entries from index {append.first} to "
                 f"{append.last}, though server {peer} had acknowledged index {had}",
                 (append.message.order,),
                 (leader, peer),
@@ -193,7 +193,7 @@ def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
         incarnation = run.incarnation_at(leader, append.message.order)
         since, orders = "", [append.message.order]
         if not run.has_snapshot(leader, append.message.order):
-            since = "; it had saved no snapshot"
+            since = "; the leader had saved no snapshot"
         elif incarnation is not None and incarnation.number > 1:
             since = f"; the leader had restarted at {seconds(incarnation.start)}"
             orders.append(incarnation.order)

@@ -45,8 +45,9 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
         ]
         if last.is_put and seen and (last.key, seen[-1].value) in marks and seen[-1].value not in puts:
             yield Clue(
-                f"clerk {call.host[1:]}'s acquire() sent {last.asked} at {seconds(last.request.sent)}, though it had "
-                f"just read {seen[-1].value!r} from the lock's key, which means that another clerk holds the lock",
+                f"clerk {call.host[1:]}'s acquire() sent {last.asked} at {seconds(last.request.sent)}, though the "
+                f"clerk had just read the value {seen[-1].value!r} from the lock's key, which means that another "
+                "clerk holds the lock",
                 (seen[-1].answer_order, last.request.order),
                 (call.host,),
             )
@@ -60,7 +61,7 @@ def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
         other = next((put for put in puts if put.version != puts[0].version), None)
         if other is not None:
             yield Clue(
-                f"clerk {call.host[1:]}'s release(), called at {seconds(call.start)}, tried to write "
+                f"clerk {call.host[1:]}'s release(), called at {seconds(call.start)}, tried to write the value "
                 f"{puts[0].value!r} at version {puts[0].version}, and then {other.value!r} at version "
                 f"{other.version}; by then another clerk may have held the lock",
                 (puts[0].request.order, other.request.order, call.order),
@@ -81,8 +82,9 @@ def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
             other = first.setdefault((put.key, put.value), put)
             if other.request.source != put.request.source:
                 yield Clue(
-                    f"clerks {other.request.source[1:]} and {put.request.source[1:]} both write {put.value!r} into "
-                    "the lock to acquire it, so the value does not show which of them holds the lock",
+                    f"clerks {other.request.source[1:]} and {put.request.source[1:]} both write the value "
+                    f"{put.value!r} into the lock to acquire it, so the value does not show which of them holds the "
+                    "lock",
                     (other.request.order, put.request.order),
                     (other.request.source, put.request.source),
                 )

@@ -107,8 +107,8 @@ def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
                     orders.append(answer)
                 yield Clue(
                     f"leader {leader} of term {term} sent server {peer} a request with prev_log_index "
-                    f"{jump.first - 1} at {seconds(jump.message.sent)}, though it had sent that server nothing after "
-                    f"index {before} in that term{last}",
+                    f"{jump.first - 1} at {seconds(jump.message.sent)}, though the leader had sent that server "
+                    f"nothing after index {before} in that term{last}",
                     tuple(orders),
                     (leader, peer),
                 )
@@ -134,8 +134,8 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
             continue
         if run.has_snapshot(server, reply.order) and append.first <= run.highest_applied(server, reply.order):
             yield Clue(
-                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}; the request may overlap its "
-                "snapshot, because it had already saved a snapshot and applied index "
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}; the request may overlap the "
+                "server's snapshot, because the server had already saved a snapshot and applied index "
                 f"{run.highest_applied(server, reply.order)}",
                 (reply.order,),
                 (server,),
@@ -144,7 +144,8 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
         if run.replaced_by(append):
             yield Clue(
                 f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, but earlier messages show that "
-                "it had an entry of another term there, which it must replace (Fig. 2, AppendEntries receiver: step 3)",
+                "its log had an entry of another term there; the server must replace that entry (Fig. 2, "
+                "AppendEntries receiver: step 3)",
                 (reply.order,),
                 (server,),
                 indices=range(append.first, sys.maxsize),

@@ -32,8 +32,8 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
         if vote.last_index < had:
             restart, events = _restart(run, server, order)
             yield Clue(
-                f"server {server} asked for a vote at {seconds(vote.message.sent)} with a log that ends with "
-                f"index {vote.last_index}, though it had applied index {had}{restart}",
+                f"server {server} asked for a vote at {seconds(vote.message.sent)} with a log that ends with index "
+                f"{vote.last_index}, though the server had applied index {had}{restart}",
                 (order, *events),
                 (server, vote.message.target),
             )
@@ -178,7 +178,7 @@ def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
         if incarnation is not None and incarnation.number > 1 and len(run.servers) > 1 and not has_led:
             yield Clue(
                 f"server {server} applied index {index} at {seconds(at)}, after its restart at "
-                f"{seconds(incarnation.start)} and before any AppendEntries had told it that this index is committed",
+                f"{seconds(incarnation.start)} and before any AppendEntries had said that this index is committed",
                 (incarnation.order, order),
                 (server,),
             )

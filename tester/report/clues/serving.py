@@ -43,10 +43,13 @@ def mixed_get(run: JudgedRun) -> Iterator[Clue]:
         if right == value or other is None:
             continue
         restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
-        text = f"server {reply.source} answered get({key!r}) at {seconds(reply.sent)} with {value!r} and version "
+        text = (
+            f"server {reply.source} answered get({key!r}) at {seconds(reply.sent)} with the value {value!r} and "
+            "version "
+        )
         text += f"{version}, but that is the value of version {other}"
         if restored:
-            text += f"; it had restored a snapshot at {seconds(restored[-1].at)}"
+            text += f"; the server had restored a snapshot at {seconds(restored[-1].at)}"
         yield Clue(text, (reply.order, *(note.order for note in restored[-1:])), (reply.source, reply.target), key)
 
 

@@ -38,7 +38,11 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
         # Any other answer, such as that a key is locked, comes from a group that does serve the shard.
         may_have_moved = host.startswith("c") and errors.keys() <= {"WRONG_GROUP", "WRONG_LEADER"}
         has_read = any(not pair[0] for pair in sent.values())
-        reads = "; it did not read the configuration in that time" if may_have_moved and not has_read else ""
+        reads = (
+            "; the clerk did not read the configuration in that time, though the shard may have moved"
+            if may_have_moved and not has_read
+            else ""
+        )
         yield Clue(
             f"in the last 5 s {host_title(host)} sent {text} {times} times to group {group}, and {heard}{reads}",
             tuple(message.order for message in leaders or requests[-1:]),

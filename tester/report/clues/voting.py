@@ -52,7 +52,7 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
                 text += f" since its restart at {seconds(incarnation.start)} (§5.2: a server starts as a follower)"
                 orders.append(incarnation.order)
             elif heard:
-                text += f"; the first message of that term had reached it at {seconds(heard[0].at)}"
+                text += f"; the first message of that term had reached server {server} at {seconds(heard[0].at)}"
                 orders.append(heard[0].order)
             yield Clue(text, tuple(orders), (server, append.message.target))
 
@@ -73,7 +73,8 @@ def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
     newer = next((sent for sent in run.sent_by(server) if min(term_of(sent), sent.sender_term) > term), None)
     if incarnation is not None and first < incarnation.order:
         yield Clue(
-            f"server {server} restarted at {seconds(incarnation.start)}, between its two votes",
+            f"server {server} restarted at {seconds(incarnation.start)}, between its two votes; a vote must survive a "
+            "restart",
             (incarnation.order,),
             (server,),
         )

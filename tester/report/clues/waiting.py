@@ -90,7 +90,8 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
     if taken and not run.facts.get("has_value"):
         yield Clue(
             f"submit() returned on server {server} just as that server installed the leader's snapshot (index "
-            f"{taken[-1].value}, at {seconds(taken[-1].at)})",
+            f"{taken[-1].value}, at {seconds(taken[-1].at)}); a snapshot does not show whether the submitted request "
+            "was executed",
             (taken[-1].order,),
             (server,),
         )

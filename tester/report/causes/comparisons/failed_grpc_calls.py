@@ -39,7 +39,10 @@ def failed_grpc_call(trace: RunTrace, verdict: Verdict) -> Finding | None:
     text, crash = f"{start}: {notes[-1].text}", _crash_before(trace, messages, notes[-1])
     if crash is None:
         return Finding(text, (), (notes[-1].order,))
-    text += f"; {host_title(crash.host)} had crashed at {seconds(crash.at)} without answering a request from that host"
+    text += (
+        f"; {host_title(crash.host)} had crashed at {seconds(crash.at)} without answering a request from "
+        f"{host_title(host)}"
+    )
     return Finding(text, (), (notes[-1].order, crash.order))
 
 

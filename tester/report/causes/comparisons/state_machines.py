@@ -96,7 +96,10 @@ def _describe(
     methods, names = {"snapshot": before.origin, "restore": after.origin}, (attribute_of(field), *_INDIRECT)
     if blind := [name for name, origin in methods.items() if source.distance(origin.stack[0], names) is None]:
         verb = "does" if len(blind) == 1 else "do"
-        text += f"; do_op() changes {field if refusal else 'it'}, but {listed(blind)} {verb} not mention it"
+        text += (
+            f"; do_op() changes {field if refusal else 'that field'}, but {listed(f'{name}()' for name in blind)} "
+            f"{verb} not mention the field"
+        )
     elif refusal is not None:
         text += f"; restore() did not bring back {field}[{short_repr(key)}]"
     is_cause = _is_about_the_service(verdict)
@@ -118,7 +121,11 @@ def diverged_replicas(
         if not can_explain(trace, verdict, one.origin, other.origin):
             continue
         found = difference(field, one.fields[field], other.fields[field], verdict.facts.get("key"))
-        second = "after its restart" if one.origin.host == other.origin.host else f"on {host_title(other.origin.host)}"
+        second = (
+            "after that server's restart"
+            if one.origin.host == other.origin.host
+            else f"on {host_title(other.origin.host)}"
+        )
         text = (
             f"replicas differ at index {one.log_index}: {found.path} is {found.one} on "
             f"{host_title(one.origin.host)}, and {found.other} {second}"

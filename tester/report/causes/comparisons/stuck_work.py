@@ -169,7 +169,9 @@ class _EndOfRun:
             text = f"{host_title(peer)} has not acknowledged index {index} to leader {leader}"
             if not appends or self._is_old(appends[-1].message.sent):
                 since = f"since {seconds(appends[-1].message.sent)}" if appends else f"in term {term}"
-                yield self._finding(f"{text}, but the leader has sent it no AppendEntries {since}", sender)
+                yield self._finding(
+                    f"{text}, but the leader has sent {host_title(peer)} no AppendEntries {since}", sender
+                )
             answered = max(appends, key=lambda append: append.reply.order if append.reply else 0, default=None)
             if answered is not None and answered.reply is not None and not self._is_old(answered.reply.sent):
                 refused = (
@@ -348,7 +350,10 @@ class _EndOfRun:
             return Finding(step, (), events)
         origin, place = wait.origin, self._source.place
         if wait.has_ended:
-            text = f"its thread in {self._source.function(origin.stack[-1])} ended at {seconds(origin.at)}"
+            text = (
+                f"{host_title(origin.host)}'s thread in {self._source.function(origin.stack[-1])} ended at "
+                f"{seconds(origin.at)}"
+            )
             return Finding(f"{step}; {text}", (origin,), events, is_cause)
         if wait.sleeps and not is_cause and not self._is_old(origin.at):  # every thread that polls is usually asleep
             return Finding(step, (origin,), events)
@@ -358,8 +363,12 @@ class _EndOfRun:
             else f"thread {origin.thread}"
         )
         if wait.holder is not None and self._trace.end - min(origin.at, wait.holder.at) < _MOMENT_NS:
-            return Finding(f"{step}; its {who} is still running, at {place(origin.stack[0])}", (origin,), events)
-        text = f"{step}; at {place(origin.stack[0])}, its {who} {wait.state}"
+            return Finding(
+                f"{step}; {host_title(origin.host)}'s {who} is still running, at {place(origin.stack[0])}",
+                (origin,),
+                events,
+            )
+        text = f"{step}; at {place(origin.stack[0])}, {host_title(origin.host)}'s {who} {wait.state}"
         if wait.holder is not None and wait.holder.stack and wait.holder != origin:
             return Finding(f"{text} (at {place(wait.holder.stack[0])})", (wait.holder, origin), events, is_cause)
         return Finding(text, (origin,), events, is_cause)
