@@ -86,8 +86,8 @@ def cost_sentence(verdict: Verdict | None, risk_cost: float) -> str:
             f"{verdict.facts.get('harm')}"
         ),
         _UNFINISHED: (
-            "the run earns nothing, because the tester repeated it to see whether the violation does harm, and that "
-            "second run did not finish"
+            "the run earns nothing, because the tester repeated the run to see whether the violation does harm, and "
+            "that second run did not finish"
         ),
         _SUBJECT: "the run earns nothing, because it violates the rule that this test exists to check",
     }.get(risk_of(verdict), "")

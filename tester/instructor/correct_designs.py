@@ -63,5 +63,8 @@ def load_all(root: Path) -> list[Variant]:
     for path in sorted((root / CORRECT).glob("*/variant.toml")):
         variants.append(load(path, Variant, name=path.parent.name, folder=path.parent))
     if len(variants) == 1:
-        raise UsageError(f"there are no variants in {root / CORRECT}; this command needs a checkout of the project")
+        raise UsageError(
+            f"there are no variants (other correct solutions) in {root / CORRECT}; this command needs a checkout of "
+            "the project"
+        )
     return variants

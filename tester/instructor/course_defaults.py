@@ -58,7 +58,7 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
                 say(err, f"from {options['course']}: {', '.join(shown)}")
             options |= {name: [str(value)] if name == "submissions" else value for name, value in found.items()}
         for name in (needed_name for needed_name in needed if not options[needed_name]):
-            file = options["course"] or f"the {FILE} of this folder or of --course"
+            file = options["course"] or f"your {FILE}"
             other = f', or write {keys[name]} = "…" under [{INSTRUCTOR}] in {file}' if name in keys else ""
             raise UsageError(f"{spelled[name]} is missing; give it on the command line{other}")
         command(**options)
@@ -87,13 +87,17 @@ def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Pa
     if all(map(options.get, needed)) and not lacks_seeds:
         with contextlib.suppress(UsageError):
             if not is_grading and has_table(path):  # a grading warns of any file that it does not use
-                warn(err, f"[{INSTRUCTOR}] in this folder's {FILE} is not used; to use it, add --course {FILE}")
+                warn(
+                    err, f"the table [{INSTRUCTOR}] in this folder's {FILE} is not used; to use it, add --course {FILE}"
+                )
         return None
     if not has_table(path):
         return None
     for source in options.get("submissions") or ():
         if any(Path.cwd().is_relative_to(Path(name).resolve()) for name in (source, source.rpartition("@")[0]) if name):
-            raise UsageError(f"this folder is being graded, so its {FILE} may be a student's; name yours with --course")
+            raise UsageError(
+                f"this folder is being graded, so its {FILE} may be a student's; name your own {FILE} with --course"
+            )
     return path
 
 

@@ -77,7 +77,10 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
     use_inherited_course()
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
     if why_not:
-        raise UsageError(f"submissions would not be sandboxed on {platform.node()} ({why_not})")
+        raise UsageError(
+            f"submissions would not be sandboxed on {platform.node()} ({why_not}); remove that machine from the Dask "
+            "cluster"
+        )
     worker: Worker | None = getattr(_thread_local, "worker", None)
     if worker is None or _thread_local.made_for != (limits, suite) or _thread_local.inputs.changed_files():
         if worker is not None:
@@ -103,10 +106,10 @@ def _check_suite(suite: str) -> None:
     code_fingerprint.forget()  # a Dask worker may outlive many versions of the tests
     if grading_options.suite_digest(with_data=False) != suite:
         raise UsageError(
-            f"{platform.node()} has another version of raftlab or of the tests than the machine that runs `tester "
-            "grade`; install the same version on both; if the course has tests of its own, copy the course's whole "
-            f"folder {LABS} and the data that those tests read, and set {VARIABLE} on the worker to the path of its "
-            "course.toml"
+            f"the Dask worker on {platform.node()} has another version of raftlab or of the tests than this machine; "
+            f"install the same version on both; if your course adds tests, copy course.toml, the whole folder {LABS} "
+            f"and the tests' data to the worker, and set the environment variable {VARIABLE} there to the path of the "
+            "copied course.toml"
         )
 
 
@@ -153,8 +156,8 @@ class DaskPool:
         except ImportError:
             raise UsageError("--scheduler needs Dask; install raftlab with its extra [grade]") from None
         self._lost = (
-            f"the Dask scheduler at {address} was lost; the results are saved, and the same command continues from "
-            "there, with a running scheduler or without --scheduler"
+            f"the connection to the Dask scheduler at {address} was lost; the results are saved; to continue, run the "
+            "same command again, with a running scheduler or without --scheduler"
         )
         self._inputs = inputs or InputWatch()
         self._suite, self._data = grading_options.suite_digest(with_data=False), hashes_of_data()
@@ -178,7 +181,9 @@ class DaskPool:
             deadline = time.monotonic() + _PATIENCE_S
             while not self._threads():
                 if time.monotonic() > deadline:
-                    raise UsageError(f"the Dask scheduler at {address} has no workers")
+                    raise UsageError(
+                        f"the Dask scheduler at {address} has no workers; start one with `dask worker {address}`"
+                    )
                 time.sleep(0.1)
             self._stack = stack.pop_all()
 

@@ -102,7 +102,7 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
     console.print(Syntax(mutant.difference(root), "diff", background_color="default", word_wrap=True))
     caught = _failure(console, here, [*seeded, "--runs", str(_BROKEN_RUNS), "-n", "0", "-x", *broken])
     if caught is None:
-        return _give_up(console, f"{mutant.name} was not caught, which is a bug in the tests")
+        return _give_up(console, f"the mutant {mutant.name} was not caught, which is a bug in the tests")
 
     _title(console, "3. The same seed gives the same failure, event for event")
     replay = [f"{tests}::{caught.test}", "-q", "--seed", caught.seed, "--tb=no", *broken]

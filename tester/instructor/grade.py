@@ -312,11 +312,15 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             _print_kept(err, facts, course, download, course.changed_since(earlier))
             _do(err, store, course, request, submissions, inputs)
         except KeyboardInterrupt:
-            say(err, "stopped; the results are saved, and the same command continues from there")
+            say(err, "stopped; the results are saved; to continue, run the same command again")
             return STOPPED
         points = _show(out, err, store, whole, request)
         warn(err, *changes(facts, points, course.parts), *_missing(facts, course), *_overspent(facts, whole, points))
-        warn(err, *["the students' lab differs from what was graded, as listed above"] * bool(differences))
+        warn(
+            err,
+            *["the students' lab differs from the files that `tester grade` used; the differences are listed above"]
+            * bool(differences),
+        )
         for line in unrun_lines((score, unrun_causes(score, course.parts)) for score in points.scores.values()):
             say(err, line, "red")
         facts.save(store)
@@ -401,14 +405,16 @@ def _seeds(err: Console, request: GradeRequest) -> Seeds:
     given = [arg for arg in (request.seeds, request.hidden_seed, request.hidden_seed_file) if arg is not None]
     if len(given) != 1:
         raise UsageError(
-            "choose the seeds with either --hidden-seed-file FILE (a secret that only you have) or --seeds FILE "
-            "(public seeds, one on each line)"
+            "grading needs exactly one source of seeds; give either --hidden-seed-file FILE (a secret that only you "
+            "have) or --seeds FILE (public seeds, one on each line)"
         )
     if request.seeds is not None:
         return read_seeds(request.seeds)
     if request.hidden_seed_file is not None:
         return read_secret(request.hidden_seed_file)
-    text = "everybody on this machine can see --hidden-seed (ps), and it stays in your shell's history; safer: "
+    text = (
+        "everybody on this machine can see --hidden-seed with `ps`, and the secret stays in your shell's history; use "
+    )
     warn(err, f"{text}--hidden-seed-file FILE")
     return HiddenSeeds((request.hidden_seed or "").encode("utf-8", "surrogateescape"))
 
@@ -423,7 +429,7 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
     if why_not and not allow_unsandboxed:
         raise UsageError(
             f"submissions would not be sandboxed ({why_not}); grade on Linux on x86_64 or ARM, or add "
-            "--allow-unsandboxed to run them with your own permissions"
+            "--allow-unsandboxed to run the students' code with your own permissions"
         )
     if why_not:
         warn(err, f"not sandboxed: {why_not}")
@@ -443,13 +449,13 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     added = course.added_since(earlier)
     if added:
         text = f"these tests were added after their part was first graded, so they are left out: {', '.join(added)}; "
-        warn(err, f"{text}to include them, use another --out")
+        warn(err, f"{text}to include them, grade into a new results folder with --out")
     if course.keeps_full_cost(earlier):
         warn(
             err,
-            "an earlier release created this results folder, so a violation that only risks harm still costs all of a "
-            "test's points here, but only a fifth in students' updated labs; to use one rule for both, write "
-            f"`risk_cost = 1` or `risk_cost = 0.2` in {FILE}",
+            "breaking a rule without causing a wrong result costs all of a test's points in this results folder, "
+            "which an older raftlab created, but only a fifth in students' updated labs; to deduct the same in both "
+            f"places, write `risk_cost = 1` or `risk_cost = 0.2` in {FILE}",
         )
     return course.as_begun(earlier)
 
@@ -468,12 +474,15 @@ def _print_kept(err: Console, facts: Facts, course: Course, keys: Collection[str
     )
     parts = sorted({part for _, part, _ in stored} - set(course.parts))
     if others:
-        text = f"earlier results are kept for: {some(others, _MOST_NAMES)} (drop them with --only)"
+        text = (
+            f"earlier results are kept for: {some(others, _MOST_NAMES)} (not graded this time; --only discards their "
+            "results)"
+        )
         say(err, text)
     if others and changed:
         text = (
-            f"{', '.join(changed)} was graded by other rules before, but the new rules now apply to the earlier "
-            "results too: "
+            f"the grading rules of part {', '.join(changed)} have changed, and the new rules also apply to the "
+            "students who were graded earlier; "
         )
         text += "use the earlier --course and --runs, or grade everybody again"
         warn(err, text)
@@ -552,7 +561,7 @@ def _conclude(err: Console, store: Store, course: Course, refusals: Sequence[Ref
     if lost:
         text = (
             f"{lost} runs could not be completed in two attempts, through no fault of the submissions; run the same "
-            "command again to repeat them"
+            "command again to repeat those runs"
         )
         say(err, text, "red")
     return _UNFINISHED if refusals or lost else 0

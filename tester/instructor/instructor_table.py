@@ -82,11 +82,12 @@ class InstructorTable:
         for key in _OF_PART:
             if self._common.get(key) and _PART not in self._common[key]:
                 how = f"use the placeholder {_PART} in its value, or move it to a table such as [{INSTRUCTOR}.2A]"
-                raise table.wrong(key, f"would be the same for all parts; {how}")
+                raise table.wrong(key, f"would be the same for all parts, but each part needs its own; {how}")
         for key in _OF_TERM:
             if _PART in str(self._common.get(key)) or any(key in values for values in self._of_part.values()):
                 raise UsageError(
-                    f"{path}: {key} is for the whole semester; write it under [{INSTRUCTOR}], without {_PART}"
+                    f"{path}: the key {key} must have one value for the whole semester; write it under "
+                    f"[{INSTRUCTOR}], without {_PART}"
                 )
         self._check_lab()
 
@@ -99,7 +100,9 @@ class InstructorTable:
         found = {self._value(key, part) for part in parts or [""]}
         if len(found) > 1:
             how = f"name one part with --parts, or give {option}"
-            raise UsageError(f"{self._path}: the key {key} differs between {', '.join(parts)}; {how}")
+            raise UsageError(
+                f"{self._path}: the key {key} has different values for the parts {', '.join(parts)}; {how}"
+            )
         return found.pop()
 
     def _value(self, key: str, part: str) -> Any:
@@ -116,8 +119,8 @@ class InstructorTable:
             for path in filter(None, (self._value(key, part) for part in PARTS)):
                 if path.resolve().is_relative_to(lab.resolve()):
                     raise UsageError(
-                        f"{self._path}: {key} names a path in the folder {lab}, which students get; move {path} out "
-                        "of that folder"
+                        f"{self._path}: the key {key} names a path in the folder {lab}, which students get; move "
+                        f"{path} out of that folder"
                     )
 
 
@@ -129,7 +132,8 @@ def _values(table: CourseTable) -> dict[str, Any]:
     if "hidden_seed" in table.data:
         raise table.wrong(
             "hidden_seed",
-            "must not be in this file; put the secret into a file of its own, and set `hidden_seed_file` to its path",
+            "must not be in this file; put the secret into a file of its own, and set `hidden_seed_file` to the path "
+            "of the new file",
         )
     found = {key: table.data[key] is not False and _checked(table, key) for key in KEYS if key in table.data}
     table.done(*KEYS)

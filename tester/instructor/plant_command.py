@@ -59,8 +59,8 @@ def plant(
             raise UsageError(f"{folder / package} already exists; remove it, or name another folder")
     with on_os_error(f"cannot write into {folder}"):
         mutant.plant(reference_root(), folder)
-    base = f"the design {mutant.of}" if mutant.of else "the reference"
-    say(console, f"{folder} now contains {base} with one deliberate bug: it {mutant.title}")
+    base = f"the solution {mutant.of}" if mutant.of else "the reference solution"
+    say(console, f"{folder} now contains {base} with one deliberate bug: the code {mutant.title}")
     labs = "" if Path(LABS).is_dir() else f"{quoted(relative(material_root() / LABS))} "
     command = f"pytest {labs}-m {mutant.part} --runs 20 --solution={quoted(folder)}"
-    say(console, f"to catch it: {command}")
+    say(console, f"to catch the bug, run: {command}")

@@ -124,7 +124,7 @@ class HuntUnderPytest:
             if hunt.finding[1].status is Status.HARNESS:
                 self._exit_code = pytest.ExitCode.INTERNAL_ERROR
         elif not hunt.targets:
-            remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
+            remedy = "" if most is None else "; --exhaustive needs a storm (a test with random faults)"
             raise pytest.UsageError(f"the hunt has no test left to run{remedy}")
         elif hunt.undecided and not hunt.passed:
             raise pytest.UsageError(
@@ -208,13 +208,16 @@ class HuntUnderPytest:
             test = self._tests[trial.target]
             command = self._command(hunt, trial, "--timeout", f"{hunt.limit_s:.0f}")
             _say(f"skipped, because a run exceeded {hunt.limit_s:.0f} CPU seconds or pytest's timeout: {test.name}")
-            _say(f"    to see what it does: {command}")
+            _say(f"    to see what that run does: {command}")
 
     def _list_undecided(self, hunt: Hunt) -> None:
         for target in dict.fromkeys(trial.target for trial, _, _ in hunt.undecided):
             runs = [run for run in hunt.undecided if run[0].target == target]
             trial, obstacle, remedy = runs[0]
-            _say(f"undecided: {_many(len(runs), 'run')} of {self._name(target)}, whose history took too long to check")
+            _say(
+                f"undecided: {_many(len(runs), 'run')} of {self._name(target)}, because checking the clients' results "
+                "took too long"
+            )
             _say(f"    in the first such run, {obstacle}")
             _say(f"    to make the check faster: {remedy}")
             _say(f"    to check that run for longer: {self._command(hunt, trial, suffix='-undecided')}")
@@ -253,7 +256,10 @@ class HuntUnderPytest:
                 "tried"
             )
         elif hunt.undecided and not hunt.strategy.has_untried:
-            _say("search INCOMPLETE: every combination of faults was tried, but some histories could not be checked")
+            _say(
+                "search INCOMPLETE: every combination of faults was tried, but the clients' results could not be "
+                "checked in some runs"
+            )
         else:
             _say("search INCOMPLETE: it ran out of time; give it more --seconds")
 

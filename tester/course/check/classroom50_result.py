@@ -38,7 +38,9 @@ def submission_in(environment: Mapping[str, str]) -> dict[str, str] | None:
     if not (environment.get("CLASSROOM") and environment.get("SUBMISSION_TAG")):
         return None
     if missing := [name for name in _VARIABLES.values() if not environment.get(name)]:
-        raise UsageError(f"Classroom 50's runner has not set {', '.join(missing)}; update it with: gh teacher init")
+        raise UsageError(
+            f"Classroom 50's runner has not set {', '.join(missing)}; update the runner with: gh teacher init"
+        )
     return {field: environment[name] for field, name in _VARIABLES.items()}
 
 

@@ -222,8 +222,8 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     if edited:
         say(
             out,
-            f"your real points may differ, because your instructor grades with the released {some(edited)}; "
-            "the first lines of this output say how to restore your lab",
+            "your real points may differ, because your instructor grades with the original version of "
+            f"{some(edited)}; the first lines of this output say how to restore your lab",
             "bold yellow",
         )
     if request.hand_in and packed:

@@ -26,7 +26,7 @@ from tester.parts import PACKAGES, TABLE, part_of
 
 __all__ = ["check_course_tests", "code_hash"]
 
-_CHANGE_LAB = "to change a built-in test, edit a clone of raftlab and install that"
+_CHANGE_LAB = "to change a built-in test, edit a clone of raftlab and install that clone"
 
 
 def check_course_tests(course: Path | None) -> list[str]:
@@ -68,8 +68,9 @@ def _check_files(folder: Path) -> Iterator[str]:
             forms = _read(file), _read(file).replace(b"\r\n", b"\n")
             if all(hashlib.sha256(form).hexdigest() != released.get(path) for form in forms):
                 yield (
-                    f"{relative(file)} was added or edited after the release, so it is not used; keep {FILE} and your "
-                    f"own {LABS} in a folder outside the students' lab"
+                    f"{relative(file)} is not used, because it was added or edited inside the students' lab; to use "
+                    f"your own tests, copy {FILE} to a folder outside the lab, put the tests in {LABS} there, and "
+                    f"give --course that copy of {FILE}"
                 )
         elif part_of(path) not in ("", *TABLE):
             yield (
@@ -79,14 +80,14 @@ def _check_files(folder: Path) -> Iterator[str]:
         elif (material_root() / LABS / file.name).exists():
             raise UsageError(
                 f"{relative(file)} is an edited copy of a built-in test file, and only the original is released and "
-                f"graded; move your own tests to {LABS}/{file.name[:8]}ours.py, and delete the copy; set points in "
-                f"{FILE}; {_CHANGE_LAB}"
+                f"graded; move your own tests to {LABS}/{file.name[:8]}ours.py, and delete the copy; to change a "
+                f"test's points, edit {FILE}; {_CHANGE_LAB}"
             )
         else:
             raise UsageError(
-                f"{relative(file)} has tests with points, but would be neither released nor graded; put it directly "
-                f"into {LABS}, named after its part, such as {LABS}/test_2b_ours.py; to keep it out of the course, "
-                "move it to a folder outside tests/"
+                f"{relative(file)} has tests with points, but would be neither released nor graded, because of the "
+                f"file's name or folder; use a path with the part's name, such as {LABS}/test_2b_ours.py; to keep the "
+                "file out of the course, move it to a folder outside tests/"
             )
 
 

@@ -45,7 +45,7 @@ class PublicSeeds:
                 raise UsageError(f"seed {seed} is not in 0..{_LARGEST}")
         twice = [seed for seed, times in Counter(seeds).items() if times > 1]
         if twice:
-            raise UsageError(f"seed {twice[0]} occurs twice, so the same run would count twice")
+            raise UsageError(f"seed {twice[0]} occurs twice, so the same run would count twice; remove the duplicate")
         self.seeds, self.most = tuple(seeds), len(seeds)
         self.fingerprint = "public " + " ".join(map(str, seeds))
 
@@ -66,9 +66,9 @@ class HiddenSeeds:
     def __init__(self, secret: bytes) -> None:
         if len(secret) < _SHORTEST_SECRET:
             raise UsageError(
-                f"the secret has {len(secret)} characters, but needs {_SHORTEST_SECRET} or more: a short one could be "
-                "guessed from the seed of a run; make one with: "
-                "python3 -c 'import secrets; print(secrets.token_hex())' > FILE"
+                f"the secret has {len(secret)} characters, but needs {_SHORTEST_SECRET} or more: a short secret could "
+                "be guessed from the seed of a run; make a longer one with: python3 -c 'import secrets; "
+                "print(secrets.token_hex())' > FILE"
             )
         self._secret = secret
 
@@ -113,7 +113,7 @@ def read_seeds(path: Path) -> PublicSeeds:
                 f"{path}, line {number}: {seed[:40]} is not a number; write one seed on each line"
             ) from None
         if len(seeds) > _MOST_SEEDS:
-            raise UsageError(f"{path} has more than {_MOST_SEEDS} seeds")
+            raise UsageError(f"{path} has more than {_MOST_SEEDS} seeds, which is the limit; remove some")
     try:
         return PublicSeeds(seeds)
     except UsageError as error:

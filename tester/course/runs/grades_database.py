@@ -119,9 +119,7 @@ class Store:
             self._db.execute("VACUUM INTO ?", (str(draft),))
             draft.replace(copy)
         elif found:
-            raise UsageError(
-                f"{self.path} was written by another version of this program; name another folder with --out"
-            )
+            raise UsageError(f"{self.path} was written by another version of raftlab; name another folder with --out")
         with self.transaction():
             for statement in _TABLES.split(";"):
                 self._db.execute(statement)

@@ -41,7 +41,10 @@ def current_release(course: Path | None = None) -> Release:
         files = {file: place.read_bytes() for file in named if (place := place_of(LAB, file)).is_file()}
         return Release(marker.student, files, absent=marker.files.keys() - files, is_courses_own=True)
     if not has_solutions():
-        raise UsageError(f"the lab in {LAB} has no {MARKER}, so its files cannot be listed; use another copy")
+        raise UsageError(
+            f"the lab in {LAB} has no {MARKER}, which lists the released files; run this command from a fresh copy of "
+            "the lab"
+        )
     return _release_of(importlib.import_module(_RELEASES).checked_tree(LAB, course))
 
 

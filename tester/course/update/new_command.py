@@ -60,8 +60,8 @@ def new(
     )
     if has_solutions():
         lines.append(
-            f"The lab has no solution. The full package in {LAB} has the reference solution, which `tester demo` and "
-            "`kvraft serve` need."
+            f"Your lab contains only starter code. The raftlab installation in {LAB} has the reference solution, "
+            "which `tester demo` and `kvraft serve` need."
         )
     for line in lines:
         say(Console(highlight=False), line)

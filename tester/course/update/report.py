@@ -33,9 +33,9 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     yield from _listed("removed", changes.removed)
     yield from _kept(tree, release, changes)
     settings = [f"{file} (the new version is in {file}{BESIDE})" for file in changes.beside]
-    yield from _paragraph("your edited settings are kept, but the release has changed them too:", settings)
+    yield from _paragraph("your edited settings are kept, but the release has new versions of these files:", settings)
     yield from _paragraph(
-        "your edits to these files remain, because the release does not change them:", _first(changes.still_edited)
+        "your edits to these files remain, because the release does not change the files:", _first(changes.still_edited)
     )
     if graded := [file for file in (*changes.still_edited, *changes.beside) if decides_points(file)]:
         yield f"`tester grade` ignores the edits in {some(graded)}, so its points may differ from those in this lab"
@@ -44,7 +44,8 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     parts = {part_of(file) for file in changes.left_out if file.startswith("tests/")}
     lacking = dict.fromkeys(f"part {part_of(file)}" if part_of(file) in parts else file for file in changes.left_out)
     yield from _paragraph(
-        "the release also has these, which your lab lacks (`tester update --restore` adds them):", lacking
+        "the release also has these parts and files, which your lab lacks (`tester update --restore` adds them):",
+        lacking,
     )
     for folder in changes.begun:
         missing = missing_methods(_below(folder, release.files), _below(folder, tree.files))
@@ -54,7 +55,7 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     if any(not requirement.startswith("raftlab @") for requirement in added):
         yield f"the lab needs more packages now; run: {SET_UP}"
     elif "hatch_build.py" in changes.written:
-        yield f"the lab is installed in another way now; run: {SET_UP}"
+        yield f"the update changes how the lab is installed; run: {SET_UP}"
 
 
 def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:

@@ -45,7 +45,7 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
     if not folder.is_dir():
         raise UsageError(f"there is no folder {folder}")
     if any((folder / "tester" / instructors).is_dir() for instructors in ("instructor", "release")):
-        raise UsageError(f"{folder} is a checkout of the project, not a student's lab; update it with git")
+        raise UsageError(f"{folder} is a checkout of raftlab's repository, not a student's lab; update it with git")
     marker = marker_in(folder) or _marker_in_git(folder)
     if marker is None and not (is_small(folder) or all((folder / name).is_dir() for name in ("labrpc", "tester"))):
         raise UsageError(

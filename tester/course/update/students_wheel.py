@@ -91,7 +91,9 @@ def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
         ]
         groups = {"console_scripts": project["scripts"], **project["entry-points"]}
     except (KeyError, ValueError) as error:
-        raise UsageError(f"the lab's pyproject.toml is missing or damaged ({error}); restore it") from None
+        raise UsageError(
+            f"the lab's pyproject.toml is missing or damaged ({error}); restore it from a fresh copy of the lab"
+        ) from None
     entry_points = "".join(
         f"[{group}]\n" + "".join(f"{name} = {target}\n" for name, target in entries.items())
         for group, entries in groups.items()

@@ -111,7 +111,7 @@ def _course_warnings(folder: Path, changes: TreeChanges) -> Iterator[str]:
         try:
             load_course(folder / COURSE)
         except UsageError as error:
-            yield f"your course's rules do not fit this lab, so tell your instructor: {error}"
+            yield f"the updated lab cannot load your course's grading rules, so tell your instructor: {error}"
 
 
 def register(app: typer.Typer) -> None:

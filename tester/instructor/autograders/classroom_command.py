@@ -49,7 +49,8 @@ def github_command(
     path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the repository that students copy")
     typer.echo(
-        "students who already have a lab get the workflow with `git pull`, or with `tester update` from this lab"
+        "students who already have a lab get the workflow with `git pull`, or by using this lab's `tester update` on "
+        "their own lab"
     )
     _warn_of_others(tree, path)
 

@@ -102,8 +102,9 @@ def gradescope_command(
     warn(console, *rules.unused)
     if rules.slip_days:
         raise UsageError(
-            f"{course} has slip_days, but Gradescope grades each submission alone and cannot count them: use a copy "
-            "without that line here, and grade Gradescope's export with `tester grade` for the semester's points"
+            f"{course} has slip_days, but Gradescope cannot count slip days, because it grades each submission alone; "
+            "give this command a copy of the file without slip_days, and compute the final points by running `tester "
+            "grade` on Gradescope's export"
         )
     content = autograder_zip(course, hidden_seed_file, settings)
     with on_os_error(f"--out {out} cannot be written"):
@@ -115,7 +116,7 @@ def gradescope_command(
         warn(
             console,
             f"{workers} workers need about {workers * RUN_BYTES >> 20} MB, but Gradescope's default is "
-            f"{DEFAULT_BYTES >> 20} MB; choose a larger container there, or leave out --workers",
+            f"{DEFAULT_BYTES >> 20} MB; choose a larger container on Gradescope, or leave out --workers",
         )
     if left_out := sorted(name for name, _ in data_of_tests() if not is_packed(name)):
         warn(

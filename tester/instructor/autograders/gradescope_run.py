@@ -97,7 +97,7 @@ def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
     """
     users = users_in(metadata)
     if users is None:
-        print("the submission's students are unknown, so its seeds come from the course's secret alone")
+        print("Gradescope does not say who made this submission, so the seeds come from the course's secret alone")
         return secret
     (work / "secret").write_text(hmac.digest(secret.read_bytes(), " ".join(users).encode(), "sha256").hex(), "ascii")
     return work / "secret"

@@ -109,7 +109,8 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
     """
     if settings.minutes < LEAST_MINUTES:
         raise UsageError(
-            f"--minutes {settings.minutes} is too little; use {LEAST_MINUTES} to {MOST_MINUTES} (the default is 10)"
+            f"--minutes {settings.minutes} is too short a time limit; use {LEAST_MINUTES} to {MOST_MINUTES} (the "
+            "default is 10)"
         )
     if settings.minutes > MOST_MINUTES:
         raise UsageError(
@@ -177,7 +178,9 @@ def _requirements(root: Path) -> bytes:
     for dependency in needed:
         name = canonicalize_name(Requirement(dependency).name)
         if name not in versions:
-            raise UsageError(f"constraints.txt has no version of {name}; update it with: make constraints")
+            raise UsageError(
+                f"raftlab's own constraints.txt has no version of {name}; update that file with: make constraints"
+            )
     return "".join(f"{dependency}\n" for dependency in needed).encode()
 
 

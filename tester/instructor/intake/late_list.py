@@ -65,7 +65,9 @@ def due_of(course: Course, option: str) -> datetime.datetime:
     """
     due = course.due_date()
     if due is None:
-        raise UsageError(f"{option} needs the due date: write `due = …` in course.toml")
+        raise UsageError(
+            f"{option} needs the due date; add a line such as `due = 2030-10-01T23:59:00+02:00` to course.toml"
+        )
     return due
 
 
@@ -90,12 +92,14 @@ def extension_in(
         until, dates = _timestamp(text, row.where, course.timezone), {course.due_at(part) for part in parts}
         if len(dates) > 1 or (due := dates.pop()) is None:
             raise UsageError(
-                f"{row.where}: an extension that is given as a date needs one due date for {', '.join(parts)}: write "
-                "`due = …` in course.toml, or give the extension in days"
+                f"{row.where}: the extension is a date, but course.toml does not set one due date for "
+                f"{', '.join(parts)}; set `due` there, or give the extension in days"
             )
         days = 0.0 if until >= due or is_known(until) else -1
     if days < 0:
-        raise UsageError(f"{row.where}: the extension {text[:40]!r} ends before the due date; correct or remove it")
+        raise UsageError(
+            f"{row.where}: the extension {text[:40]!r} ends before the due date; correct or remove the extension"
+        )
     return days, until
 
 
@@ -124,7 +128,9 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
         warnings.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
     if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(canvas.UNCOUNTED))):
         text = f"Canvas has the status Late for {marked}, but no number of late days, so nothing is deducted"
-        warnings.append(f"{text}; enter the days beside that status, and save the list again")
+        warnings.append(
+            f"{text}; enter the days beside that status in Canvas, and download the list for --submitted again"
+        )
     return warnings
 
 
@@ -136,7 +142,7 @@ def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
     Raises:
         UsageError: the file cannot be read, a line is invalid, or the list has times but the course has no due date.
     """
-    expected = "name,days_late or name,timestamp, or those of a course system's export in English"
+    expected = "name,days_late or name,timestamp (a course system's export also works, if it is in English)"
     with moodle.english_only(path):
         for table in canvas.read_submissions(path) or read_tables(path, "--submitted", _header_in(path), expected):
             yield _late_list(path, moodle.with_true_groups(table), course)
@@ -163,7 +169,9 @@ def _late_list(path: Path, table: Table, course: Course) -> LateList:
             arrival = Arrival(at, own_due, None, *extension_in(row, course.parts, course), moodle.is_draft(row))
             lines.append((row, arrival, days if at is None else 0.0))
         elif days:
-            raise UsageError(f"{row.where}: somebody is late, but the line has no name")
+            raise UsageError(
+                f"{row.where}: the line reports late work, but has no name; add the student's name, or remove the line"
+            )
     is_whole_class = source in (gradescope.LATENESS, canvas.SECONDS_LATE, moodle.MODIFIED, "submission timestamp")
     empty = [name_in(row) for row, *_ in lines if not is_whole_class and not row.cells.get(source)]
 
@@ -180,7 +188,8 @@ def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
         if canvas.is_gradebook(has) and ("student" in has or {"lastname", "firstname"} <= has):
             raise UsageError(
                 f"{path} is the gradebook of Canvas, which does not say when work was submitted: write a list with "
-                "the columns name,days_late, or save the assignment's submissions from Canvas's API"
+                "the columns name,days_late and lines such as `Ann Lee,2`, or save the assignment's submissions from "
+                "Canvas's API"
             )
         if has.intersection(_DAYS) and has.intersection(_TIMES):
             raise UsageError(f"{path} has both days_late and timestamp, which may differ: remove one of these columns")
@@ -272,5 +281,5 @@ def _timestamp(text: str, where: str, zone: datetime.tzinfo | None) -> float:
     if ":" not in text:
         raise UsageError(f"{where}: {text[:40]!r} has no time of day; {example}")
     if zone is None:
-        raise UsageError(f"{where}: {text[:40]!r} has no offset from UTC; {example}, or name a timezone in course.toml")
+        raise UsageError(f"{where}: {text[:40]!r} has no offset from UTC; {example}, or set `timezone` in course.toml")
     return in_zone(at, zone, where).timestamp()

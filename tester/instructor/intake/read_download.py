@@ -132,7 +132,9 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
         if not path.is_dir():
             raise UsageError(f"{argument} does not exist, and {text} is not a git repository")
     elif not path.exists():
-        raise UsageError(f"{argument} does not exist; name a folder, an archive or a git repository (also PATH@REV)")
+        raise UsageError(
+            f"{argument} does not exist; name a folder, an archive or a git repository (PATH@REV selects a commit)"
+        )
     place = path.resolve()
     owners = {name: (owner,) for name, owner in owners_in([place.name], place.parent.name).items()}
     if _is_class_folder(path) and (not rev or any(map(_is_repository, _entries(_class_in(path))))):
@@ -187,7 +189,8 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry) or entry.name in owners]
     if not entries:
         raise UsageError(
-            f"{folder} contains no submission: no {folder_list(PACKAGES)}, and no folder, archive or repository"
+            f"{folder} contains no submission; expected a folder, an archive or a repository for each student, or one "
+            f"student's {folder_list(PACKAGES)}"
         )
     for entry in entries:
         if entry.is_symlink():

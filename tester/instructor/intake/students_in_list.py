@@ -111,7 +111,14 @@ def is_staff(row: SheetRow) -> bool:
 def staff_warning(path: Path | None, rows: Iterable[SheetRow]) -> list[str]:
     """Returns a warning that names the staff among the `rows` of the list at `path`, or [] if there are none."""
     staff = "; ".join(f"{name_in(row)} ({row.cells['role']})" for row in rows if is_staff(row))
-    return [f"{path}: left out as staff: {staff}; to grade one of them, change the role to student"] if staff else []
+    return (
+        [
+            f"{path}: these people are left out as staff: {staff}; to grade one of them, change that person's role in "
+            "the file to `student`"
+        ]
+        if staff
+        else []
+    )
 
 
 def numbers_in(row: SheetRow) -> dict[str, str]:
@@ -158,12 +165,13 @@ def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) ->
     found = NamesFile(staff=staff)
     for row in rows:
         if not (whose := row.cells.get(student)):
-            warn(f"{row.where}: ignored, since it names no student for {name_in(row)}")
+            warn(f"{row.where}: the line is ignored, since the column `{student}` is empty for {name_in(row)}")
             continue
         for name in filter(None, map(row.cells.get, WHO.intersection(table.columns) - {student})):
             if found.names.setdefault(alike(name), whose) != whose:
                 raise UsageError(
-                    f"{row.where}: {name} is assigned to {whose}, but to {found.names[alike(name)]} in an earlier line"
+                    f"{row.where}: this line assigns {name} to the student {whose}, but an earlier line assigns "
+                    f"{name} to {found.names[alike(name)]}; remove the wrong line"
                 )
         # These ids have kinds of their own, so that a list with another address for the student still matches by name.
         ids = ((kind if kind == CANVAS else f"{kind} in --names", value) for kind, value in identity_in(row).ids)

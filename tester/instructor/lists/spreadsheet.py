@@ -55,7 +55,8 @@ class _Cells(UserDict[str, str]):
         if _ERROR.fullmatch(text):
             what = "a formula without a result" if text == NOT_CALCULATED else f"the error {text}"
             raise UsageError(
-                f"{self.where}: {column} is {what}; open the list in a spreadsheet, correct it and save it"
+                f"{self.where}: the column `{column}` contains {what}; correct that cell in a spreadsheet program, "
+                "and save the file"
             )
         return text
 
@@ -110,7 +111,7 @@ class Table:
             if not is_known(column) and any(row.written[at].strip() for row in self.rows)
         ]
         names += [f"sheet {plain(name)!r}" for name in self.other_sheets]
-        return [f"{path}: ignored: {', '.join(names)}"] if names else []
+        return [f"{path}: raftlab ignores {', '.join(names)}"] if names else []
 
     def check_once(self, path: Path, columns: Collection[str]) -> None:
         """Raises `UsageError` if one of `columns` occurs twice, since `SheetRow.cells` would keep only the last."""
@@ -185,7 +186,9 @@ def _table(path: Path, parses: Iterable[_Lines], is_header: Callable[[Sequence[s
                     return Table(columns, tuple(_rows(path, columns, lines)), tuple(line), above=tuple(above))
                 if any(map(str.strip, line)):
                     above.append(tuple(line))
-    raise UsageError(f"{path}: its first line must name the columns: {expected}")
+    raise UsageError(
+        f"{path}: the expected column headings are missing; the first line must name the columns: {expected}"
+    )
 
 
 def _rows(path: Path, columns: Sequence[str], lines: _Lines) -> Iterator[SheetRow]:
@@ -198,7 +201,9 @@ def _rows(path: Path, columns: Sequence[str], lines: _Lines) -> Iterator[SheetRo
         where = f"{path}, line {number}"
         if any(cells[len(columns) :]):
             hint = "put quotes around any number or name that contains a comma"
-            raise UsageError(f"{where}: there are {len(line)} cells, but {len(columns)} columns; {hint}")
+            raise UsageError(
+                f"{where}: the line has {len(line)} cells, but there are only {len(columns)} columns; {hint}"
+            )
         written = (*line[: len(columns)], *[""] * (len(columns) - len(line)))
         named = _Cells({column: unescaped(cell) for column, cell in zip(columns, cells, strict=False) if column})
         named.where = where

@@ -61,7 +61,10 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     try:
         import openpyxl
     except ImportError:
-        raise UsageError(f"{path} is an Excel workbook; {how}, or run: pip install openpyxl") from None
+        raise UsageError(
+            f"{path} is an Excel workbook, and cannot be read without openpyxl; save the workbook as CSV UTF-8, or "
+            "run: pip install openpyxl"
+        ) from None
     rows: dict[int, dict[int, str]] = {}
     merged: list[Any] = []
     try:

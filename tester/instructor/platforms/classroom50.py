@@ -45,7 +45,8 @@ def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
         )
         if account and name and names.setdefault(account, name) != name:
             raise UsageError(
-                f"{row.where}: {account} is assigned to {name}, but to {names[account]} in an earlier line"
+                f"{row.where}: this line assigns the account {account} to {name}, but an earlier line assigns that "
+                f"account to {names[account]}; remove the wrong line"
             )
     all_names = [alike(name) for name in names.values()]
     return {
@@ -84,8 +85,8 @@ def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
             f"{min(earlier)} count as two students"
         )
         + (
-            "; if these are the same students, grade each part again with --only; either match the names with "
-            "--names, or put each download in a "
+            "; if these are the same students, match their names, and grade each part again with --only; to match the "
+            "names, use --names, or put each download in a "
         )
         + f"folder named after the common prefix of its repositories: {plain(assignment) or 'ASSIGNMENT'}-submissions"
     ]

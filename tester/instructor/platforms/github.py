@@ -176,7 +176,7 @@ def check_options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) ->
         UsageError: `tree` is not a copy of the lab, or is too old to have that module.
     """
     if marker_in(tree) is None:
-        raise UsageError(f"{tree} is not a students' lab: it has no {MARKER}; make one with `tester release`")
+        raise UsageError(f"{tree} is not a students' lab: it has no {MARKER}; create a lab with `tester release`")
     if not (is_small_lab(tree) or any(tree.glob(f"tester/**/{needs}"))):
         raise UsageError(f"the lab in {tree} is too old to report points to GitHub; run `tester update {tree}` first")
     course = load_course(tree / FILE if (tree / FILE).exists() else None, parts=parts)

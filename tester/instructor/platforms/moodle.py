@@ -135,9 +135,8 @@ def english_only(path: Path) -> Iterator[None]:
         if not _is_translated(path):
             raise
         raise UsageError(
-            f"switch Moodle to English, for the download and for the upload: {path} is a grading worksheet in another "
-            "language. Choose English in Moodle's user menu, download the worksheet again, and keep that language "
-            "until you have uploaded the grades"
+            f"cannot read {path}, because this grading worksheet is not in English; switch Moodle to English in the "
+            "user menu, download the worksheet again, and keep English until you have uploaded the grades"
         ) from None
 
 
@@ -257,9 +256,12 @@ def steps(
             "matters, leave out --comments"
         ),
         has_grades
-        and "choose 'Upload grading worksheet'. Before you correct any grades later, download the worksheet again, so "
-        "that this command sees which grades Moodle has",
+        and (
+            "choose 'Upload grading worksheet' in Moodle. Before you correct any grades later, download the worksheet "
+            "again, so that `tester gradebook` sees which grades Moodle has"
+        ),
         has_reports and f"{'only then ' * has_grades}choose 'Upload multiple feedback files in a zip'",
-        "marking workflow state" in worksheet.columns and "set the marking workflow state to Released",
+        "marking workflow state" in worksheet.columns
+        and "to show students their grades, set the marking workflow state to Released",
     ]
     return [f"in Moodle, {step}" for step in found if step]

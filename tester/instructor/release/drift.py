@@ -60,9 +60,10 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
     edited = [path for path in differing if path in tree.files and digest_of(given[path]) != tree.base.get(path)]
     own = {*course_files(LABS), *(path for path in edited if part_of(path) and path not in tests)}
     warnings = [
-        f"{lab / path} was edited{differing.pop(path)}, but `tester grade` does not use that file; make the change "
-        f"{'beside ' + str(course) if path in own else 'in a clone of raftlab, and install that'}, or undo it: delete "
-        f"the file, and run `tester update {quoted(lab)} --restore`"
+        f"{lab / path} was edited{differing.pop(path)}, but `tester grade` does not use that file; to grade with the "
+        "edit, make the change "
+        f"{'beside ' + str(course) if path in own else 'in a clone of raftlab, and install that clone'}; to undo the "
+        f"edit, delete the edited file, and run `tester update {quoted(lab)} --restore`"
         for path in edited
     ]
     warnings += _outdated(lab, course, [path + what for path, what in differing.items()])

@@ -87,7 +87,10 @@ def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
     secret: dict[str, str] = {}
     for package in (name for name in PACKAGES if name not in LAB_PACKAGES):
         if not (folder / package / "__init__.py").is_file():
-            raise UsageError(f"there is no {folder / package}/__init__.py; put the reference solution there")
+            raise UsageError(
+                f"there is no {folder / package}/__init__.py; create that package, and put your part's reference "
+                "solution in it"
+            )
         for path, (text, hidden) in _modules_of(folder, package).items():
             if hidden:
                 skeletons[path] = text
@@ -96,12 +99,15 @@ def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
                 given[path] = text.encode()
         if not any(path.startswith(f"{package}/") for path in skeletons):
             raise UsageError(
-                f"students would get all of {folder / package}; put the code that they must write between the lines "
-                "# BEGIN SOLUTION and # END SOLUTION"
+                f"students would get all of {folder / package}, including the solution; put the code that students "
+                "must write between the lines # BEGIN SOLUTION and # END SOLUTION"
             )
     secret = {line: path for line, path in secret.items() if not any(line in text for text in skeletons.values())}
     if found := leaks(secret, given):
-        raise UsageError(f"nothing was released: {found[0]}; remove or reword that line, or mark it as solution")
+        raise UsageError(
+            f"nothing was released: {found[0]}; remove or reword that line, or put it between # BEGIN SOLUTION and # "
+            "END SOLUTION"
+        )
     return given | {path: text.encode() for path, text in skeletons.items()}, secret
 
 
@@ -124,18 +130,21 @@ def without_solution(file: Path) -> tuple[str, list[str]]:
             if begun and mark["todo"]:
                 text += not_implemented(mark["todo"].strip().replace("\\", "/").replace('"', "'"), mark["indent"])
         elif _LIKE_A_MARK.search(line):
-            raise UsageError(f"{file}:{number}: the next mark must be # {expected} SOLUTION, on a line of its own")
+            raise UsageError(
+                f"{file}:{number}: this solution mark is misspelled or misplaced; the next mark must be # {expected} "
+                "SOLUTION, on a line of its own"
+            )
         elif begun:
             hidden.append(line)
         else:
             text += f"{line}\n"
     if begun:
-        raise UsageError(f"{file}:{begun}: this solution has no end; add the line # END SOLUTION")
+        raise UsageError(f"{file}:{begun}: this # BEGIN SOLUTION is never closed; add the line # END SOLUTION")
     try:
         ast.parse(text)
     except SyntaxError as error:
         raise UsageError(
             f"{file} is not valid Python once its solution is removed ({error.msg}); if the solution is a function's "
-            "whole body, describe the task in its mark, as in: # BEGIN SOLUTION 7A: count the votes"
+            "whole body, add the students' task to the opening comment, as in: # BEGIN SOLUTION 7A: count the votes"
         ) from None
     return f"{text.rstrip()}\n" if hidden else text, hidden

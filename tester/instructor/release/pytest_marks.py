@@ -69,7 +69,7 @@ def _unknown(name: str, registered: Mapping[str, str]) -> str:
     guess = f" (did you mean {near[0]}?)" if near else ""
     return (
         f"the unknown mark {name}{guess}; to keep a test from students, mark it with @pytest.mark.secret; to release "
-        "it with a mark of your own, add that mark to the setting `markers` in a pytest.ini beside course.toml"
+        "the test with a mark of your own, add that mark to the setting `markers` in a pytest.ini beside course.toml"
     )
 
 
@@ -104,7 +104,9 @@ def _in_settings(file: Path) -> list[str] | None:
             parser.read_string(text, file.name)
             settings = dict(parser).get("tool:pytest" if file.suffix == ".cfg" else "pytest")
     except (OSError, ValueError, configparser.Error) as error:
-        raise UsageError(f"{relative(file)} cannot be read: {error}; correct these settings of pytest") from None
+        raise UsageError(
+            f"{relative(file)} cannot be read: {error}; correct the pytest settings in that file"
+        ) from None
     if settings is None:
         return [] if "pytest" in file.name else None
     markers = settings.get("markers", "")

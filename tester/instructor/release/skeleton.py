@@ -83,17 +83,19 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         for name in names:
             if names.count(name) > 1:
                 raise UsageError(
-                    f"release.toml, {self.file}: {name} is named twice; list it under only one of `given`, `cut` and "
-                    "`left_out`"
+                    f"raftlab's own release.toml names {name} twice for {self.file}; list {name} under only one of "
+                    "`given`, `cut` and `left_out`"
                 )
         for name, cut in self.cut.items():
             if cut.todo and cut.part not in PARTS:
                 raise UsageError(
-                    f"release.toml, {self.file}, {name}: part {cut.part!r} is not one of {', '.join(PARTS)}"
+                    f"raftlab's own release.toml assigns {name} ({self.file}) to part {cut.part!r}, expected one of "
+                    f"{', '.join(PARTS)}"
                 )
             if '"' in cut.todo or "\\" in cut.todo:
                 raise UsageError(
-                    f"release.toml, {self.file}, {name}: its `todo` must not contain a double quote or a backslash"
+                    f"in raftlab's own release.toml, the `todo` text of {name} ({self.file}) must not contain a "
+                    "double quote or a backslash"
                 )
 
     def named(self) -> set[str]:
@@ -179,7 +181,7 @@ class _Module:
                 continue
             if not isinstance(node, _DEFINITION):
                 self._fail(
-                    f"line {node.lineno} is neither a definition nor an import, so it cannot be in the starter code"
+                    f"line {node.lineno} is neither a definition nor an import; move that statement into a function"
                 )
             yield node
 
@@ -188,7 +190,10 @@ class _Module:
             if is_docstring(member) or isinstance(member, ast.Pass):
                 continue
             if not isinstance(member, _DEFINITION) or isinstance(member, ast.ClassDef):
-                self._fail(f"line {member.lineno} of class {node.name} is neither a method nor a field")
+                self._fail(
+                    f"line {member.lineno}, in class {node.name}, is neither a method nor a field; move that "
+                    "statement into a method or out of the class"
+                )
             yield member
 
     def stays(self, name: str, node: Definition) -> bool:
@@ -223,19 +228,22 @@ class _Module:
                     cuttable.add(f"{node.name}.{member.name}")
         named = self.rules.named()
         if named - known:
-            self._fail(f"{listed(sorted(named - known))} no longer exists; remove it from release.toml")
+            self._fail(
+                f"{listed(sorted(named - known))} no longer exists; remove that name from raftlab's own release.toml"
+            )
         if unnamed := sorted(public - named):
             self._fail(
-                f"{listed(unnamed)} is not mentioned; list it in release.toml under `given`, `cut` or `left_out`"
+                f"raftlab's own release.toml does not say whether students get {listed(unnamed)}; list each name "
+                "there under `given` (copied), `cut` (body removed) or `left_out`"
             )
         if self.rules.cut.keys() - cuttable:
             self._fail(
-                f"{listed(sorted(self.rules.cut.keys() - cuttable))} is not a function, so it cannot be listed under "
-                "`cut`"
+                f"{listed(sorted(self.rules.cut.keys() - cuttable))} is not a function, so it has no body to remove; "
+                "in raftlab's own release.toml, move that name from `cut` to `given` or `left_out`"
             )
 
     def _fail(self, text: str) -> NoReturn:
-        raise UsageError(f"release.toml does not fit {self.rules.file}: {text}")
+        raise UsageError(f"cannot make starter code from {self.rules.file}: {text}")
 
     # -------------------------------------------------------------- the skeleton's text
 
@@ -372,13 +380,18 @@ class _Module:
         if cut.todo:
             text += not_implemented(f"{cut.part}: {cut.todo}", inner)
         if not (cut.keep or cut.code or cut.todo):
-            self._fail(f"{name} would have an empty body; set `todo` or `code` for it")
+            self._fail(
+                f"{name} would have an empty body; set `todo` or `code` for that function in raftlab's own release.toml"
+            )
         return text
 
     def _kept(self, node: ast.FunctionDef, name: str, wanted: str) -> ast.stmt:
         found = [statement for statement in node.body if self._text(statement) == wanted]
         if len(found) != 1:
-            self._fail(f"{name} contains the statement {wanted!r} {len(found)} times, not once")
+            self._fail(
+                f"{name} contains the statement {wanted!r} {len(found)} times, expected once; update that function's "
+                "`keep` list in raftlab's own release.toml"
+            )
         return found[0]
 
     def _text(self, node: ast.stmt) -> str:

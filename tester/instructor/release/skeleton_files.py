@@ -38,7 +38,7 @@ def skeleton_files() -> dict[str, bytes]:
 
 def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, bytes]:
     """Returns {path: skeleton source} for each module in `rules`. The reference solution is read from `root`."""
-    with on_os_error(f"the reference in {root} cannot be read"):
+    with on_os_error(f"the reference solution in {root} cannot be read"):
         sources = {file: (root / file).read_text(encoding="utf-8") for file in rules}
     exported: dict[str, frozenset[str]] = {}
     for file in sorted(sources, key=lambda file: file.endswith("__init__.py")):  # packages export names of modules

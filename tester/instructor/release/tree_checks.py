@@ -50,10 +50,11 @@ def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     """Returns an error for each file that must not be in the tree, and for each file that is missing from it."""
     allowed = {*manifest.of_kind("given"), *manifest.of_kind("made"), MARKER, SKELETON}
     wrong = [
-        f"{file} would be given to students, but release.toml does not list it under `given` or `made`"
+        f"{file} would be given to students, but is not on the list of files to release; if students should get the "
+        "file, add it under `given` in raftlab's own release.toml"
         for file in sorted(tree.keys() - allowed - {COURSE})
     ]
-    return wrong + [f"{file} is missing from the lab" for file in sorted(allowed - tree.keys())]
+    return wrong + [f"{file} should be released, but is missing from the lab" for file in sorted(allowed - tree.keys())]
 
 
 def secret_lines(manifest: Manifest) -> dict[str, str]:
@@ -73,7 +74,10 @@ def secret_lines(manifest: Manifest) -> dict[str, str]:
         del secret[line]
     for line in manifest.absence.lines:
         if secret.pop(line, None) is None and not is_package(manifest.root):
-            raise UsageError(f"release.toml, absence: {line!r} is no longer a line of the solution; remove it")
+            raise UsageError(
+                f"{line!r} is no longer a line of the solution; remove that line from [absence] in raftlab's own "
+                "release.toml"
+            )
     return secret
 
 
@@ -85,7 +89,7 @@ def leaks(secret: Mapping[str, str], tree: Mapping[str, bytes]) -> list[str]:
         text = content.decode("utf-8", "replace")  # a course's handout may have pictures
         for line in search.within(text):
             number = text[: text.index(line)].count("\n") + 1
-            found.append(f"{name}:{number} contains a line of the solution in {secret[line]}: {line}")
+            found.append(f"{name}:{number} contains a line of the solution (from {secret[line]}): {line}")
     return found
 
 

@@ -39,8 +39,8 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
     own = {file for file in files if file.partition("/")[0] in packages or part_of(file) not in parts}
     if own and edited and course_folder() is None:
         raise UsageError(
-            f"{some(sorted(edited))} changed after the release; give --course, so that the wheel can be checked "
-            "against the solutions of your own parts"
+            f"{some(sorted(edited))} changed after the release; give --course, so that raftlab can check that the "
+            "edits reveal no solution of your own parts"
         )
     checked_before = own - edited.keys()  # these were checked when they were made
     tests = {file: content for file, content in files.items() if file.startswith(f"{LABS}/") and file.endswith(".py")}
@@ -49,4 +49,8 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
         *leaks(own_secret_lines(), edited),
         *secret_tests_left(tests, {name for file in files_of_tests() for name in secret_tests_in(file)}),
     ]
-    stop_if_wrong(wrong, "no wheel was made; remove the following from the lab, or run `tester update`")
+    stop_if_wrong(
+        wrong,
+        "no wheel was made, because the lab contains code that students must not see; delete the code that is listed "
+        "below, or run `tester update`",
+    )

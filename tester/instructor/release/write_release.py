@@ -70,13 +70,17 @@ def write_release(
         renew = f"tester update {quoted(out)}" + (f" --course {quoted(course)}" if course else "")
         say(
             console,
-            f"{out} is an earlier release, and was packed into the wheel unchanged; to update that lab, run: {renew}",
+            f"the folder {out} already contains a released lab, which was packed into the wheel unchanged; to update "
+            f"that lab, run: {renew}",
         )
         _print_wheel_summary(console, path)
         return 0
     earlier = _files_to_replace(out, force=force)
     if course is None and COURSE in earlier and (out / COURSE).exists():
-        raise UsageError(f"the {COURSE} in {out} would be removed; give --course, or delete that file first")
+        raise UsageError(
+            f"the {COURSE} in {out} would be removed, because the new release has no grading rules; give --course "
+            f"FILE, or delete {out / COURSE} to release without rules"
+        )
     if git and shutil.which("git") is None:
         raise UsageError("--git needs git, which is not installed")
     tree = checked_tree(root, course)
@@ -110,7 +114,9 @@ def _released_files(out: Path) -> Tree:
             {file: (out / file).read_bytes() for file in (*marker.files, MARKER, *WORKFLOWS) if (out / file).is_file()}
         )
     if not any(file.endswith("/update/new_command.py") for file in files):
-        raise UsageError(f"the lab in {out} is too old for a wheel; run `tester update {quoted(out)}` first")
+        raise UsageError(
+            f"the lab in {out} is too old to be packed as a wheel; run `tester update {quoted(out)}` first"
+        )
     return files
 
 
@@ -138,7 +144,10 @@ def checked_tree(root: Path, course: Path | None = None) -> Tree:
     check_tree(manifest, {file: tree[file] for file in tree if not _is_courses_own(file) and file not in data})
     if added := {file: tree[file] for file in added_tests()} | data:
         wrong = [*leaks(secret_lines(manifest), added), *leaks(own_secret_lines(), data)]
-        stop_if_wrong(wrong, "nothing was released; reword these lines of your tests")
+        stop_if_wrong(
+            wrong,
+            "nothing was released, because your tests would reveal solution code; reword these lines of your tests",
+        )
     return tree
 
 
@@ -156,9 +165,9 @@ def check_place(root: Path, out: Path) -> None:
         return
     place = out.resolve()
     if place == root or place in root.parents:
-        raise UsageError(f"{out} contains the project itself; name another folder")
+        raise UsageError(f"{out} contains raftlab's own source code; name another folder")
     if place.is_relative_to(root) and not place.is_relative_to(root / ".raftlab"):
-        raise UsageError(f"{out} is inside the project; name a folder outside it")
+        raise UsageError(f"{out} is inside raftlab's repository; name a folder outside the repository")
 
 
 def _files_to_replace(out: Path, *, force: bool) -> list[str]:
@@ -176,8 +185,8 @@ def _files_to_replace(out: Path, *, force: bool) -> list[str]:
     changed = [file for file, digest in sorted(marker.files.items()) if _is_changed(out / file, digest)]
     if changed:
         raise UsageError(
-            f"{some(changed)} in {out} changed after the release; move the changed files away first, or update the "
-            f"lab and keep the changes with: tester update {out}"
+            f"{some(changed)} in {out} changed after the release, and --force would overwrite the changes; move the "
+            f"changed files away first, or update the lab and keep the changes with: tester update {out}"
         )
     return files
 
@@ -217,7 +226,7 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
     )
     tests = sum(content.count(b"\ndef test_") for file, content in tree.items() if file.startswith("tests/"))
     say(console, f"{out}: {len(tree)} files, {functions} functions to write, {tests} graded tests")
-    say(console, "checked: the lab contains no line of the solution, and only files that release.toml names")
+    say(console, "checked: the lab contains no line of the solution, and only files that are meant for students")
     if secret := [name for file in files_of_tests() for name in secret_tests_in(file)]:
         say(console, f"secret tests, which are graded but not released: {', '.join(secret)}")
     if markers := tomllib.loads(tree["pyproject.toml"].decode())["tool"]["pytest"]["ini_options"].get("markers"):
@@ -232,14 +241,19 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
         say(console, f"the lab also contains the data files of your public tests: {some(data, 20)}")
     if commit:
         say(console, commit)
-    say(console, f"give students the folder {out}; to try it as a student would, run `make setup` in a copy of it")
+    say(
+        console,
+        f"give students the folder {out}; to try the lab as a student would, run `make setup` in a copy of the folder",
+    )
 
 
 def register(app: typer.Typer) -> None:
     app.command(
         "release",
-        epilog="Exit codes: 0 if the lab was written, 2 for a usage error or if release.toml does not match the "
-        "project's files, and 3 for an internal error of raftlab.",
+        epilog=(
+            "Exit codes: 0 if the lab was written, 2 for a usage error or if raftlab's own list of files to release "
+            "(release.toml) is out of date, and 3 for an internal error of raftlab."
+        ),
     )(with_course_defaults(release_command, "git", "wheel", out="lab"))
 
 

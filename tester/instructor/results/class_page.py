@@ -187,7 +187,8 @@ def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
     columns = [Column("test"), Column("runs that pass"), Column("", "number"), *(
         Column(title, "number") for title in ("pass", "flaky", "fail", "unresolved"))]  # fmt: skip
     caption = (
-        "For each test, the numbers of submissions on which it always passes, is flaky, always fails, or is unresolved."
+        "For each test, how many submissions always pass, pass with only some seeds (flaky), always fail, or still "
+        "have missing runs (unresolved)."
     )
     return _table(caption, columns, rows)
 
@@ -210,7 +211,7 @@ def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     ]  # fmt: skip
     caption = "Failures that break the same rule at the same place are grouped; each row shows an example."
     left = len(groups) - _MOST_VERDICTS
-    rest = [tag("p", f"And {left} more, each in fewer submissions.", class_="soft")] if left > 0 else []
+    rest = [tag("p", f"And {left} more kinds of failure, which are less common.", class_="soft")] if left > 0 else []
     return [*_table(caption, columns, rows), *rest]
 
 

@@ -94,11 +94,8 @@ class Reports:
         if not file and handed_in.endswith(_NO_FILE):
             return f"Canvas takes reports only for uploaded files; attach {folder} yourself"
         if not file:
-            how = f"grade that download, or attach {folder} yourself"
-            return (
-                "the course system needs the submission's ID, which only its own download of the submissions "
-                f"contains; {how}"
-            )
+            how = f"download the submissions from the course system and grade them, or attach {folder} yourself"
+            return f"the course system needs the submission's ID, which is not in the name of the graded file; {how}"
         self.folders.append(name)
         sent = [work for work in of_teams.values() if work.handed_in == handed_in]
         if not sent or (self._is_moodle and not is_in_group):  # only this student will see the report

@@ -25,8 +25,8 @@ __all__ = ["FilledRows", "number_in"]
 _WHY_HELD = {
     Held.PRESENT: "these students are left out, because the gradebook already has their grades: {}",
     Held.EDITED: (
-        "these students' grades are not written, because somebody changed them in the gradebook after `tester "
-        "gradebook` last wrote them: {}"
+        "these students' grades are not written, because somebody changed the grades in the gradebook after the last "
+        "run of `tester gradebook`: {}"
     ),
     Held.REOPENED: (
         "these students are left out, because Moodle has reopened their submissions, and uploading the same grade "
@@ -37,19 +37,20 @@ _WHY_HELD = {
         "submissions again, and grade them"
     ),
 }
-_ENTER = "enter them yourself if they count"
+_ENTER = "if the student should get these points, enter them yourself"
 _ALL_ROWS = "to write these grades anyway, add --all-rows"
 _WITHHELD_IN_DOUBT = (
-    "cannot tell whether you uploaded the earlier file, so these students' grades are not written: {}; if you did not "
-    "upload it, add --all-rows"
+    "cannot tell whether you uploaded the file that `tester gradebook` wrote earlier, so these students' grades are "
+    "not written: {}; if you did not upload that file, add --all-rows"
 )
 _WRITTEN_IN_DOUBT = (
-    "cannot tell which of the earlier files you uploaded, so these students' grades are written again: {}; look at "
-    "their earlier attempts in Moodle before you upload"
+    "cannot tell which of the earlier files from `tester gradebook` you uploaded, so these students' grades are "
+    "written again: {}; look at their earlier attempts in Moodle before you upload"
 )
 _UNRECORDED = (
-    "the gradebook already has some of these grades, but this results folder has no record of an upload, so the new "
-    "file may overwrite grades that were changed by hand: {}; to keep such a grade, delete its line before you upload"
+    "the new file may overwrite grades that were changed by hand: {}; somebody seems to have uploaded grades before, "
+    "but this results folder has no record of an upload; to keep a student's current grade, delete that student's "
+    "line before you upload"
 )
 _REPEATED = (
     "these students' grades are written again, because the exported list does not show the grades from the earlier "
@@ -57,11 +58,12 @@ _REPEATED = (
 )
 _USES_ATTEMPT = (
     "these students' grades will be recorded for an attempt that is empty or was not graded, and Moodle may count "
-    "that attempt as used: {}. If Moodle already has one of these grades, delete its line before you upload the file"
+    "that attempt as used: {}. If Moodle already has one of these grades, delete that student's line before you "
+    "upload the file"
 )
 _UNTOLD = (
-    "the team's report does not show the deductions or adjustments of these students, because the other members "
-    "would see them: {}. Their own reports are in {}"
+    "the team's report does not show the deductions or adjustments of these students, because the other members read "
+    "that report too: {}. Individual reports are in {}"
 )
 
 
@@ -184,7 +186,9 @@ class FilledRows:
         self.scores[score.name] = score
         if grade.is_cut:
             points = f"{shown(score.total)} of {shown(grade.of)} points"
-            self.notes.append(f"{name}: {points}, but Moodle accepts at most {shown(new)}")
+            self.notes.append(
+                f"{name}: {points}, but Moodle accepts at most {shown(new)}, so that maximum is written as the grade"
+            )
         if number_in(row.written[self._at]) not in (None, new):
             self.notes.append(f"{name}: {shown(new)} replaces {row.written[self._at].strip()}")
         if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
@@ -219,9 +223,9 @@ class FilledRows:
             assert cell.number is not None
             points = cell.number * self._of / self._scale.out_of if self._scale.out_of else cell.number
             self.left_out.append(
-                f"{name}: the grade was changed to {cell.number} in the gradebook, so {shown(grade)} is not written; "
-                f"enter {shown(grade)} yourself, or keep {cell.number} by giving the student a total of "
-                f"{shown(points)} points in exceptions.csv"
+                f"{name}: the grade was changed to {cell.number} in the gradebook, so the computed grade "
+                f"{shown(grade)} is not written; enter {shown(grade)} yourself, or keep {cell.number} by giving the "
+                f"student a total of {shown(points)} points in exceptions.csv"
             )
         elif held is Held.EDITED:
             self._names[held].append(f"{name} ({cell.number} instead of {shown(grade)})")
@@ -255,9 +259,9 @@ def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[s
     student's name in the roster.
     """
     return [
-        f"{plain(owner.student)} counts for {name_in(row)} alone, whose Canvas ID is in the file's name; if it is a "
-        "team's submission, name the members with --teams FILE before you upload; otherwise the other members get no "
-        "points and see this student's own report"
+        f"the submission {plain(owner.student)} counts for {name_in(row)} alone, whose Canvas ID is in the file's "
+        "name; if the file is a team's work, name the members with --teams FILE before you upload; otherwise the "
+        "other members get no points and see this student's own report"
         for file in {part.submission.handed_in for part in score.parts}
         if (owner := owner_of(file)).system == "Canvas"
         and handle == owner.student
@@ -275,10 +279,16 @@ def _why_not_missing(row: SheetRow) -> str:
     if state in (None, moodle.State.NONE):
         return ""
     if moodle.is_in_default_group(row):
-        return f"no points, since no work of {moodle.DEFAULT_GROUP} counts for this student"
+        return (
+            "no points, since this student is in no group, and is not a known author of a submission of Moodle's "
+            f"{moodle.DEFAULT_GROUP}; name the authors with `tester grade --teams`"
+        )
     if state is moodle.State.REOPENED:
         return "an earlier attempt was not graded; get its files from the student's page in Moodle, and grade them"
-    return "Moodle has work that was not graded; grade a new download, or give points in exceptions.csv"
+    return (
+        "Moodle has work that was not graded; download the submissions again and grade them, or give points in "
+        "exceptions.csv"
+    )
 
 
 def _why_kept(row: SheetRow, at: int) -> str:
@@ -289,4 +299,4 @@ def _why_kept(row: SheetRow, at: int) -> str:
     text = row.written[at].strip()
     if moodle.is_locked(row):
         return "Moodle says that the grade cannot be changed"
-    return f"the cell says {plain(text)!r}" if text not in ("", "-") and number_in(text) is None else ""
+    return f"the gradebook's cell says {plain(text)!r}" if text not in ("", "-") and number_in(text) is None else ""

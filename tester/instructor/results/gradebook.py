@@ -143,10 +143,15 @@ def fill(
         of = sum(map(upload.course.points_of, parts), Decimal(0))
         if most is not None and not of:
             raise UsageError(
-                f"{', '.join(parts)} has 0 points, which cannot be scaled to {most:g}; leave out --of, or write `of = "
-                f"false` under [instructor.{parts[0]}] in course.toml"
+                f"part {', '.join(parts)} is worth 0 points, which cannot be scaled to {most:g}; leave out --of, or "
+                f"write `of = false` under [instructor.{parts[0]}] in course.toml"
             )
-        tables = read_tables(gradebook, "", lambda columns: not WHO.isdisjoint(columns), "name, and one for the points")
+        tables = read_tables(
+            gradebook,
+            "",
+            lambda columns: not WHO.isdisjoint(columns),
+            "one for the student and one for the points, such as name,2A",
+        )
         with moodle.english_only(gradebook):
             table = moodle.with_true_groups(best_reading(tables, upload.matcher))
             rows = students_of(table.rows)
@@ -191,10 +196,14 @@ def fill(
     ]
     notes = [*upload.notes, *staff_warning(gradebook, table.rows), *filled.notes]
     if missing_as_zero and filled.missing and any(pair not in listed for pair in upload.graded()):
-        notes.append("some submissions match no line of the list; check that none belongs to a student who gets 0")
+        notes.append(
+            "some submissions match no line of the gradebook; check that none of these submissions belongs to a "
+            "student who gets 0"
+        )
     pages = [f"submissions/{folder}/{REPORT}" for folder in dict.fromkeys(reports.folders if reports else ())]
     notes += [
-        f"{grades / file} was changed by hand; these changes are not in the {'feedback' if file in pages else 'points'}"
+        f"{grades / file} was changed by hand; `tester gradebook` ignores these changes, so they are not in the "
+        f"{'feedback' if file in pages else 'points'}"
         for file in edited(grades, ("class.csv", "class.xlsx", "class.json", *pages))
     ]
     return Filled(
@@ -242,7 +251,8 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
     if len(found) != 1:
         which = ", ".join(name for name in names if canvas.assignment_id(name)) or ", ".join(filter(None, names))
         raise UsageError(
-            f"which column of {gradebook} is for the points of {', '.join(parts)}? Add --column with one of: {which}"
+            f"cannot tell which column of {gradebook} is for the points of {', '.join(parts)}; add --column with one "
+            f"of: {which}"
         )
     return found[0]
 
@@ -262,8 +272,8 @@ def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal
         most = number_in(text)
         if most is not None and most != of:
             raise UsageError(
-                f"{table.written[at]!r} is out of {shown(most)} points, but raftlab's points are out of {shown(of)}: "
-                f"change the maximum in the course system, or scale the points with --of {shown(most)}"
+                f"the column {table.written[at]!r} is out of {shown(most)} points, but raftlab's points are out of "
+                f"{shown(of)}: change the maximum in the course system, or scale the points with --of {shown(most)}"
             )
 
 
@@ -394,7 +404,9 @@ def gradebook_command(
     check_one_stdout({"--out": out, "--feedback": feedback})
     check_no_terminal(feedback, "a zip")
     if feedback and feedback != STDOUT and (feedback.suffix.lower() != ".zip" or feedback.resolve() == out.resolve()):
-        raise UsageError(f"--feedback {feedback} must be a zip file of its own; name one such as feedback.zip")
+        raise UsageError(
+            f"--feedback {feedback} must end in .zip and differ from --out; name a file such as feedback.zip"
+        )
     found = fill(
         gradebook,
         grades=grades,

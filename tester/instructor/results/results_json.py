@@ -188,7 +188,7 @@ def grade_sentences(score: SubmissionScore) -> Iterator[str]:
         if grade.is_cut or most != grade.of:
             points, cut = f"{shown(grade.total)} of {shown(grade.of)} points", ", its maximum" * grade.is_cut
             parts = ", ".join(grade.scale.parts)
-            yield f"{parts}: {points} are {shown(grade.value)} of {shown(most)} in the gradebook{cut}"
+            yield f"{parts}: {points} are entered as {shown(grade.value)} of {shown(most)} in the gradebook{cut}"
 
 
 def days_sentence(days: float, extension: float, slip_days: int) -> str:

@@ -33,10 +33,11 @@ _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "hist
 
 _HOW_TO_READ = (
     "Every test runs with many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
-    "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it "
-    "is. In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table shows no "
-    "interval after a single run, or if a test's remaining runs were skipped because they could not change its points.",
-    "A replay command repeats a run exactly. Use it in the course's lab folder, with the submitted code in it. "
+    "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise that "
+    "estimate is. In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table "
+    "shows no interval after a single run, or if a test's remaining runs were skipped because they could not change "
+    "its points.",
+    "A replay command repeats a run exactly. Run the command in a lab folder that contains the submitted code. "
     "`tester replay --help` explains how to stop the run at a given time, or to debug a server with pdb.",
 )
 
@@ -99,7 +100,7 @@ def _remedy(parts: Sequence[str]) -> Iterator[Markup]:
     command = " ".join(["tester check", *([f"--parts {','.join(parts)}"] if parts else []), "--hand-in hand-in.zip"])
     yield tag("h2", "What to do")
     yield tag(
-        "p", "Run this in your lab folder. It reads your work as the autograder does, and packs it if it is valid."
+        "p", "Run this in your lab folder. The command packs your work, provided that the autograder can read it."
     )
     yield tag("code", command, class_="command", tabindex=0)
     yield tag("p", "Submit hand-in.zip and nothing else. If the deadline has passed, ask your instructor first.")
@@ -173,7 +174,7 @@ def _tests_table(part: PartScore) -> Markup:
         named = code(test.rule.test)
         heading = tag("a", named, href=f"#{anchor(test)}") if test.failed else named
         remarks = [test.sentence] if test.unresolved or test.absent else []
-        remarks += [f"It {test.rule.condition}."] if len(conditions) > 1 else []
+        remarks += [f"This test {test.rule.condition}."] if len(conditions) > 1 else []
         remark = join(tag("p", text, class_="soft") for text in remarks)
         rows.append([join([heading, remark]), verdict_badge(test), passes(test), points(test)])
     caption = "The share of passing runs of each test, with its 95 % interval."

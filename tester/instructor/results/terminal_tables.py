@@ -78,7 +78,7 @@ def submissions_table(course: Course, facts: Facts, points: Points, download: Ma
 def _late(part: PartScore) -> str:
     allowed, days = part.allowed, part.submission.days_late
     if allowed.points is not None:
-        return f"{shown(allowed.points)} points by hand"
+        return f"{shown(allowed.points)} points, set by hand"
     if not days:
         return "on time"
     percent = shown(part.deduction_from(Decimal(100)))

@@ -25,8 +25,8 @@ from tester.parts import packages_of
 __all__ = ["REMEDY", "foreseen_causes", "unrun_causes", "unrun_lines"]
 
 REMEDY = (
-    "such work gets 0; to repair it, copy it to a folder named after the student, correct the copy, and run `tester "
-    "grade` on that folder alone"
+    "a submission that cannot run gets 0; to repair one, copy it to a folder named after the student, correct the "
+    "copy, and run `tester grade` on that folder alone"
 )
 
 _IMPORT_ERRORS = ("ImportError", "ModuleNotFoundError", "SyntaxError", "IndentationError", "TabError")

@@ -62,7 +62,7 @@ class Upload:
         self.notes = [*corrected, *warnings, *days_that_stay(self._facts, stored, self.course)]
         if self._path is None and known.places:
             text = f"{known.places[-1]} is gone, so the rules and exceptions that `tester grade` last used still apply"
-            self.notes.append(f"{text}; if it has moved, name it with --course")
+            self.notes.append(f"{text}; if the file has moved, give its new path with --course")
         self._names = NamesFile() if names is None else read_names(names, self.notes.append)
         self.matcher = Matcher(self._facts, parts, self._names.names)
         self.matcher.notes = self.notes
@@ -92,7 +92,7 @@ class Upload:
         students = matcher.record([*map(identity_in, rows)], enrols=True)
         if teams is None:
             self.notes += [
-                f"{text}; the points follow the teams that were used for grading"
+                f"{text}; the points still go to the teams as they were during grading"
                 for text in set_teams(matcher, rows, students, replaces="none")
             ]
         else:
@@ -117,8 +117,8 @@ class Upload:
             )
             if first.setdefault(key, row) is not row and found[-1]:
                 raise UsageError(
-                    f"{row.where}: {name_in(row)} may be the same student as in {first[key].where}: remove the line "
-                    "of the one who submitted nothing"
+                    f"{row.where}: {name_in(row)} may be the same student as in {first[key].where}, so both lines "
+                    "would get the same points; remove the line that does not belong to the submission's author"
                 )
         return found
 
@@ -187,7 +187,10 @@ class Upload:
         if unknown := [name_in(row) for row, student in zip(rows, members, strict=True) if student is None]:
             self.notes.append(f"{path} names {some(unknown)}, but the gradebook has no such student")
         for message in set_teams(self.matcher, rows, members, replaces="unshared"):
-            raise UsageError(f"--teams {path}: {message}; leave out --teams, or grade that part again with this list")
+            raise UsageError(
+                f"--teams {path}: {message}; leave out --teams, or grade that part again with `tester grade --teams "
+                f"{path}`"
+            )
         by_id = {value: who for who in roster.students.values() for kind, value in who.ids if kind == CANVAS}
         for part, team in ((name, team) for name in self._parts for team in roster.teams.get(name, ())):
             work = self._facts.work.get(team.author, {}).get(part)
@@ -196,5 +199,5 @@ class Upload:
                 both = plain(f"{sender.name} and {roster.students[team.members[0]].name}")
                 raise UsageError(
                     f"{path}: {both} would get the points of one submission, but are not listed in the same team: "
-                    "correct their teams, or their names in the list of teams"
+                    "correct these students' teams or names in that file"
                 )

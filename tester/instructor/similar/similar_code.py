@@ -231,7 +231,7 @@ def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
     """
     root = reference_root() if package in LAB_PACKAGES else course_folder()
     assert root is not None
-    with on_os_error(f"the reference in {root / package} cannot be read"):
+    with on_os_error(f"the reference solution in {root / package} cannot be read"):
         files = {
             file.relative_to(root).as_posix(): file.read_bytes() for _, file in modules_in(package, root / package)
         }

@@ -42,15 +42,18 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
         other, twin = first.setdefault(identity.name, (author, identity))
         if other is not author and not any(student.is_named or student.ids for student in (author, other)):
             clash = plain(f"{taken.among} has two students called {identity.name}: {twin.where} and {identity.where}")
-            how = "with --names FILE, a list with the columns name,student and a line for each of the two"
+            how = (
+                "with --names FILE, a list with the columns name,student and, for each submission, a line such as "
+                "`{plain(identity.where)},Ann Lee`"
+            )
             raise UsageError(f"{clash}; tell them apart {how}")
         if author.key not in before and identity.ids and not (team or author.is_named) and alike(author.name) in known:
             text = (
-                f"{identity.where} has a different ID from the {identity.name} who was graded before, so they count "
-                "as two "
+                f"the student ID of {identity.where} differs from the ID of an earlier submission with the name "
+                f"{identity.name}, so the authors count as two "
             )
             matcher.notes.append(
-                plain(f"{text}students; if the file is the work of a team, name its members with --teams")
+                plain(f"{text}students; if {identity.name} is a team, list the members with --teams FILE")
             )
         file = taken.handed_in if team else taken.result.handed_in
         result = replace(taken.result, name=author.key, original=identity.name, handed_in=file)
@@ -58,8 +61,10 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     for part in matcher.parts:
         for key, own_team in matcher.facts.roster.teams_in(part).items():
             if own_team.is_shared and key in groups and own_team.author in groups:
-                both = plain(f"{students[key].name} would have 2 submissions, alone and in {own_team.name}")
-                raise UsageError(f"{both}; keep only one of them, or correct the team with --teams")
+                both = plain(
+                    f"{students[key].name} would have 2 submissions, one alone and one with the team {own_team.name}"
+                )
+                raise UsageError(f"{both}; remove one of the submissions, or correct the team with --teams")
     return {key: work for author, own in groups.items() for key, work in _choose_one(students[author], own).items()}
 
 
@@ -76,11 +81,19 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
         author = index.author_of(team, identity.name)
         team.author, author.name = author.key, [*given, author.name][0]
         if team.is_shared and not team.members:
-            matcher.notes.append(plain(f"{identity.where} counts for nobody: {team.name} has no members in {part}"))
+            matcher.notes.append(
+                plain(
+                    f"{identity.where} counts for nobody: the team {team.name} has no members in {part}; list the "
+                    "members with --teams FILE"
+                )
+            )
         ids = [[pair for pair in roster.students[key].ids if pair[0] == CANVAS] for key in team.members]
         if identity.ids and ids and all(known and identity.ids[0] not in known for known in ids):
             matcher.notes.append(
-                plain(f"{identity.where} has an ID that belongs to no member of {team.name}; check the team")
+                plain(
+                    f"{identity.where} was submitted with a Canvas ID that belongs to no member of the team "
+                    f"{team.name}; check your list of that team's members"
+                )
             )
     return author
 

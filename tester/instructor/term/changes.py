@@ -41,9 +41,9 @@ def recall_shown(facts: Facts, store: Store) -> list[str]:
         for score in points.scores.values():
             if score.is_final and (old := Decimal(str(written[score.name]["score"]))) != score.total:
                 warnings.append(
-                    f"{plain(score.original)}: now {shown(score.total)} points in all instead of {shown(old)} in "
-                    "class.json; this version of raftlab corrects how rounding, penalties and slip days are computed "
-                    "(see the changelog)"
+                    f"{plain(score.original)}: the total is now {shown(score.total)} points, but class.json had "
+                    f"{shown(old)}; this version of raftlab corrects how rounding, penalties and slip days are "
+                    "computed (see the changelog)"
                 )
     return warnings
 

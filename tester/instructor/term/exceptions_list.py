@@ -64,7 +64,9 @@ def _beside(course: Path | None) -> Path | None:
     """
     found = [] if course is None else [path for path in course.parent.iterdir() if path.name.lower() in _FILES]
     if len(found) > 1:
-        raise UsageError(f"there are both {' and '.join(sorted(map(str, found)))}; keep only one of them")
+        raise UsageError(
+            f"there are two lists of exceptions, {' and '.join(sorted(map(str, found)))}; keep only one of them"
+        )
     return next(iter(found), None)
 
 
@@ -113,12 +115,16 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
                     team, who = teams_in(part).get(key), plain(titles[key])
                     if team is not None and part in facts.work.get(team.author, {}) and (key, part) not in with_points:
                         notes.append(
-                            f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; write "
-                            "the team's name in this line, or grade the part again with --teams"
+                            f"{row.where} has no effect: in {part}, {who} gets the points of the team "
+                            f"{plain(team.name)}; to change the whole team's points, write the team's name in this "
+                            "line; to change only this student's points, grade the part again with --teams"
                         )
                         continue
                     if not row.cells.get(EXTENSION):
-                        notes.append(f"{row.where}: {who} has submitted nothing for {part}, and gets only these points")
+                        notes.append(
+                            f"{row.where}: {who} has submitted nothing for {part}, and gets only the points that this "
+                            "line gives"
+                        )
                 allowed, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
                 allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, course, stored)
     return found, notes
@@ -127,7 +133,9 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
 def _parts_in(row: SheetRow, course: Course) -> list[str]:
     parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
     if not parts or not set(parts) <= {*PARTS, *course.parts}:
-        raise UsageError(f"{row.where}: the part is {plain(row.first(_PART))!r}, not one or more of {', '.join(PARTS)}")
+        raise UsageError(
+            f"{row.where}: the part is {plain(row.first(_PART))!r}, expected one or more of {', '.join(PARTS)}"
+        )
     return list(dict.fromkeys(parts))
 
 
@@ -189,11 +197,15 @@ def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stor
     adjustment, reason = _points(row, "adjustment"), plain(row.first(_REASON))
     is_by_hand = points is not None or adjustment is not None
     if is_by_hand and not reason:
-        raise UsageError(f"{row.where}: points that you set by hand need a reason, which the student will see")
+        raise UsageError(
+            f"{row.where}: points that you set by hand need a reason; fill in the column `reason`, which the student "
+            "will see"
+        )
     if points is not None and not 0 <= points <= course.points_of(part):
         raise UsageError(
-            f"{row.where}: {shown(points)} is not between 0 and {shown(course.points_of(part))}, the maximum for "
-            f"{part}; to add or deduct points, use the column `adjustment`"
+            f"{row.where}: the column `points` contains {shown(points)}, expected 0 to "
+            f"{shown(course.points_of(part))} (the maximum for {part}); to add or deduct points, use the column "
+            "`adjustment`"
         )
     if is_extended_twice or (points is not None and before.points is not None):
         what = "an extension" if is_extended_twice else "points"
@@ -213,5 +225,8 @@ def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stor
 def _points(row: SheetRow, column: str) -> Decimal | None:
     text = row.cells.get(column, "").replace("\N{MINUS SIGN}", "-").replace(",", ".")
     if text and not re.fullmatch(r"[+-]?(\d{1,7}|\d{0,7}\.\d+)", text):
-        raise UsageError(f"{row.where}: {column} is {row.cells[column][:40]!r}, not a number such as 2.5 or -3")
+        raise UsageError(
+            f"{row.where}: the column `{column}` contains {row.cells[column][:40]!r}, expected a number such as 2.5 "
+            "or -3"
+        )
     return Decimal(text).quantize(Decimal("0.01")) if text else None

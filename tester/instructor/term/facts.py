@@ -144,8 +144,8 @@ class Facts:
         for part in own.keys() & others.keys():
             if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
                 both = (
-                    f"{source.name} and {target.name} are the same student according to --names, but each has work "
-                    f"for {part}"
+                    f"{source.name} and {target.name} are the same student according to --names, but have different "
+                    f"submissions for {part}"
                 )
                 self.contested[target.key, part] = plain(both)
         self.move(source, target, own.keys() - others.keys())
@@ -215,7 +215,10 @@ def open_grading(folder: Path) -> Store:
         if stored_course(store).parts:  # a grading that ended with an error leaves an empty file
             return store
         store.close()
-    raise UsageError(f"{folder} has no results of `tester grade`; grade first, or name the folder that was its --out")
+    raise UsageError(
+        f"{folder} has no results of `tester grade`; grade first, or name the folder that you gave to `tester grade "
+        "--out`"
+    )
 
 
 def stored_course(store: Store) -> Course:

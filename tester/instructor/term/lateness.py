@@ -86,13 +86,20 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             download[key], row, arrival, facts.work.get(key, {}).get(part)
         )
         if late.setdefault(key, days) != days:
-            both = f"{shown_days(late[key])} and {shown_days(days)} late"
+            both = f"{shown_days(late[key])} and {shown_days(days)}"
             if key == own:
-                raise UsageError(f"{row.where}: {name_in(row)} occurs twice, and is {both}")
-            differ = f"{row.where}: members of {plain(titles[key])} are {both}"
+                raise UsageError(
+                    f"{row.where}: {name_in(row)} occurs twice, with different lateness ({both}); remove the wrong line"
+                )
+            differ = (
+                f"{row.where}: the team {plain(titles[key])} has one submission, but its members are listed with "
+                f"different lateness ({both})"
+            )
             if not late_list.is_whole_class:
-                raise UsageError(f"{differ}; give them all the same number of late days")
-            warnings.append(f"{differ}; the smallest number of days applies to all")  # one of them has an extension
+                raise UsageError(f"{differ}; give all members the same number of late days")
+            warnings.append(
+                f"{differ}; the smallest number of days applies to the whole team"
+            )  # one of them has an extension
         if days <= late[key]:
             late[key], times[key] = days, (arrival, listed)
     unnamed = [
@@ -104,8 +111,8 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             [name_in(row) + near(name_in(row), others if at < _MOST_HINTS else ()) for at, row in enumerate(lost)]
         )
         raise UsageError(
-            f"{lost[0].where}: there is no submission of {names}, so these late days cannot be applied; write the "
-            "names as the submissions have them, or remove these lines"
+            f"{lost[0].where}: there is no submission of {names}, so these late days cannot be applied; spell each "
+            "name as it appears in the name of the submitted file, or remove these lines"
         )
     warnings += late_list.ignored
     warnings += remarks([(plain(titles[key]), row) for key, row in graded], course)
@@ -114,19 +121,24 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
     ]:
         text = f"Moodle has reopened the attempt of {some(untimed)}, and no longer shows when that work was submitted"
         warnings.append(
-            f"{text}; it counts as on time, unless you grade it with an earlier worksheet or a list of your own"
+            f"{text}; the work counts as on time, unless you give --submitted an earlier worksheet or your own list "
+            "of late days"
         )
     warnings += _future_due_date(course, is_anybody_late=any(late.values())) if late_list.has_times else []
     warnings += _without_zone(course, late_list.near_a_change)
     if late_list.empty:
-        warnings.append(f"{path} does not say when {some(late_list.empty)} submitted, so that counts as on time")
+        warnings.append(f"{path} does not say when {some(late_list.empty)} submitted, so their work counts as on time")
     if lost or unknown:
         warnings.append(
-            f"{path} names {some([name_in(row) for row in (*lost, *unknown)])}, but there is no such submission"
+            f"{path} names {some([name_in(row) for row in (*lost, *unknown)])}, but there is no such submission; "
+            "check the spelling"
         )
     if late_list.is_whole_class and (newer := [plain(titles[key]) for key in is_newer if is_newer[key]]):
-        text = f"{path} seems older than the work of {some(newer)}, whose lateness may therefore be wrong"
-        warnings.append(f"{text}; download the list again, or give another list with --submitted")
+        text = (
+            f"the late days of {some(newer)} may be wrong, because they seem to have submitted work after you "
+            f"downloaded {path}"
+        )
+        warnings.append(f"{text}; download that file again, or give a newer list of submission times with --submitted")
     if unchanged:
         warnings.append(
             f"{path} changes the number of late days for {some(unchanged)}; run `tester grade` on their work again to "
@@ -188,7 +200,9 @@ def by_commit(course: Course, download: Mapping[str, Taken], warnings: list[str]
     near_a_change = []
     for taken in download.values():
         if taken.committed_at is None and isinstance(taken.result, Submission):
-            warnings.append(f"{plain(taken.original)} is not a git repository, so it counts as on time")
+            warnings.append(
+                f"{plain(taken.original)} is not a git repository and has no commit date, so it counts as on time"
+            )
         if course.timezone is None and depends_on_zone(due, taken.committed_at or 0):
             near_a_change.append(plain(taken.original))
     warnings += _without_zone(course, near_a_change)
@@ -209,9 +223,10 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
     if course.late.percent_per_day:
         raise UsageError(
             f"submitted late: {some(late)}; the course deducts points for each day, but the names of the files do not "
-            "say how many days; give the days with --submitted FILE, a list with the columns name,days_late"
+            "say how many days; give the days with --submitted FILE, a list with the columns name,days_late and lines "
+            "such as `Ann Lee,2`"
         )
-    return [f"submitted late: {some(late)}; the course deducts nothing for that"]
+    return [f"submitted late: {some(late)}; the course deducts nothing for late work"]
 
 
 def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
@@ -221,9 +236,9 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
     # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
     names = [plain(entry.original) for entry in timed if due and (entry.arrival.deadline(due) or due) < due - 3660]
     text = (
-        f"the course system seems to count the lateness of {some(names)} from a date before `due` in course.toml. If "
-        "the course system only uses a different time zone, the points are right. If its due date is really earlier, "
-        "correct that date, and export the list again"
+        f"the course system seems to have an earlier due date for {some(names)} than `due` in course.toml. If only "
+        "the time zones differ, the points are right. Otherwise, correct the due date in the course system, and "
+        "export the list again"
     )
     return [text] if names else []
 

@@ -109,7 +109,9 @@ class Matcher:
                     self._by_id(identity) if step is None else self._by_name(identity, step, taken, among)
                 )
                 if student is not None and _differ(other := now.setdefault(student, identity), identity):
-                    raise self._unclear(identity, f"and {_described(other)} both match {self._title(student)}")
+                    raise self._unclear(
+                        identity, f"and {_described(other)} both match the known student {self._title(student)}"
+                    )
             taken = now | taken
         for student, identity in list(taken.items()):
             self._join_work(student, identity, taken)
@@ -179,7 +181,9 @@ class Matcher:
             holders = [who for who in holders if self.facts.work.get(who.key, {}).keys() & {*self.parts}] or holders
         student = self._one(holders, identity)
         if student is not None and _conflict(identity.ids, student.ids) == CANVAS:
-            raise self._unclear(identity, f"has a different Canvas ID from {self._title(student)}")
+            raise self._unclear(
+                identity, f"matches the known student {self._title(student)}, but has a different Canvas ID"
+            )
         return student
 
     def _holders(self, identity: Identity) -> list[Student]:
@@ -261,7 +265,9 @@ class Matcher:
             fitting = ([s for s in self._fitting(identity, step) if not s.ids and s not in taken] for step in STEPS)
             other = self._one(next(filter(None, fitting), []), identity)
             if other is not None and (first := nameless.setdefault(other, student)) is not student:
-                raise self._unclear(identity, f"and {_described(taken[first])} both match {self._title(other)}")
+                raise self._unclear(
+                    identity, f"and {_described(taken[first])} both match the known student {self._title(other)}"
+                )
         for other, student in nameless.items():
             self.facts.merge(student, other)
         return {student: other for other, student in nameless.items()}
@@ -271,8 +277,8 @@ class Matcher:
         known, given = ([value for _, value in ids if "@" in value] for ids in (student.ids, identity.ids))
         if known and given and not is_sure and {*known}.isdisjoint(given):
             text = (
-                f"{identity.name} ({given[0]}) is matched by name alone with {' or '.join(known)}; check that this is "
-                "the same student"
+                f"{identity.name} ({given[0]}) is matched by name alone with a known student whose address is "
+                f"{' or '.join(known)}; check that this is the same student"
             )
             self.notes.append(f"{identity.where}: {plain(text)}")
             identity = replace(identity, ids=())
@@ -280,7 +286,9 @@ class Matcher:
             is_first = student.key not in self.facts.work and student.key not in self.facts.shown
             is_new = all(owner_of(file).student != identity.name for file in student.files)
             if is_new and not is_first and (is_sure or identity.name not in student.names):
-                self.notes.append(plain(f"{identity.where} counts for {self._title(student)}, who was graded before"))
+                self.notes.append(
+                    plain(f"the submission {identity.where} counts for {self._title(student)}, who was graded before")
+                )
             if is_first or (is_new and is_sure):
                 student.name = readable(identity.name)
             if is_new and is_sure and not is_first and not any(kind == CANVAS for kind, _ in identity.ids):
@@ -314,7 +322,10 @@ class Matcher:
                 clash = (
                     f"two students are called {row.name}, so {' and '.join(sorted(files))} may have different authors"
                 )
-                how = "with --names FILE, a list with the columns name,student and a line for each of these files"
+                how = (
+                    "with --names FILE, a list with the columns name,student and, for each file, a line such as "
+                    "`{min(files)},Ann Lee`"
+                )
                 raise UsageError(plain(f"{row.where}: {clash}; say who submitted each file {how}"))
 
     def _one(self, students: Collection[Student], identity: Identity) -> Student | None:
@@ -332,8 +343,8 @@ class Matcher:
         if identity.is_file or identity.marks:
             alias = identity.where if identity.is_file else (*identity.ids, ("", identity.participant))[0][1]
             how = (
-                f"resolve this with --names FILE, a list with the columns name,student: in a line for {alias}, write "
-                "the known student's name, or a new name for another student"
+                "say who this is with --names FILE, a list with the columns name,student and the line "
+                f"`{alias},NAME`; NAME is the known student's name, or a new name if this is a different person"
             )
         return UsageError(plain(f"{identity.where}: {_described(identity)} {what}; {how}"))
 

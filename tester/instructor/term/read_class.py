@@ -92,8 +92,8 @@ def read_class(
         if later := _later_deadlines(due, course, trial, download):
             taken = take_all(request.submissions, parts=course.parts, until=lambda name: later.get(name, due) + grace)
     if beside := passed_over(request.submissions):
-        text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
-        warn(err, f"{text}unless it is hidden or holds the results of `tester grade`")
+        text = f"ignored: {', '.join(beside)}; only folders, archives and repositories count as submissions, "
+        warn(err, f"{text}except for hidden ones and the results folder of `tester grade`")
     download, warnings = record_download(facts, taken, request, course, outcomes)
     warnings += apply_exceptions(facts, request.course, term)
     titles = facts.roster.titles()
@@ -140,8 +140,8 @@ def record_download(
         warnings += lateness.by_system(course, taken)
         if course.late.percent_per_day and not any(owner_of(item.handed_in).system == "Canvas" for item in taken):
             warnings.append(
-                "the penalty under [late] is not applied: without --submitted or --late-by-commit everybody counts as "
-                "on time"
+                "the penalty under [late] in course.toml is not applied: without --submitted or --late-by-commit "
+                "everybody counts as on time"
             )
     warnings += _record_work(facts, download, times, request, course, repairs)
     warnings += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
@@ -154,7 +154,9 @@ def record_download(
     students = facts.roster.students
     met = {who.name for key, who in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
     if unmet := [plain(name) for name in dict.fromkeys(file.names.values()) if readable(name) not in met]:
-        text = f"names {some(unmet, _MOST_NAMES)}, but their lines match no submission"
+        text = (
+            f"names {some(unmet, _MOST_NAMES)}, but their lines match no submission; check the spelling in those lines"
+        )
         warnings.append(f"{request.names_file} {text}")
     if not any(team.author in download for team in teams):
         hidden = {key for key, student in students.items() if student.is_anonymous}

@@ -61,7 +61,10 @@ def apply_names(matcher: Matcher) -> None:
     for source, target in merges.items():
         if target in merges:
             raise UsageError(
-                plain(f"--names calls one student both {target.name} and {merges[target].name}; keep only one")
+                plain(
+                    f"the --names file calls one student both {target.name} and {merges[target].name}; use only one "
+                    "of these names in the column `student`"
+                )
             )
         facts.merge(source, target)
     matcher.refresh()

@@ -58,11 +58,11 @@ class Repairs:
                 file = taken.handed_in or taken.original
                 text = (
                     f"{self._facts.roster.titles()[key]}: {file} has already been replaced by a corrected copy, so "
-                    "submission "
+                    "the copy (submission "
                 )
                 messages.append(
                     plain(
-                        f"{text}{kept[0].digest[:8]} still counts; to go back to the original, run `tester grade` on "
+                        f"{text}{kept[0].digest[:8]}) still counts; to go back to the original, run `tester grade` on "
                         "the original alone"
                     )
                 )

@@ -48,8 +48,8 @@ def overspent(facts: Facts, course: Course, points: Points) -> dict[tuple[str, s
 
 
 _IN_GROUPS = (
-    "a student would get more slip days than the course gives, because a group is counted separately from its "
-    "members; grade each part that has groups again with --teams WORKSHEET"
+    "a student would get more slip days than the course gives, because a group's slip days are not charged to its "
+    "members; grade the parts with groups again, and pass Moodle's grading worksheet to --teams"
 )
 _HIDDEN = (
     "the slip days may already have been spent in another part, because anonymous marking hides who used them; choose "

@@ -39,8 +39,11 @@ class TeamNames:
         is_canvas = owner_of(file).system == "Canvas"
         found = {team.name: team for name in names for team in self.like(name, is_canvas=is_canvas)}
         if len(found) > 1:
-            both = plain(f"{file or min(names)} may be the work of {' or of '.join(found)}")
-            raise UsageError(f"{both}; rename one of these teams in the list and in the file's name")
+            both = plain(f"{file or min(names)} may be the work of the team {' or of the team '.join(found)}")
+            raise UsageError(
+                f"{both}; rename one of these teams, both in your list of teams and in the name of that team's "
+                "submission"
+            )
         return next(iter(found.values()), None)
 
 
@@ -85,7 +88,9 @@ class TeamIndex:
                 team.members = [key for key in earlier.members if (key, part) not in self._placed]
                 team.is_shared = bool(team.members)
                 self._placed.update((key, part) for key in team.members)
-                notes.append(f"{part} uses the teams of {other}; if they have changed, give them with --teams")
+                notes.append(
+                    f"{part} uses the teams of {other}; if the teams have changed, list the new teams with --teams FILE"
+                )
             return team
         return None
 

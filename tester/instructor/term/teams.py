@@ -57,11 +57,15 @@ def default_group(rows: Sequence[SheetRow]) -> list[str]:
     ]
     prevent = "To prevent submissions without a group, set 'Require group to make submission' in Moodle"
     if len(names) < 2:
-        return [f"{name} is in no group, and gets the points of {moodle.DEFAULT_GROUP}. {prevent}" for name in names]
+        return [
+            f"{name} is in no group, and gets the points of the submission that Moodle calls "
+            f"'{moodle.DEFAULT_GROUP}'. {prevent}"
+            for name in names
+        ]
     return [
-        f"{some(names, len(names))} are in no group, and share the submission of {moodle.DEFAULT_GROUP}. To say whose "
-        "work it is, give `tester grade --teams` a list with the columns name,team that puts the authors in "
-        f"{moodle.DEFAULT_GROUP}. {prevent}"
+        f"{some(names, len(names))} are in no group, and share the submission that Moodle calls "
+        f"'{moodle.DEFAULT_GROUP}'. To name its authors, give `tester grade --teams` a list with the columns "
+        f"name,team and lines such as `Ann Lee,{moodle.DEFAULT_GROUP}`. {prevent}"
     ]
 
 
@@ -134,7 +138,7 @@ def set_teams(
             name = row.first(TEAM)
             listed[student.key] = first = listed.get(student.key) or name
             if name and alike(first) != alike(name):
-                both = f"{name_in(row)} is in {plain(first)} and in {plain(name)}"
+                both = f"{name_in(row)} is in two teams, {plain(first)} and {plain(name)}"
                 raise UsageError(f"{row.where}: {both}: remove one of the lines")
     facts, index, kept = matcher.facts, TeamIndex(matcher.facts.roster), []
     for part in matcher.parts if listed else ():

@@ -104,13 +104,13 @@ def with_todays_rules(
         if (now := rules.get(rule.test, rule)).policy not in ("all", rule.policy) and rule.runs < now.runs
     }
     warnings += (
-        f"{part} has a new scoring policy, but was graded with fewer runs than {path} now asks for; grade it again"
+        f"{part} has a new scoring policy, but was graded with fewer runs than {path} now asks for; grade {part} again"
         for part in too_few
     )
     at_full_cost = {rule.part for rule in stored.tests} - {rule.part for rule in stored.tests if rule.risk_cost < 1}
     warnings += (
-        f"{part} was graded without partial credit for violations that only risk harm; to apply `risk_cost` to all "
-        "its results, grade it again"
+        f"{part} was graded without partial credit for runs that break a rule but cause no wrong result; to apply the "
+        f"setting `risk_cost` to all students, grade {part} again"
         for part in parts
         if part in at_full_cost and any(rule.risk_cost < 1 for rule in today.of_part(part))
     )

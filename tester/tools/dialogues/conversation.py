@@ -168,8 +168,8 @@ class Conversation:
         if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
             self._transcript.judged = line
             reason = (
-                "it has voted for no other server in that term, and the candidate's log is at least as up to date as "
-                "the log that the voter should have"
+                "the voter has voted for no other server in that term, and the candidate's log is at least as up to "
+                "date as the log that the voter should have"
             )
             self.model.fail(
                 rule, f"refuses to vote for server {request.sender} in term {request.term}, though {reason}"
@@ -200,7 +200,9 @@ class Conversation:
             if previous
             else "at the start of the log"
         )
-        why = "it was given that entry earlier" if previous else "such a request matches every log"
+        why = (
+            "the follower was given the entry at that index earlier" if previous else "such a request matches every log"
+        )
         model.fail(
             FOLLOWS,
             f"keeps refusing {what} {where} from the leader of term {request.term}, though {why} "

@@ -107,14 +107,14 @@ class _Learner:
             )
         elif not habits.leads:
             self._leave_out(
-                "its leader",
+                "the checks of leaders",
                 "in a trial run, your leader's heartbeats or entries were missing or differed from Figure 2",
             )
         if self._part >= "2C" and not habits.saves:
             self._leave_out("restarts", "your servers saved no state in a trial run")
         if habits.has_own_messages:
             self._leave_out(
-                "the checks of timers, of progress, and that acknowledged entries are saved",
+                "the checks of timers, progress and the saving of acknowledged entries",
                 "your server uses RPCs that are not in the paper",
             )
         elif PRE_VOTE in habits.readable:
@@ -240,10 +240,10 @@ class _Learner:
         """Learns the template for requests of `kind`. Returns "" on success, or why the test cannot send them."""
         habits = self._habits
         if kind in self._unreadable or (kind == APPEND and self._has_own_entries):
-            return habits.obstacle or "the ones that your code sends differ from the paper's"
+            return habits.obstacle or "the requests that your code sends differ from the paper's"
         if kind not in self._requests:
             if kind in (APPEND, INSTALL) or habits.has_own_messages or APPEND in self._requests:
-                return "your code sent none in a trial run, so the tester has no example to copy"
+                return "your code sent no such request in a trial run, so the tester has no example to copy"
             habits.requests[kind] = Form("RequestVoteArgs" if kind == VOTE else "AppendEntriesArgs")
             return ""
         if kind == INSTALL and not habits.has_log:

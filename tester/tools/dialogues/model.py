@@ -198,10 +198,16 @@ class Model:
         self.highest_term = max(self.highest_term, term)
         if term < (newest := max(self.term, reply["term"])):
             if agrees:
-                self.fail(TERM_STAYS, f"accepts a request of term {term}, though it has already reached term {newest}")
+                self.fail(
+                    TERM_STAYS,
+                    f"accepts a request of term {term}, though it has already reached term {newest} and must reject "
+                    "older terms",
+                )
             if reply["term"] <= term:
                 self.fail(
-                    TELLS_ITS_TERM, f"answers with term {reply['term']}, though it has already reached term {newest}"
+                    TELLS_ITS_TERM,
+                    f"answers with term {reply['term']}, though it has already reached term {newest}; a reply must "
+                    "carry the current term",
                 )
             return
         if agrees:
@@ -244,7 +250,7 @@ class Model:
         term, index = last_of(request.log)
         if all((term, index) < last_of(log) for log in self.logs):
             text = f"votes for a candidate whose log ends at index {index} of term {term}, but {self._log_text()}"
-            self.fail(UP_TO_DATE, f"{text}; either it has lost entries, or it compares the logs incorrectly")
+            self.fail(UP_TO_DATE, f"{text}; either the voter has lost entries, or it compares the logs incorrectly")
 
     def owes_vote(self, request: Request, reply: Facts) -> Rule | None:
         """Returns the rule that `reply` breaks by refusing a vote, or None if the vote was granted or may be refused.
@@ -298,7 +304,10 @@ class Model:
 
     def _misfit_text(self, request: Request) -> str:
         entry = f"index {request.previous} of term {term_at(request.log, request.previous)}"
-        return f"whose previous entry is {entry}, although it should not have that entry; {self._log_text()}"
+        return (
+            f"whose previous entry is {entry}, although the server should not have that entry and must refuse; "
+            f"{self._log_text()}"
+        )
 
     def _answered_snapshot(self, request: Request) -> None:
         """Records that the server may have installed the snapshot. That is certain only when the server applies it."""

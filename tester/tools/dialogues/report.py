@@ -69,7 +69,7 @@ def _suspects(search: Search, found: Contrast) -> list[str]:
     if not found.suspects:
         return []
     source, width = SourceLines(search.sources), max(len(line.site) for line in found.suspects)
-    lines = ["", "these lines run mostly in failing dialogues; a check near them may be missing:"]
+    lines = ["", "these lines run mostly in failing dialogues; a check may be missing near these lines:"]
     for line in found.suspects:
         outcome = "" if line.outcome is None else f"  → {str(line.outcome).lower()}"
         lines.append(f"  ► {line.site:<{width}}  {shortened(harmless(source[line.site].text, 1000), 80)}{outcome}")

@@ -92,8 +92,8 @@ _FIGURE_8 = (
     _say("(b) Server 0 has crashed. Server 4 has won term 3, has appended another entry, and has crashed too."),
     *_restart(0), step("partition", [0, 1, 2]), step("elect", 0), *_beats(0, 5),
     _say(
-        "(c) Server 0 is the leader of term 4. A majority has the entry of term 2. Only an entry of term 4 could "
-        "commit it."
+        "(c) Server 0 is the leader of term 4. A majority has the entry of term 2. It is not committed until an entry "
+        "of term 4 is."
 ),
     step("crash", 0), step("wait", 0.03), step("heal"), *_restart(4), step("elect", 4), *_beats(4, 5),
     _say(

@@ -138,7 +138,8 @@ class _Search:
         run, error = attempt.run, attempt.error
         if isinstance(error, interrupts.TookTooLong):
             raise CannotShrink(
-                "the run reached its limit of real time, and every attempt to shrink it could take as long"
+                "the run is too slow to simplify: it reached its limit of real time, and shrinking would repeat the "
+                "run many times"
             )
         self._attempt = attempt
         self._timeout_s: float | None = None
@@ -207,7 +208,7 @@ class _Search:
                 self._attempt.replace_by(made)
                 return made.error
             made.run.discard()
-        raise CannotShrink("the shrunk run does not fail again")
+        raise CannotShrink("the shrunk run does not fail again when it is repeated, so it was discarded")
 
     def _may_leave_out(self, error: BaseException) -> Callable[[Key], bool]:
         """Returns a predicate for whether a decision may be left out. The module's docstring gives the rules."""
