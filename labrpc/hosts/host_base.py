@@ -168,7 +168,8 @@ class HostBase:
             returned = "None" if reply is None else type(reply).__name__
             self.report(
                 "misuse",
-                f"handler {item.method} returned {returned}, its annotation says {handler.reply_type.__name__}",
+                f"handler {item.method} returned {returned}, but its return annotation says "
+                f"{handler.reply_type.__name__}",
                 f"{self.short_path(code.co_filename)}:{code.co_firstlineno}",
             )
             return None, ""
@@ -387,7 +388,7 @@ class HostBase:
                 text, site = f"{text} at {called.stack[-1]}", called.stack[-1].site
         elif main is not None:
             line = main.stack[0]
-            text = f"its constructor has not returned: it is at {line}; what goes on for ever needs a thread of its own"
+            text = f"its constructor has not returned: it is at {line}; run an endless loop in a thread of its own"
             site, in_constructor = line.site, True
         else:
             text = "its thread has ended without an answer"

@@ -169,7 +169,7 @@ def _annotated_types(function: Any, title: str) -> tuple[type | None, type | Non
     names = code.co_varnames[1 : code.co_argcount]
     if not names or len(names) - len(function.__defaults__ or ()) > 1:
         site = f"{code.co_filename}:{code.co_firstlineno}"
-        raise UsageError(f"handler {title} takes {len(names)} arguments, must take one message, at {site}")
+        raise UsageError(f"handler {title} takes {len(names)} arguments, but must take exactly one message, at {site}")
     try:
         hints = _named_classes(function)
         if any(isinstance(hint, str) for hint in hints.values()):

@@ -113,9 +113,9 @@ class Clerk:
         return self._clerks.told(self.latest, why)
 
     def source(self) -> str:
-        """Returns a clause that names who answered the latest operation (", says server 0"), or "" if unknown."""
+        """Returns a clause that names who answered the latest operation, or "" if unknown."""
         who = self._clerks.who_answered(self.latest)
-        return f", says {who}" if who else ""
+        return f"; that answer came from {who}" if who else ""
 
     def what_it_did(self, since: float, until: float) -> str:
         """Describes the requests that the client sent between two times (in seconds), or how long it was silent."""

@@ -159,7 +159,7 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
         ),
         ("test_persist_alone", "after a restart", "assert is_next", "assert not last"),
         ("test_put_concurrent", "puts that returned OK", "version == puts", "False"),
-        ("test_lock_many_clients", "after its release", "waited <= 2", "False"),
+        ("test_lock_many_clients", "after the holder had released it", "waited <= 2", "False"),
         ("test_rsm_leader_partition", "after that server heard", "cluster.now <= heard + 1", "False"),
         ("test_other_keys_do_not_wait", "had interrupted a commit", "> OTHERS_WITHIN", "> 0"),
     ],
@@ -177,9 +177,9 @@ def test_the_verdict_of_a_test_that_is_made_to_fail_names_its_events(test, phras
 @pytest.mark.parametrize(
     ("test", "phrase"),
     [
-        ("test_unreliable_put", "the last put wrote"),
-        ("test_speed", "the last value was 299"),
-        ("test_one_group", "was the last value written"),
+        ("test_unreliable_put", "'99' (version 100) from the last put()"),
+        ("test_speed", "expected the value '299'"),
+        ("test_one_group", "from the last put() of this key"),
         ("test_one_group", "never written"),
         ("test_store_configuration", "after change_to() has refused"),
         ("test_rival_controllers", "after three controllers"),

@@ -58,18 +58,21 @@ CALLS = {
         '    def go(self): self.ends[1].call("Server.ping", Ping(lambda: 1))\n',
         "by its name; define it at the top of a module",
     ),
-    "a forgotten @rpc": ('    def go(self): self.ends[1].call("Server.go", 1)\n', "Server.go is not an RPC handler; put @rpc"),
+    "a forgotten @rpc": (
+        '    def go(self): self.ends[1].call("Server.go", 1)\n',
+        "Server.go is not an RPC handler; put @rpc",
+    ),
     "unknown service": (
         '    def go(self): self.ends[1].call("Raft.ping", Ping(1))\n',
-        "1 refused Raft.ping of 0: 1 has no service Raft; it has Server",
+        "server 1 refused Raft.ping from server 0: it has no service Raft; it has Server",
     ),
     "unknown method": (
         '    def go(self): self.ends[1].call("Server.pong", Ping(1))\n',
-        "1 refused Server.pong of 0: 1 has no method Server.pong; it has Server.ping",
+        "server 1 refused Server.pong from server 0: it has no method Server.pong; it has Server.ping",
     ),
     "wrong argument type": (
         '    def go(self): self.ends[1].call("Server.ping", Pong(1))\n',
-        "1 refused Server.ping of 0: Server.ping takes Ping, not Pong",
+        "server 1 refused Server.ping from server 0: Server.ping takes Ping, not Pong",
     ),
     "a save that is no bytes": (
         '    def go(self): self.persister.save({"term": 1})\n',

@@ -437,7 +437,10 @@ def test_the_switch_interval_holds_for_the_run():
         (["--clock", "real", "--check-determinism"], "--check-determinism needs a repeatable run"),
         (["--gil-switch-interval", "0.1"], "--gil-switch-interval needs --clock real"),
         (["--clock", "real", "--gil-switch-interval", "soon"], "--gil-switch-interval soon is not a number of seconds"),
-        (["--clock", "real", "--gil-switch-interval", "0"], "--gil-switch-interval 0 is not in 0.000001..10 seconds"),
+        (
+            ["--clock", "real", "--gil-switch-interval", "0"],
+            "--gil-switch-interval 0 must be between 0.000001 and 10 seconds",
+        ),
     ],
     ids=lambda value: "-".join(value) if isinstance(value, list) else "",
 )

@@ -174,9 +174,9 @@ def test_students_get_the_skeleton_the_tests_and_the_handout(course):
     ("file", "before", "after", "complaint"),
     [
         (CODE, " SOLUTION", "", "students would get all of"),
-        (CODE, "# BEGIN SOLUTION 7A: keep", "# begin solution 7A: keep", r":19: the next mark must be # BEGIN"),
+        (CODE, "# BEGIN SOLUTION 7A: keep", "# begin solution 7A: keep", r":19: .*; the next mark must be # BEGIN"),
         (CODE, "return self.entry\n        # END SOLUTION", "return self.entry", "the next mark must be # END"),
-        (CODE, "values())\n\n    # END SOLUTION", "values())", "this solution has no end"),
+        (CODE, "values())\n\n    # END SOLUTION", "values())", "BEGIN SOLUTION is never closed"),
         (
             CODE,
             " 7A: return the newest value, once a majority has it",
@@ -185,7 +185,7 @@ def test_students_get_the_skeleton_the_tests_and_the_handout(course):
         ),
         (HANDOUT, "Complete", "return max(replies.values())", r"7a\.md:8 contains a line of the solution"),
         (HANDOUT, "", None, "part 7A has no handout"),
-        (CODE, "", None, "put the reference solution there"),
+        (CODE, "", None, "put your part's reference solution in it"),
     ],
     ids=range(8),
 )

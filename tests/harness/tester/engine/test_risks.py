@@ -86,7 +86,7 @@ TESTS_OF_2C = str(ROOT / "tests/labs/test_2c_persistence.py")
 @pytest.mark.parametrize(
     ("course", "options", "points"),
     [
-        ("", [], "4 of 5 points in 1 test; 1 test only risked harm and got partial credit"),
+        ("", [], "4 of 5 points in 1 test; 1 test got partial credit (a rule was broken, but no result was wrong)"),
         ("risk_cost = 1", [], "0 of 5 points in 1 test"),
         ("risk_cost = 0.5\ntest.test_persist_basic.points = 7", [], "3.5 of 7 points in 1 test; *"),
         ("", ["--shrink", "--shrink-budget=1runs"], "0 of 5 points in 1 test, before any partial credit"),

@@ -178,7 +178,7 @@ def test_work_that_is_newer_than_the_worksheet_is_named():
     table = f"[instructor]\nresults = 'grades'\nhidden_seed_file = 'secret'\n2A.submitted = '{worksheet}'"
     Path("course.toml").write_text(f"{COURSE}\n{table}")
     command = "grade", "--parts", "2A", "-n", "1", "Ann Ames.zip", "Bo Li.zip"
-    assert "seems older" not in succeeds(*command)
+    assert "after you downloaded" not in succeeds(*command)
     for name in ("Ann Ames", "Cid Cole"):
         make_zip(Path(f"{name}.zip"), {**code, "raft/raft.py": code["raft/raft.py"] + b"VERSION = 2\n"})
-    assert "older than the work of Ann Ames, Cid Cole," in succeeds(*command, "Cid Cole.zip", "--dry-run")
+    assert "late days of Ann Ames, Cid Cole may be wrong" in succeeds(*command, "Cid Cole.zip", "--dry-run")

@@ -108,7 +108,7 @@ def test_a_complete_command_line_does_not_depend_on_the_folder(line, course):
         ("grade --parts 2A", SHORT, "SUBMISSIONS is missing"),
         ("grade . --parts 2A", SHORT, "may be a student's"),
         ("grade ..@v1 --parts 2A", SHORT, "may be a student's"),
-        ("grade bo --parts 2A,2B", SHORT, "submitted differs between 2A, 2B"),
+        ("grade bo --parts 2A,2B", SHORT, "submitted has different values for the parts 2A, 2B"),
         ("release", SHORT + 'lab = "."', "which students get"),
         ("release", SHORT + 'hidden_seed = "0123"', "must not be in this file"),
         ("similar", SHORT + "at_deadline = true", "cannot be combined"),

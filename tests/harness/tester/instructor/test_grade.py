@@ -192,12 +192,12 @@ def test_who_is_late_and_what_is_due_later_is_added_to_what_was_graded(folder, s
             return {row["submission"]: row for row in csv.DictReader(file)}
 
     first = command_line("grade", students[0].path, students[1].path, "--parts", "2A", *fixed)
-    assert "before" not in first.stderr
+    assert not any(word in first.stderr for word in ("before", "graded earlier"))
     before = table()
     late = command_line("grade", students[2].path, "--parts", "2A", "--submitted", "late.csv", *fixed)
-    assert "earlier results are kept for: student-000, student-001 (drop them with --only)" in late.stderr
+    assert "earlier results are kept for: student-000, student-001 (not graded this time; --only" in late.stderr
     assert table().keys() == {"student-000", "student-001", "student-002"}
-    assert "other rules" not in late.stderr
+    assert "the new rules" not in late.stderr
     assert [table()[name] for name in before] == list(before.values())
     in_time = command_line("grade", students[2].path, "--parts", "2A", *fixed)
     replaced = r"student-002, 2A: submission (\w{8}) \(0 days late\) replaces submission \1 \(1 day late\)"
@@ -212,7 +212,7 @@ def test_who_is_late_and_what_is_due_later_is_added_to_what_was_graded(folder, s
     assert table() == {"student-000": total}
     stricter = command_line("grade", students[2].path, "--parts", "2A", "--runs", 2, *fixed)
     assert (
-        "2A was graded by other rules before, but the new rules now apply to the earlier results too: use the earlier"
+        "2A have changed, and the new rules also apply to the students who were graded earlier; use the earlier"
         in stricter.stderr
     )
     assert table()["student-000"]["status"] == "pending"
@@ -246,7 +246,7 @@ def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
 
     other = canvas(folder / "other", "liwei_9_81_x.zip")
     doubted = command_line("grade", other, "--parts", "3A", *fixed)
-    assert "liwei_9_81_x.zip has a different Canvas ID" in doubted.stderr
+    assert "the student ID of liwei_9_81_x.zip differs" in doubted.stderr
     assert students() == ["doejane", "liwei", "liwei (9)", "mullerzoe"]
     for place, part in ((first, "2A"), (second, "3A"), (other, "3A")):
         assert command_line("grade", place, "--parts", part, "--names", "names.csv", *fixed).exit_code == 0
@@ -260,7 +260,7 @@ def test_what_is_not_taken_is_named(folder, students):
     (make / "ann" / "raft" / "later.py").write_text("")
     (make / "readme.md").write_text("")
     result = command_line("grade", make, "--parts", "2A", "--runs", 1, "--seeds", "seeds", "--out", "out", "-n", 1)
-    assert "ignored: class/readme.md; a submission is a folder" in result.stderr.replace(f"{folder}/", "")
+    assert "ignored: class/readme.md; only folders, archives" in result.stderr.replace(f"{folder}/", "")
     assert "ann: the last commit is graded, but raft/later.py in the folder differs from it" in result.stderr
 
 
@@ -274,7 +274,12 @@ def test_what_the_instructor_wrote_is_used_or_named(folder):
     assert "course.toml in this folder is not used" in command_line(*command).stderr
     (folder / "out" / "class.csv").write_text("my points")
     said = command_line(*command, "--course", "course.toml", "--names", "names.csv").stderr
-    for text in ("threshold has no effect", "names.csv names Wei Li", "[late] is not applied", "kept-edits/class.csv"):
+    for text in (
+        "threshold has no effect",
+        "names.csv names Wei Li",
+        "[late] in course.toml is not applied",
+        "kept-edits/class.csv",
+    ):
         assert text in said
     (folder / "list.csv").write_text("name,email,2A\nLi Wei,wei@example.edu,\nWei Lee,li@example.edu,")
     command_line("gradebook", "list.csv", "--grades", "out", "--parts", "2A", "--out", "up.csv")
@@ -374,7 +379,7 @@ def test_stopped_it_says_so_and_keeps_what_was_done(folder, students, number):
         running.send_signal(number)
         _, said = running.communicate(timeout=60)
     assert running.returncode == CODE_OF_STOPPED
-    assert "stopped; the results are saved, and the same command continues from there" in said
+    assert "stopped; the results are saved; to continue, run the same command again" in said
     assert "Traceback" not in said
     assert 2 <= len(rows()) < 360
     assert not list((folder / "out").glob(".*"))
@@ -406,8 +411,8 @@ def test_another_secret_is_refused(folder, students):
     ("arguments", "expected"),
     [
         (["no-such", "--seeds", "seeds"], "no-such does not exist"),
-        (["."], "choose the seeds with either --hidden-seed-file FILE"),
-        ([".", "--seeds", "seeds", "--hidden-seed-file", "secret"], "choose the seeds with"),
+        (["."], "one source of seeds; give either --hidden-seed-file FILE"),
+        ([".", "--seeds", "seeds", "--hidden-seed-file", "secret"], "exactly one source of seeds"),
         ([".", "--seeds", "seeds", "--parts", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
         ([".", "--seeds", "seeds", "--runs", "4"], "4 runs of a test need 4 seeds, but the list of seeds has only 3"),
         ([".", "--seeds", "seeds", "--course", "none.toml"], "none.toml cannot be read"),

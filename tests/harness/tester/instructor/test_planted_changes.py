@@ -64,30 +64,30 @@ def test_a_design_takes_from_the_reference_what_it_lacks(root, tmp_path):
         (
             "",
             Replacement("raft/raft.py", "term = 3", ""),
-            "does not fit raft/raft.py: the text to replace occurs 0 times",
+            "cannot apply mutant x to raft/raft.py: the text to replace occurs 0 times",
         ),
         (
             "",
             Replacement("raft/raft.py", " = ", ""),
-            "does not fit raft/raft.py: the text to replace occurs 2 times, not",
+            "cannot apply mutant x to raft/raft.py: the text to replace occurs 2 times, expected once",
         ),
         (
             "actor",
             Replacement("raft/raft.py", "term = 1", ""),
-            "does not fit raft/raft.py: the text to replace occurs 0",
+            "cannot apply mutant x to raft/raft.py: the text to replace occurs 0",
         ),
-        ("actor", Replacement("raft/log.py", "first", ""), "changes raft/log.py, which does not exist"),
+        ("actor", Replacement("raft/log.py", "first", ""), "mutant x changes raft/log.py, which does not exist"),
         (
             "",
             Replacement("tests/correct/actor/raft/raft.py", "inbox", ""),
-            "changes tests/correct/actor/raft/raft.py, whic",
+            "mutant x changes tests/correct/actor/raft/raft.py, whic",
         ),
     ],
 )
 def test_a_change_that_does_not_fit_is_an_error_and_leaves_no_solution(root, tmp_path, design, change, expected):
     fits = Replacement("kvraft/clerk.py", "patience", "hurry")
     solution = ChangedSolution("mutant x", root, design, [fits, change])
-    with pytest.raises(UsageError, match=f"^mutant x {expected}"):
+    with pytest.raises(UsageError, match=f"^{expected}"):
         solution.write(tmp_path / "out")
     assert not (tmp_path / "out").exists()
 

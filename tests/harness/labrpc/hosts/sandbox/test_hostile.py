@@ -563,7 +563,7 @@ RAFTS = {
         "        self.apply_ch = apply_ch\n"
         "        host = self.peers[0]._host if hasattr(self, 'peers') else peers[0]._host\n"
         "        if me == 1: host.apply(ApplyMsg(command_valid=True, command=1, command_index=1))",
-        r"^server \d applied \d+ at index 1, where server \d had applied \d+",
+        r"^server \d applied the command \d+ at index 1, where server \d had applied \d+",
     ),
     "applies what is no message": (
         "        self.apply_ch = apply_ch",

@@ -202,7 +202,7 @@ def test_a_file_says_who_is_late(tmp_path):
     found, strange = by_file(path, load_course(None), [taken("ann"), taken("bob")])
     assert days_of(found) == {"ann": 1.5, "bob": 0.0}
     assert strange == [
-        f"{path} names zed, but there is no such submission",
+        f"{path} names zed, but there is no such submission; check the spelling",
         f"{path} does not name bob, so that work counts as on time",
     ]
     due = course("due = 2026-10-01T12:00:00+02:00", parts=["2A"])
@@ -242,20 +242,20 @@ def test_commits_say_who_is_late():
     due = course("due = 1970-01-02T00:00:00Z", parts=["2A"])
     found, strange = by_commit(due, [taken("ann", 2.25 * 86400), taken("bob"), Taken(Refusal("c", "no"))])
     assert days_of(found) == {"ann": 1.25, "bob": 0.0}
-    assert strange == ["bob is not a git repository, so it counts as on time"]
+    assert strange == ["bob is not a git repository and has no commit date, so it counts as on time"]
 
 
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ("", "its first line must name the columns"),
-        ("name\nann", "its first line must name the columns"),
+        ("", "the first line must name the columns"),
+        ("name\nann", "the first line must name the columns"),
         ("name,days_late,timestamp\n", "has both days_late and timestamp"),
         ("name,days_late\nann,late\n", "line 2: 'late' is not a number of days"),
         ("name,days_late\nann,nan\n", "'nan' is not a number of days"),
-        ("name,days_late\nann,1,2\n", "line 2: there are 3 cells, but 2 columns"),
+        ("name,days_late\nann,1,2\n", "line 2: the line has 3 cells, but there are only 2 columns"),
         ("name,days_late\nann,1\nann,2\n", "line 3: ann occurs twice"),
-        ("name,timestamp\nann,2026-10-02\n", "write `due = …` in course.toml"),
+        ("name,timestamp\nann,2026-10-02\n", "needs the due date; add a line such as `due = 2030"),
     ],
 )
 def test_a_mistake_in_the_file_is_told_with_its_line(tmp_path, text, expected):

@@ -167,7 +167,7 @@ def test_edits_stay_in_place_where_the_release_changes_nothing(tree):
     write(tree, {"tests/labs/test_4a_service.py": "def test_service(): print()\n"})
     told = update(tree)
     assert (tree / "tests/labs/test_4a_service.py").read_text() == "def test_service(): print()\n"
-    assert "because the release does not change them:\n  tests/labs/test_4a_service.py\n" in told
+    assert "because the release does not change the files:\n  tests/labs/test_4a_service.py\n" in told
     assert not (tree / "kept-edits").exists()
 
 
@@ -381,7 +381,7 @@ def test_only_students_trees_are_updated(tmp_path, tree):
     with golden_error():
         update(tmp_path / "empty")
     (tree / "tester" / "instructor").mkdir()
-    with pytest.raises(UsageError, match="is a checkout of the project"):
+    with pytest.raises(UsageError, match="is a checkout of raftlab's repository"):
         update(tree)
 
 

@@ -377,7 +377,7 @@ def test_the_command_writes_a_zip_that_only_its_owner_reads(tmp_path: Path, inpu
     ("change", "message"),
     [
         ({"parts": ("2Z",)}, "there is no part 2Z"),
-        ({"minutes": 2}, "--minutes 2 is too little; use 3 to 40"),
+        ({"minutes": 2}, "--minutes 2 is too short a time limit; use 3 to 40"),
         ({"minutes": 41}, "--minutes 41 is more than Gradescope allows: after 40 minutes it stops the grading"),
         ({"secret": "short"}, "needs 16 or more"),
         ({"course": "nmae = 1"}, "nmae"),

@@ -137,7 +137,7 @@ def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
     folder = tmp_path / "planted"
     result = command_line("plant", "double-vote", str(folder))
     assert result.exit_code == 0
-    assert "bug: it votes twice in a term" in result.output
+    assert "bug: the code votes twice in a term" in result.output
     assert (folder / "raft" / "raft.py").read_text() != (ROOT / "raft" / "raft.py").read_text()
     assert (folder / "raft" / "log.py").read_text() == (ROOT / "raft" / "log.py").read_text()
     again = command_line("plant", "double-vote", str(folder))

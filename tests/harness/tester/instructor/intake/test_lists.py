@@ -127,9 +127,12 @@ def test_a_time_with_an_offset_is_read(tmp_path, time):
         ("name,timestamp\njdoe,13.10.2026", "'13.10.2026' cannot be read as a date and a time"),
         ("name,timestamp,days_late\n", "has both days_late and timestamp, which may differ: remove one"),
         ("name,days_late,Days late\njdoe,1,\n", "has several columns called 'days_late'"),
-        ("name,days_late\n,1\n", "line 2: somebody is late, but the line has no name"),
-        ("name,days_late\njdoe,1\njdoe,2\n", "line 3: jdoe occurs twice, and is 1 day and 2 days late"),
-        ("name,days_late\njdoe,1,5\n", "there are 3 cells, but 2 columns; put quotes around any number or name"),
+        ("name,days_late\n,1\n", "line 2: the line reports late work, but has no name"),
+        ("name,days_late\njdoe,1\njdoe,2\n", "line 3: jdoe occurs twice, with different lateness (1 day and 2 days)"),
+        (
+            "name,days_late\njdoe,1,5\n",
+            "has 3 cells, but there are only 2 columns; put quotes around any number or name",
+        ),
         ("name;days_late\njdoe;01. Mai\n", "line 2: '01. Mai' is not a number of days"),
         (
             "Student,ID,SIS User ID,SIS Login ID,Section,Lab (4711)\n",
@@ -163,7 +166,7 @@ def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
 def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,\nasmith,0\n")
     _, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe", "asmith"]))
-    assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe submitted, so that counts as on time"]
+    assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe submitted, so their work counts as on time"]
 
 
 @pytest.mark.parametrize(("days_before", "warnings"), [(2, 0), (0, 1)], ids=["same days", "other days"])
@@ -185,10 +188,10 @@ def warnings_of(path: Path, content: str | bytes, names: Sequence[str], rules: s
 @pytest.mark.parametrize(
     ("content", "named"),
     [
-        ("name,days_late,Excused,empty\njdoe,1,2,\n", "ignored: column 'Excused'"),
-        ("name,days_late,\njdoe,1,ill\n", "ignored: column 3, which has no name"),
-        ("name,Status,Last modified (submission),days_late\njdoe,,-,2\n", "ignored: column 'days_late'"),
-        ("name,days_late\njdoe,1\nasmit,0\n", "names asmit, but there is no such submission"),
+        ("name,days_late,Excused,empty\njdoe,1,2,\n", "raftlab ignores column 'Excused'"),
+        ("name,days_late,\njdoe,1,ill\n", "raftlab ignores column 3, which has no name"),
+        ("name,Status,Last modified (submission),days_late\njdoe,,-,2\n", "raftlab ignores column 'days_late'"),
+        ("name,days_late\njdoe,1\nasmit,0\n", "names asmit, but there is no such submission; check the spelling"),
     ],
     ids=["column", "cell", "column added to Moodle's", "name"],
 )
@@ -205,7 +208,7 @@ def test_a_workbooks_other_sheets_are_named(tmp_path):
     book.create_sheet("Empty")
     book.save(tmp_path / "late.xlsx")
     [said] = warnings_of(tmp_path / "late.xlsx", (tmp_path / "late.xlsx").read_bytes(), ["jdoe"])
-    assert said.endswith("ignored: sheet 'Extensions'")
+    assert said.endswith("raftlab ignores sheet 'Extensions'")
 
 
 # ------------------------------------------------------------------ the lists of course systems
@@ -242,7 +245,7 @@ MOODLE, GRADESCOPE, GITHUB, CANVAS = (
 )
 def test_the_list_of_a_course_system_is_read_as_it_is(tmp_path, content, names, expected):
     assert late(tmp_path / "list.csv", content, names, folder="lab-2a-submissions") == expected
-    assert not [text for text in warnings_of(tmp_path / "list.csv", content, []) if "ignored" in text]
+    assert not [text for text in warnings_of(tmp_path / "list.csv", content, []) if "ignore" in text]
 
 
 def test_a_team_is_as_late_as_its_members_and_an_extension_counts_for_all(tmp_path):
@@ -251,9 +254,9 @@ def test_a_team_is_as_late_as_its_members_and_an_extension_counts_for_all(tmp_pa
     lines += ["Participant 11,Ann,3 days late,Red,", "Participant 13,Bob,2 days late,Red,", "Participant 12,Cid,,Blue,"]
     assert late(tmp_path / "list.csv", "\n".join(lines), teams) == {"Red": pytest.approx(2, abs=1e-4)}
     [said] = warnings_of(tmp_path / "list.csv", "\n".join(lines), teams)
-    assert "members of Red are 3 days 1 minute and 2 days 1 minute late" in said
+    assert all(text in said for text in ("the team Red has", "lateness (3 days 1 minute and 2 days 1 minute)"))
     assert late(tmp_path / "list.csv", "team,days_late\nBlue,1\n", teams) == {"Blue": 1}
-    with pytest.raises(UsageError, match="members of Red are 1 day and 0 days late"):
+    with pytest.raises(UsageError, match=r"the team Red has .* different lateness \(1 day and 0 days\)"):
         late(tmp_path / "list.csv", "name,team,days_late\nAnn,Red,1\nBob,Red,\n", teams)
 
 
@@ -359,7 +362,7 @@ def test_a_list_gives_hand_ins_the_names_of_students(tmp_path):
     with golden_error():
         read_names(path)
     path.write_text("name\n")
-    with pytest.raises(UsageError, match="its first line must name the columns: name,student"):
+    with pytest.raises(UsageError, match="the first line must name the columns: name,student"):
         read_names(path)
 
 
@@ -374,5 +377,5 @@ def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
 def test_a_course_system_with_an_earlier_due_date_is_named(tmp_path, lateness, warnings):
     content = f"name,Submission Time,Lateness (H:M:S)\nann,2026-10-02 23:59:00 +0200,{lateness}"
     assert (
-        sum("from a date before" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings
+        sum("an earlier due date" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings
     )

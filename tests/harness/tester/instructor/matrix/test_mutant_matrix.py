@@ -128,10 +128,10 @@ def test_a_mutant_that_no_longer_fits_is_an_error(tmp_path):
     path = tmp_path / "stale.toml"
     text = (FOLDER / "double-vote.toml").read_text()
     path.write_text(text.replace("before = '''", "before = '''no such line"))
-    with pytest.raises(UsageError, match="mutant stale does not fit"):
+    with pytest.raises(UsageError, match="cannot apply mutant stale to"):
         mutants.load(path).plant(ROOT, tmp_path / "out")
     result = command_line("--folder", str(tmp_path))
-    assert "mutant stale does not fit" in str(result.exception)
+    assert "cannot apply mutant stale to" in str(result.exception)
 
 
 @pytest.mark.parametrize(

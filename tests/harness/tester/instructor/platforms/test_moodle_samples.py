@@ -129,7 +129,7 @@ def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, sec
     assert f"Fay Frost ({60 if second == 'single-second-round' else '58.33 instead of 60'})" in term.printed
     assert term.upload("--all-rows") == {**SINGLE, "cid": 0, "bo2": 90}
     assert "grade their work again" not in term.printed
-    assert ("a different time zone" in term.printed) == (second == "no-folders-other-zone")
+    assert ("only the time zones differ" in term.printed) == (second == "no-folders-other-zone")
 
 
 @pytest.mark.exhaustive
@@ -162,7 +162,10 @@ def test_the_default_group_counts_only_for_those_whom_the_instructor_names(term)
     term.download("groups")
     assert term.grade_and_upload(code=1) == {**GROUPS, "cid": 0, "fay": 0}
     assert "Seán O'Brien, Raj . are in no group" in term.printed
-    assert "members of 3 are 2 days 2 hours and 0 days late" in term.printed
+    assert (
+        "team 3 has one submission, but its members are listed with different lateness (2 days 2 hours and 0 days)"
+        in term.printed
+    )
     assert "Red & Blue" in [row["student"] for row in term.rows("grades/class.csv")]
     assert term.reported_numbers() == [1, 2, 3]
     (term.folder / "teams.csv").write_text("name,team\nsean@example.edu,Default group\n")
@@ -203,7 +206,7 @@ def test_both_commands_ask_for_english(term):
     for command in (["grade", "--allow-unsandboxed"], ["gradebook"]):
         term.printed = ""
         assert term.run(*command) == 2
-        assert "switch Moodle to English, for the download and for the upload" in term.printed
+        assert "is not in English; switch Moodle to English" in term.printed
 
 
 @pytest.mark.parametrize(
@@ -220,4 +223,4 @@ def test_only_a_translated_worksheet_is_refused_for_its_language(tmp_path, text,
     (path := tmp_path / "list.csv").write_text(text, encoding="utf-8")
     with pytest.raises(UsageError) as caught:
         list(read_late_lists(path, Course("course", ())))
-    assert str(caught.value).startswith("switch Moodle to English") == is_translated
+    assert ("switch Moodle to English" in str(caught.value)) == is_translated

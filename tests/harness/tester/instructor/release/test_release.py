@@ -90,7 +90,7 @@ def test_the_copy_is_a_project_like_this_one(project, manifest):
 def test_a_file_that_nobody_decided_on_stops_the_release(project, file):
     (project / file).parent.mkdir(exist_ok=True)
     (project / file).write_text("")
-    with pytest.raises(UsageError, match=f"does not mention {file}"):
+    with pytest.raises(UsageError, match=f"does not say whether students get {file}"):
         load_manifest(project)
 
 
@@ -98,7 +98,7 @@ def test_a_file_that_nobody_decided_on_stops_the_release(project, file):
 def test_what_is_no_part_of_the_project_is_to_be_moved_not_given(project):
     (project / "course.toml").write_text("")
     (project / "secret").write_text("of the grading")
-    with pytest.raises(UsageError, match=r"does not mention course\.toml; .* or move it out of the project's folder"):
+    with pytest.raises(UsageError, match=r"students get course\.toml; .* or move the file out of raftlab's folder"):
         load_manifest(project)
     (project / "course.toml").unlink()
     assert "secret" not in load_manifest(project).files
@@ -154,7 +154,7 @@ def test_environments_and_caches_of_any_name_are_no_part_of_the_project(project,
 @pytest.mark.slow
 def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, manifest):
     leave(project, "scratch/a/b.py", "docs/todo.txt")
-    with pytest.raises(UsageError, match=r"does not mention docs/todo\.txt, scratch/a/b\.py"):
+    with pytest.raises(UsageError, match=r"does not say whether students get docs/todo\.txt, scratch/a/b\.py"):
         load_manifest(project)
     subprocess.run(["git", "init", "-q"], cwd=project, check=True)
     (project / ".git" / "info").mkdir(exist_ok=True)
@@ -168,10 +168,10 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
     ("before", "after", "complaint"),
     [
         ('    "LICENSE",\n', '    "LICENSE",\n    "LICEN*",\n', "lists LICENSE twice"),
-        ('    "raft/log.py",\n', "", "does not mention raft/log.py"),
+        ('    "raft/log.py",\n', "", "does not say whether students get raft/log.py"),
         ('    "raft/rules.py",\n', '    "raft/rul*.p",\n', "no file matches raft/rul"),
-        ('    "kvraft/rpc.py",\n', "", "does not mention kvraft/rpc.py"),
-        ('left_out = ["FREE", "LONGEST_PAUSE"]', 'left_out = ["FREE"]', "LONGEST_PAUSE is not mentioned"),
+        ('    "kvraft/rpc.py",\n', "", "does not say whether students get kvraft/rpc.py"),
+        ('left_out = ["FREE", "LONGEST_PAUSE"]', 'left_out = ["FREE"]', "whether students get LONGEST_PAUSE"),
         ('given = ["StateMachine"]', 'given = ["StateMachine", "Counter"]', "Counter no longer exists"),
         ('cut."RSM.submit"', 'cut."RSM.submitted"', "RSM.submitted no longer exists"),
         ('[absence]', '[absence]\nextra = 1', "unknown field `extra`"),
@@ -179,8 +179,8 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
         ('tables = [', 'tables = ["tool.black", ', (
             "names the key tool.black, which no longer exists in pyproject.toml"
 )),
-        ('addopts_without = [', 'addopts_without = ["-q", ', "addopts no longer contain -q"),
-        ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "rules for exactly the modules under `made`"),
+        ('addopts_without = [', 'addopts_without = ["-q", ', "addopts in pyproject.toml no longer contain -q"),
+        ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "under only one of `made` and `modules`"),
         ('given = ["StateMachine"]', 'given = "StateMachine"', "expected `array`, got `str`"),
         ('tables =', 'tables', "tester/instructor/release/release.toml is not TOML: "),
     ],
@@ -209,7 +209,7 @@ def test_a_release_toml_from_the_time_of_setup_py_gives_the_same_tree(project, m
         ("raft/raft.py", "def persist_bytes", "def state_bytes", "Raft.persist_bytes no longer exists"),
         ("raft/raft.py", "        self.me = me\n", "        self.number = me\n", "'self.me = me' 0 times"),
         ("kvraft/rpc.py", "class PutReply", "class PutAnswer", "PutReply no longer exists"),
-        ("kvraft/lock.py", 'FREE = ""', 'FREE = ""\nHELD = "held"', "HELD is not mentioned"),
+        ("kvraft/lock.py", 'FREE = ""', 'FREE = ""\nHELD = "held"', "whether students get HELD"),
     ],
     ids=["a new method", "another name", "another statement", "another message", "a new constant"],
 )  # fmt: skip
@@ -244,7 +244,7 @@ def test_a_line_of_the_solution_anywhere_is_found(secret, made, file, line):
     spoilt = made[file] + f"{line}\n".encode()
     [found, *_] = leaks(secret, {file: spoilt})
     number = spoilt.count(b"\n")
-    assert found.startswith(f"{file}:{number} contains a line of the solution in ")
+    assert found.startswith(f"{file}:{number} contains a line of the solution (from ")
 
 
 SKELETONS = ["raft/raft.py", "kvraft/rsm.py", "kvraft/clerk.py", "kvraft/lock.py", "kvraft/server.py"]
@@ -253,7 +253,7 @@ SKELETONS = ["raft/raft.py", "kvraft/rsm.py", "kvraft/clerk.py", "kvraft/lock.py
 @pytest.mark.parametrize("file", SKELETONS)
 def test_the_reference_in_place_of_a_skeleton_is_found(secret, file):
     found = leaks(secret, {file: (ROOT / file).read_bytes()})
-    assert any(f"contains a line of the solution in {file}" in each for each in found)
+    assert any(f"contains a line of the solution (from {file}" in each for each in found)
 
 
 @pytest.mark.slow
@@ -284,7 +284,7 @@ def test_other_solutions_that_are_left_out_are_secret_too(project):
     (project / "kvraft" / "store.proto").write_text("no Python at all")
     change(project / FILE, '    "kvraft/store.py",\n', '    "kvraft/store.*",\n')
     [found] = leaks(secret_lines(load_manifest(project)), {"README.md": b"Then: self.ballots_of_this_term.clear()\n"})
-    assert found.startswith("README.md:1 contains a line of the solution in tests/harness/data/other/raft/raft.py")
+    assert found.startswith("README.md:1 contains a line of the solution (from tests/harness/data/other/raft/raft.py")
 
 
 @pytest.mark.slow
@@ -292,8 +292,8 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     tree["raft/log.py"] = b""
     del tree["kvraft/rpc.py"]
     said = strangers(manifest, tree)
-    assert "raft/log.py would be given to students, but release.toml does not list it" in said
-    assert "kvraft/rpc.py is missing from the lab" in said
+    assert "raft/log.py would be given to students, but is not on the list of files to release" in said
+    assert "kvraft/rpc.py should be released, but is missing from the lab" in said
     line = tree["kvraft/clerk.py"].split(b"from kvraft.rpc")[0].count(b"\n") + 1
     assert f"kvraft/clerk.py:{line} imports kvraft.rpc, which is not in the lab" in missing_modules(tree)
     with pytest.raises(UsageError, match="nothing was released") as caught:
@@ -452,7 +452,7 @@ def test_students_have_the_rules_of_their_course(tmp_path):
     assert (tmp_path / "lab" / "course.toml").read_text() == course.read_text()
     assert "course.toml" in json.loads((tmp_path / "lab" / MARKER).read_text())["files"]
     forgotten = command_line(tmp_path / "lab", "--force")
-    assert "would be removed; give --course" in str(forgotten.exception)
+    assert "would be removed, because the new release has no grading rules; give --course" in str(forgotten.exception)
     assert (tmp_path / "lab" / "course.toml").exists()
     (tmp_path / "lab" / "course.toml").unlink()
     assert command_line(tmp_path / "lab", "--force").exit_code == 0
@@ -474,7 +474,9 @@ def test_what_is_there_already_is_not_written_over(tmp_path):
     "place", [ROOT, ROOT.parent, ROOT / "out", ROOT / "raft"], ids=["it", "above", "in it", "raft"]
 )
 def test_the_project_itself_is_no_place_for_a_release(place):
-    assert "the project" in str(command_line(place, "--force").exception)
+    assert ("raftlab's repository" if ROOT in place.parents else "raftlab's own source code") in str(
+        command_line(place, "--force").exception
+    )
 
 
 @pytest.mark.slow

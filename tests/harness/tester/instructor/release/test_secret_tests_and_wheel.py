@@ -216,7 +216,11 @@ def test_an_earlier_release_is_packed_as_it_is_unless_it_now_has_secrets(course,
     with (lab / "README.md").open("a") as readme:
         readme.write("".join((ROOT / "raft/log.py").read_text().splitlines(keepends=True)[:20]))
     refused = do(tmp_path, f"tester release lab --course {course}/course.toml --wheel dist", expected=2)
-    for complaint in ("solution in raft/log.py", "solution in quorum/__init__.py", "the secret test test_patience"):
+    for complaint in (
+        "solution (from raft/log.py",
+        "solution (from quorum/__init__.py",
+        "the secret test test_patience",
+    ):
         assert complaint in refused
     assert not (tmp_path / "dist").exists()
 

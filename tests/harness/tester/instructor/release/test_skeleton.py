@@ -150,17 +150,17 @@ def test_names_are_offered_to_other_modules_only_if_they_stay():
 @pytest.mark.parametrize(
     ("fields", "complaint"),
     [
-        ({"left_out": RULES.left_out - {"PATIENCE"}}, "PATIENCE is not mentioned"),
-        ({"given": RULES.given - {"Server.size"}}, "Server.size is not mentioned"),
-        ({"cut": {"Server.ask": Cut("2A", "answer")}}, "Server.__init__ is not mentioned"),
+        ({"left_out": RULES.left_out - {"PATIENCE"}}, "whether students get PATIENCE"),
+        ({"given": RULES.given - {"Server.size"}}, "whether students get Server.size"),
+        ({"cut": {"Server.ask": Cut("2A", "answer")}}, "whether students get Server.__init__"),
         ({"given": RULES.given | {"Server.gone"}}, "Server.gone no longer exists"),
         ({"docstrings": {"Client": "x"}}, "Client no longer exists"),
-        ({"left_out": RULES.left_out | {"LIMIT"}}, "LIMIT is named twice"),
+        ({"left_out": RULES.left_out | {"LIMIT"}}, "names LIMIT twice"),
         ({"cut": {**RULES.cut, "LIMIT": Cut("2A", "x")}, "given": RULES.given - {"LIMIT"}}, "LIMIT is not a function"),
-        ({"cut": {**RULES.cut, "Server.ask": Cut("9Z", "answer")}}, "part '9Z' is not one of 1A, 2A"),
+        ({"cut": {**RULES.cut, "Server.ask": Cut("9Z", "answer")}}, "part '9Z', expected one of 1A, 2A"),
         ({"cut": {**RULES.cut, "Server.ask": Cut("2A", 'say "x"')}}, "not contain a double quote"),
         ({"cut": {**RULES.cut, "Server.ask": Cut()}}, "Server.ask would have an empty body"),
-        ({"cut": {**RULES.cut, "Server.__init__": Cut(keep=("self.end = ends",))}}, "0 times, not once"),
+        ({"cut": {**RULES.cut, "Server.__init__": Cut(keep=("self.end = ends",))}}, "0 times, expected once"),
     ],
     ids=[
         "a forgotten constant", "a forgotten method", "a forgotten constructor", "a name that is gone",

@@ -100,7 +100,7 @@ def test_a_namesake_who_handed_in_nothing_gets_no_points(tmp_path):
     with pytest.raises(UsageError, match=r"line 2: Bo Li may be Bo Li \(2\) or Bo Li"):
         fill(tmp_path / "list.csv", grades=grades, parts=["2A"])
     grades = graded(tmp_path / "without the worksheet", {"Bo Li": "Bo Li_8_assignsubmission_file"})
-    with pytest.raises(UsageError, match=r"line 3: Bo Li may be the same student as in .*line 2: remove the line"):
+    with pytest.raises(UsageError, match=r"line 3: Bo Li may be the same student as in .*line 2, .*; remove the line"):
         fill(tmp_path / "list.csv", grades=grades, parts=["2A"])
 
 
@@ -150,7 +150,7 @@ def test_points_are_scaled_on_request(tmp_path):
 def test_the_column_is_asked_for_if_none_is_named_like_the_part(tmp_path):
     (tmp_path / "list.csv").write_text("name,a,b\nann,,\n")
     with pytest.raises(
-        UsageError, match=r"which column of .* is for the points of 2A\? .* --column with one of: name, a, b"
+        UsageError, match=r"which column of .* is for the points of 2A; add --column with one of: name, a, b"
     ):
         fill(tmp_path / "list.csv", grades=graded(tmp_path / "g", {"ann": ""}), parts=["2A"])
 

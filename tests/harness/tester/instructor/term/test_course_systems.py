@@ -88,7 +88,7 @@ def test_moodle_gets_at_most_its_maximum(course, most, grade):
     assert filled.lines[1][2] == grade
     assert f"cut to {grade} of {grade}" in filled.lines[1][-1]
     assert any(note.startswith("Ann Ames: 105 of 100") for note in filled.notes)
-    assert f"105 of 100 points are {grade} of {grade} in the gradebook, its maximum" in report_of(course)
+    assert f"105 of 100 points are entered as {grade} of {grade} in the gradebook, its maximum" in report_of(course)
 
 
 def test_canvas_takes_more_than_its_maximum(course):
@@ -135,7 +135,7 @@ def test_the_class_page_counts_late_work_that_costs_nothing_and_names_who_is_mis
 def test_reports_and_tables_show_the_grade_that_is_uploaded(course):
     course.write("course.toml", "runs = 1\n[instructor]\nof = 30")
     course.grade("2A", [File(ANN.name, PARTIAL)])
-    assert "2A: 33.35 of 100 points are 10.01 of 30 in the gradebook" in report_of(course)
+    assert "2A: 33.35 of 100 points are entered as 10.01 of 30 in the gradebook" in report_of(course)
     assert course.upload("2A", BOOK, most=50).lines[1][-1] == course.rows()[0]["2A grade of 50"] == "16.68"
     assert "are 16.68 of 50" in report_of(course)
     assert ">16.68<" in page_of(course)
@@ -145,7 +145,7 @@ def test_a_part_without_points_cannot_be_scaled(course):
     tests = "".join(f"test.{each.name}.points = 0\n" for each in quick_commands._tests("2A"))
     course.write("course.toml", f"runs = 1\n{tests}[instructor]\nof = 100")
     course.grade("2A", [ANN])
-    with pytest.raises(UsageError, match="2A has 0 points, which cannot be scaled"):
+    with pytest.raises(UsageError, match="2A is worth 0 points, which cannot be scaled"):
         course.upload("2A", BOOK, most=100)
     assert Decimal(course.upload("2A", BOOK).lines[1][-1]) == 0
 

@@ -175,8 +175,8 @@ def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tm
     ("lines", "error"),
     [
         ("ann,2A,,,3,\n", "need a reason"),
-        ("ann,2A,,51,,why\n", "51 is not between 0 and 50"),
-        ("ann,2A,,,nan,why\n", "not a number"),
+        ("ann,2A,,51,,why\n", "contains 51, expected 0 to 50"),
+        ("ann,2A,,,nan,why\n", "expected a number"),
         ("ann,2X,1,,,\n", "the part is '2X'"),
         ("ann,,1,,,\n", "the part is ''"),
         ("ann,2A,-1,,,\n", "ends before the due date"),

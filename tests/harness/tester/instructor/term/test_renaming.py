@@ -33,9 +33,9 @@ def test_work_moves_with_its_id_in_canvas(course: QuickCourse) -> None:
 def test_joining_two_students_drops_work_only_if_the_command_replaces_it(course: QuickCourse) -> None:
     course.grade("2A", [File("ann", PARTIAL), File("ann-again")])
     names, before = "name,student\nann-again,ann", course.stored()
-    with pytest.raises(UsageError, match="each has work for 2A"):
+    with pytest.raises(UsageError, match="have different submissions for 2A"):
         course.upload("2A", "name,2A\nann,", names=names)
-    with pytest.raises(UsageError, match="each has work for 2A"):
+    with pytest.raises(UsageError, match="have different submissions for 2A"):
         course.grade("2A", [File("bob")], names_file=names)
     assert course.stored() == before
     course.grade("2A", [File("ann-again")], names_file=names)

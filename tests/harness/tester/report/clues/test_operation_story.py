@@ -108,7 +108,7 @@ def test_a_put_that_was_sent_again_too_early():
     args = PutArgs("k", "v", 1)
     run.ask(10, "2", args, PutReply(Err.OK), 35)
     run.ask(30, "2", args, PutReply(Err.VERSION), 40)
-    expected = "its clerk sent it again after 0.020 s without an answer from server 2"
+    expected = "the clerk sent the request again after 0.020 s without an answer from server 2"
     assert run.story.why_sent_again(PUT)[0] == expected
 
 
@@ -118,20 +118,22 @@ def test_a_put_that_was_sent_again_after_a_refusal():
     run.ask(10, "2", args, PutReply(Err.WRONG_LEADER), 20)
     assert run.story.why_sent_again(PUT)[0] == ""
     run.ask(30, "2", args, PutReply(Err.VERSION), 40)
-    assert run.story.why_sent_again(PUT)[0] == "its clerk sent it again after server 2 had answered WRONG_LEADER"
+    assert (
+        run.story.why_sent_again(PUT)[0] == "the clerk sent the request again after server 2 had answered WRONG_LEADER"
+    )
 
 
 def test_a_silent_clerk():
     run = Run()
     run.ask(10, "2", GetArgs("k"), GetReply("", 0, Err.WRONG_LEADER), 20)
     run.ask(5400, "2", GetArgs("k"), ANSWER, 5401)
-    assert run.story.what_it_did("c0", 100 * MS, 5500 * MS) == "it sent nothing for 5.3 s"
+    assert run.story.what_it_did("c0", 100 * MS, 5500 * MS) == "the clerk sent nothing for 5.3 s"
 
 
 def test_a_clerk_whose_request_was_not_answered():
     run = Run()
     run.ask(10, "2", GetArgs("k"), ANSWER, 5400)
-    expected = "it sent nothing for 5.4 s, and waited 5.4 s for a reply from server 2"
+    expected = "the clerk sent nothing for 5.4 s, and waited 5.4 s for a reply from server 2"
     assert run.story.what_it_did("c0", 0, 5400 * MS) == expected
 
 
@@ -139,6 +141,9 @@ def test_a_clerk_that_kept_asking():
     run = Run()
     for number in range(10):
         run.ask(100 * number, "1", GetArgs("k"))
-    assert run.story.what_it_did("c0", 0, 1000 * MS) == "meanwhile it sent 10 requests, all to server 1"
+    assert run.story.what_it_did("c0", 0, 1000 * MS) == "meanwhile the clerk sent 10 requests, all to server 1"
     run.ask(950, "0", GetArgs("k"))
-    assert run.story.what_it_did("c0", 0, 1000 * MS) == "meanwhile it sent 11 requests: 1 to server 0, 10 to server 1"
+    assert (
+        run.story.what_it_did("c0", 0, 1000 * MS)
+        == "meanwhile the clerk sent 11 requests: 1 to server 0, 10 to server 1"
+    )

@@ -131,7 +131,7 @@ def test_a_hunt_begins_with_dialogues_and_their_report_replays(tmp_path, monkeyp
     old_vote = f"old = self.voted_for; {grant} or (old, self.current_term) == (args.candidate_id, args.term)"
     monkeypatch.chdir(changed_reference(tmp_path, grant, old_vote))
     code, printed = run_tester("hunt", "2B", "--seed", "1", "--solution", ".")
-    report = printed.partition("CPU seconds\n\n")[2].strip()
+    report = printed.partition("CPU seconds)\n\n")[2].strip()
     assert code == 1
     golden(re.sub(r"py:\d+", "py:N", report))
     code, again = run_tester(*shlex.split(re.search(r"replay  tester (.*)", report)[1]))

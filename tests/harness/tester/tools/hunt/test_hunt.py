@@ -136,7 +136,7 @@ def test_without_parts_only_those_are_hunted_that_are_written(tmp_path, monkeypa
         ("2A --exhaustive -1", "--exhaustive -1 is not a number of faults"),
         ("2A --seed x", "--seed x is not a number"),
         ("2A --solution nowhere", "--solution nowhere is not a folder"),
-        ("test_initial_election --exhaustive 1", "--exhaustive needs a test with a Storm"),
+        ("test_initial_election --exhaustive 1", "--exhaustive needs a storm"),
         ("", "there is no solution here"),
     ],
 )

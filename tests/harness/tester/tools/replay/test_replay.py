@@ -91,7 +91,7 @@ def test_a_seed_that_passes_says_so_and_is_kept(replay, tmp_path):
     assert code == 0
     assert "test_short passes with seed 7" in text
     folder = tmp_path / ".raftlab" / "replays" / "test_short-seed-7"
-    assert f"its journal and timeline are in {folder.relative_to(tmp_path)}" in text
+    assert f"the run's journal and timeline are in {folder.relative_to(tmp_path)}" in text
     with (folder / "run.journal").open("rb") as file:
         assert Journal.read(file).digest() == hash_in(text)
     assert (folder / "timeline.html").exists()
