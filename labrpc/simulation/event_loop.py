@@ -157,7 +157,9 @@ class EventLoop:
         if self._closed or self._failure is not None:
             raise UsageError("the run is over: nothing more can happen in this cluster")
         if getcurrent() is not self._task.greenlet:
-            raise UsageError("only the test's own tasks may wait on the cluster; use cluster.spawn for concurrency")
+            raise UsageError(
+                "only the test's own tasks may wait on the cluster; use cluster.spawn() instead of a thread"
+            )
 
     def _run_clock(self) -> None:
         UNFINISHED.add(self)

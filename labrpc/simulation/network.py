@@ -325,7 +325,7 @@ class Network:
             UsageError: the clock would run backwards or more than twice as fast, or `offset` is no number.
         """
         if not math.isfinite(offset):
-            raise UsageError(f"offset {offset} is not a number of seconds")
+            raise UsageError(f"offset {offset} is not a finite number of seconds")
         if not -0.9 <= drift <= 1.0:
             raise UsageError(f"drift {drift} is not in -0.9..1.0")
         change = f"{self.name_of(host)} offset {offset:g} s, drift {drift:g}"

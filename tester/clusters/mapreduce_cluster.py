@@ -150,7 +150,7 @@ class MapReduceCluster(ClassCluster):
             self.wait_until(self.is_done, within=0.3, every=0.1)
             or self.wait_until(self.is_done, within=PATIENCE, every=0.5)
         ):
-            fault = self._output_error() or "the output is complete"
+            fault = self._output_error() or "expected True because the output is complete"
             with self.examining(
                 latest(Sent, source="coordinator"),
                 latest_result("done"),

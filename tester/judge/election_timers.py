@@ -167,7 +167,7 @@ class ElectionTimers(Check):
 
         def check(rule: Rule, since: int, least: int, why: str, **facts: Any) -> None:
             if now - since < least and self.judges:
-                text = f"server {name} started an election in term {vote.term}, {(now - since) / 1e6:.1f} ms after"
+                text = f"server {name} started an election in term {vote.term} only {(now - since) / 1e6:.1f} ms after"
                 self.fail(rule, f"{text} {why} (§5.2)", name, term=vote.term, **facts)
 
         has_caught_up = before.earliest > server.resumed_at + AT_ONCE_NS

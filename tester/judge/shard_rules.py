@@ -278,7 +278,7 @@ class ShardRules:
         if move.kind != DELETE and group != move.group:
             text = (
                 f"{sent}, but {host_title(first)} had already sent that request to group {group} (in one "
-                "configuration, a shard is frozen at one group and installed at one)"
+                "configuration, a shard has only one old group and one new group)"
             )
             violation(ONE_OWNER, text)
         if move.kind == INSTALL:

@@ -85,7 +85,7 @@ class Changes:
                 if known != found
                 else "the test never passed that configuration to change_to()"
             )
-            text = f"{host_title(controller.name)} says that {described(found)} is published, but {but}"
+            text = f"{host_title(controller.name)} says that {described(found)} is published, but in fact {but}"
             with self._cluster.examining():
                 raise RIGHT_CONFIGURATION.failed(text, controller.name)
 

@@ -254,7 +254,10 @@ def _load(err: Console, file: Path | None, parts: list[str], runs: int | None) -
 
 def _hand_in_advice(*, is_complete: bool, is_edited: bool) -> str:
     if is_edited:
-        return "of your solution; before you submit it, restore your lab and run this command again"
+        return (
+            "of your solution, but your lab's tests or rules were changed; before you submit it, undo those changes "
+            "with `tester restore` and run this command again"
+        )
     if not is_complete:
         return "of your solution, but the check is incomplete; before you submit it, run this command again"
     return "that were graded; submit it"

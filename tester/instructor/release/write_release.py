@@ -233,7 +233,8 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
         marks = ", ".join(map(name_of, markers))
         warn(
             console,
-            f"students get the tests with your own marks ({marks}), because only @pytest.mark.secret hides a test",
+            f"the tests that have your own pytest marks ({marks}) are handed out to students; to hide a test, mark it "
+            "with @pytest.mark.secret",
         )
     if own := ", ".join(filter(_is_courses_own, tree)):
         say(console, f"the lab also contains your course's files, without the lines marked as solution: {own}")

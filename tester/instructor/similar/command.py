@@ -112,8 +112,8 @@ def similar_command(
     if commands:
         say(
             out,
-            f"{export} has the code for JPlag, Dolos and MOSS. The MOSS command uploads the code and the students' "
-            "names to the MOSS server.",
+            f"the folder {export} has the code for JPlag, Dolos and MOSS. The MOSS command uploads the code and the "
+            "students' names to the MOSS server.",
         )
     for command in commands:
         say(out, f"  {command}")

@@ -35,7 +35,7 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
             answer = f"answered {exchange.value!r}{own}"
         asked = f"put({exchange.key!r}, …, version {exchange.version})" if exchange.is_put else exchange.asked
         kinds[f"{asked} to server {exchange.request.target}, {answer}"] += 1
-    text = "; ".join(f"{f'{count} times' if count > 1 else 'once'} {kind}" for kind, count in kinds.most_common(3))
+    text = "; ".join(f"{kind} ({count} times)" if count > 1 else kind for kind, count in kinds.most_common(3))
     since = seconds(exchanges[0].request.sent)
     last = exchanges[-1]
     if not last.answer_order and run.trace.end - last.request.sent > _LONG_NS:

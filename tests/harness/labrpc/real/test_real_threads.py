@@ -125,7 +125,7 @@ def test_a_server_that_remembers_its_clients_is_told_how_much(run_pytest, tmp_pa
     server.write_text(server.read_text().replace(forgetful, remembers))
     tests = str(ROOT / "tests" / "labs" / "test_3a_kvserver.py")
     result = run_pytest("--clock", "real", "-k", "memory", "--solution", str(solution), tests=tests, own_process=True)
-    result.stdout.fnmatch_lines("*the server keeps * bytes more for each client that made one put and left*")
+    result.stdout.fnmatch_lines("*the server's memory grows by * bytes for each client*")
 
 
 # ------------------------------------------------------------------ what server code sees

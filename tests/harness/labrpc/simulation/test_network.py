@@ -460,8 +460,8 @@ def test_pauses_and_clocks_are_passed_on() -> None:
         ({"drift": 1.01}, "drift 1.01 is not in -0.9..1.0"),
         ({"drift": -1.0}, "drift -1.0 is not in -0.9..1.0"),
         ({"drift": float("nan")}, "drift nan is not in"),
-        ({"offset": float("nan")}, "offset nan is not a number of seconds"),
-        ({"offset": float("inf")}, "offset inf is not a number of seconds"),
+        ({"offset": float("nan")}, "offset nan is not a finite number of seconds"),
+        ({"offset": float("inf")}, "offset inf is not a finite number of seconds"),
     ],
     ids=["too-fast", "backwards", "drift-nan", "offset-nan", "offset-inf"],
 )

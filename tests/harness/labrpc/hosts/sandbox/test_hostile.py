@@ -556,7 +556,7 @@ RAFTS = {
     "applies what nobody agreed on": (
         "                self.apply_ch.put(message)",
         "                message.command = ('mine', self.me)\n                self.apply_ch.put(message)",
-        r"^server \d applied \('mine', \d\) at index 1, where server \d had applied \('mine', \d\)",
+        r"^server \d applied the command \('mine', \d\) at index 1, where server \d had applied \('mine', \d\)",
     ),
     "applies before anybody agreed": (
         "        self.apply_ch = apply_ch",

@@ -26,6 +26,7 @@ from tester.instructor.release.students_pyproject import constraints, pyproject
 from tester.instructor.release.students_tree import make_tree, without_dead_links
 from tester.instructor.release.tree_checks import check_tree, leaks, mentions, missing_modules, secret_lines, strangers
 from tests.harness.conftest import ROOT
+from tests.harness.verdicts import golden
 
 OF_NO_BYTES = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
@@ -105,7 +106,7 @@ def test_what_is_no_part_of_the_project_is_to_be_moved_not_given(project):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("file", ["raft/rules.py", "docs/about/quality.md", "README.md"])
+@pytest.mark.parametrize("file", ["raft/rules.py", "docs/index.md", "README.md"])
 def test_a_file_that_is_gone_stops_the_release(project, file):
     (project / file).unlink()
     with pytest.raises(UsageError, match=f"no file matches {file} any more"):
@@ -292,8 +293,7 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     tree["raft/log.py"] = b""
     del tree["kvraft/rpc.py"]
     said = strangers(manifest, tree)
-    assert "raft/log.py would be given to students, but is not on the list of files to release" in said
-    assert "kvraft/rpc.py should be released, but is missing from the lab" in said
+    golden("\n".join(said))
     line = tree["kvraft/clerk.py"].split(b"from kvraft.rpc")[0].count(b"\n") + 1
     assert f"kvraft/clerk.py:{line} imports kvraft.rpc, which is not in the lab" in missing_modules(tree)
     with pytest.raises(UsageError, match="nothing was released") as caught:

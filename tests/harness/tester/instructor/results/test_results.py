@@ -580,7 +580,7 @@ def test_the_report_says_what_points_are_given_for(tmp_path: Path) -> None:
     odd = replace(COURSE.tests[0], policy="threshold", threshold=0.85)
     write(_one("no leader"), a_course([odd, *COURSE.tests[1:]]), tmp_path)
     page = (tmp_path / "submissions" / "ada" / "report.html").read_text(encoding="utf-8")
-    assert "It earns its points if at least 85 % of its runs pass." in page
+    assert "This test earns its points if at least 85 % of its runs pass." in page
     assert "A test earns points in proportion to its runs that pass." in page
 
 
