@@ -53,7 +53,8 @@ def write(folder: Path, *, with_gallery: bool = True) -> None:
             write_run(Path(kept), evidence, report, f"{name}: {test}, seed {seed}")
             for page, file in (("timeline.html", f"{name}.html"), ("history.html", f"{name}-history.html")):
                 if (Path(kept) / page).exists():
-                    (folder / file).write_bytes((Path(kept) / page).read_bytes())
+                    link = f'href="{name}-history.html"'.encode()
+                    (folder / file).write_bytes((Path(kept) / page).read_bytes().replace(b'href="history.html"', link))
 
 
 @functools.cache

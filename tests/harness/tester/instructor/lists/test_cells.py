@@ -75,7 +75,7 @@ def test_a_cell_means_what_the_sheet_shows(tmp_path, value, form, shown):
 def test_an_error_is_refused_only_in_a_column_that_is_read(tmp_path, value, what):
     [row] = rows_in(tmp_path / "a.xlsx", book_of(["ann", value]))
     assert identity_in(row).name == "ann"
-    with pytest.raises(UsageError, match=f"line 2: value .*{what}"):
+    with pytest.raises(UsageError, match=f"line 2: the column `value` .*{what}"):
         row.first(["value"])
 
 

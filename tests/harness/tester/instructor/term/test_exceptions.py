@@ -134,7 +134,7 @@ def test_points_by_hand_count_for_a_refused_submission(tmp_path, monkeypatch):
     command_line("grade", "class", *rules, "--out", "out")
     result = command_line("gradebook", "list.csv", "--grades", "out", "--parts", "2A", "--out", "upload.csv")
 
-    assert "dee: refused" in result.output
+    assert "dee: the submission was refused" in result.output
     assert Path("upload.csv").read_text().splitlines()[1:] == ["cid,40", "dee,"]
     golden("\n".join(json.loads(Path("out/submissions/cid/results.json").read_text())["output"].splitlines()))
 

@@ -269,7 +269,7 @@ def test_the_number_of_runs_is_that_of_the_placements(project, faults, most, mor
     code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", str(most), *more.split())
     assert code == 0, printed
     assert f"test_shelf: 1 run without a fault, {counts}\n" in printed
-    assert "\nfinished" in printed
+    assert "\nsearch complete" in printed
 
 
 @pytest.mark.slow
