@@ -186,7 +186,7 @@ def test_a_replay_stops_there_too(session, stopping):
         code, text = session.run(*command, *server, typed="q\n", module="tester")
         assert code == 0
         assert text.count("(Pdb)") == 1
-        assert re.search("you quit .* before the run ended", text)
+        assert re.search("you quit .* before (the run ended|its end)", text)
     assert session.kept == []
 
 

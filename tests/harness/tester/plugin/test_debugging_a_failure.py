@@ -80,7 +80,7 @@ def test_a_pass_after_an_edit_comes_with_the_command_for_more_seeds(session):
 def test_the_output_just_before_the_failure_is_kept(session):
     floods = "time.sleep(pause)", "print('x' * 300_000); time.sleep(pause)"
     text = session(*BUG, *floods, "self.state = LEADER", "self.state = LEADER; print('I have won')").stdout.str()
-    assert re.search(r"(?s)code that led to the failure (.*what the servers printed.*I have won", text)
+    assert re.search(r"(?s)code that led to the failure \(.*what the servers printed.*I have won", text)
 
 
 def test_a_line_without_an_end_is_shown(session):

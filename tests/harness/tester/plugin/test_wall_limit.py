@@ -69,7 +69,7 @@ def test_each_run_has_the_limit(run, body, options, fewest_runs):
 
 def test_a_run_that_was_stopped_is_not_shrunk(run):
     output, limits = run("hang()", "--shrink")
-    assert "the run reached its limit of real time" in output
+    assert "it reached its limit of real time" in output
     assert len(limits) == 1
 
 

@@ -105,4 +105,4 @@ def test_a_check_of_edited_tests_names_them_and_does_not_advise_to_hand_in(tmp_p
     variables = outside_of_pytest() | {"PYTHONPATH": os.fspath(tree)}
     done = subprocess.run(command, cwd=tree, env=variables, capture_output=True, text=True, check=False)
     assert (done.returncode, f"{TEST} differs" in done.stderr) == (exit_code, True), done.stderr
-    assert (TEST in done.stdout, "submit it" in done.stdout) == (exit_code == 0, False)
+    assert (TEST in done.stdout, "graded; submit it" in done.stdout) == (exit_code == 0, False)

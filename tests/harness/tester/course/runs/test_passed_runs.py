@@ -140,11 +140,11 @@ def lab(tmp_path, monkeypatch) -> Lab:
 
 def test_a_check_sandboxes_the_first_run_and_reuses_what_has_passed(lab):
     assert lab.check() == [True, False, False]
-    assert "unconfined" in lab.printed
+    assert "use no sandbox" in lab.printed
     append(lab.folder / "kvraft/extra.py", SLOWLY)
     assert lab.check() == []
     assert "3 of 3 runs are reused" in lab.printed
-    assert "unconfined" not in lab.printed
+    assert "use no sandbox" not in lab.printed
     assert lab.check("--sandbox-all") == [True, True]
     append(lab.folder / "raft/log.py", SLOWLY)
     assert lab.check() == [True, False, False]
@@ -177,9 +177,9 @@ def test_an_interrupted_check_does_not_advise_to_hand_in(lab, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(passed_runs.PassedRuns, "add", interrupt)
         lab.check("--hand-in", "hand-in.zip", code=130)
-    assert ("submit it" in lab.printed, "10 points are not decided" in lab.printed) == (False, True)
+    assert ("graded; submit it" in lab.printed, "10 points are not decided" in lab.printed) == (False, True)
     lab.check("--hand-in", "hand-in.zip")
-    assert ("submit it" in lab.printed, "not decided" in lab.printed) == (True, False)
+    assert ("graded; submit it" in lab.printed, "not decided" in lab.printed) == (True, False)
 
 
 @pytest.mark.exhaustive

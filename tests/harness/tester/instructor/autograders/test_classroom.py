@@ -146,7 +146,7 @@ def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
 def test_a_tree_that_is_too_old_for_a_workflow_is_refused(tmp_path):
     tree = students_tree(tmp_path / "lab")
     (tree / "tester" / "course" / "check" / "classroom50_result.py").unlink()
-    with pytest.raises(UsageError, match="run tester update"):
+    with pytest.raises(UsageError, match="run `tester update"):
         command("classroom50", tree, "--out", tmp_path)
 
 

@@ -111,7 +111,7 @@ def test_a_mutant_that_no_longer_fits_is_an_error(monkeypatch, tmp_path, folder)
     monkeypatch.setattr(mutants, "FOLDER", changed)
     result = command_line("gallery", "--check", "--out", str(folder))
     assert isinstance(result.exception, UsageError)
-    assert "mutant double-vote does not fit raft/raft.py" in str(result.exception)
+    assert "mutant double-vote to raft/raft.py" in str(result.exception)
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
 
 def test_a_mistake_in_another_design_names_that_design(tmp_path):
     result = command_line("plant", "loop-waits-for-the-service", str(tmp_path / "planted"))
-    assert "the design coroutines with one deliberate bug" in result.output
+    assert "the solution coroutines with one deliberate bug" in result.output
 
 
 # ------------------------------------------------------------------ the mistakes are caught

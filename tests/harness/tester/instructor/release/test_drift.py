@@ -73,7 +73,7 @@ def test_an_edit_in_the_lab_is_named_and_its_remedy_works(path):
 def test_a_changed_rule_is_named_by_both_commands_until_the_lab_has_it():
     edit("course.toml", "runs = 1", "runs = 1\nlate.percent_per_day = 5")
     [warning] = warnings()
-    assert "course.toml (late.percent_per_day); run tester update lab --course course.toml" in warning
+    assert "course.toml (late.percent_per_day); run `tester update lab --course course.toml" in warning
     assert warning in command("update lab")
     assert "differs" not in command("update lab --course course.toml")
     assert warnings() == []

@@ -137,7 +137,7 @@ def test_reports_and_tables_show_the_grade_that_is_uploaded(course):
     course.grade("2A", [File(ANN.name, PARTIAL)])
     assert "2A: 33.35 of 100 points are entered as 10.01 of 30 in the gradebook" in report_of(course)
     assert course.upload("2A", BOOK, most=50).lines[1][-1] == course.rows()[0]["2A grade of 50"] == "16.68"
-    assert "are 16.68 of 50" in report_of(course)
+    assert "as 16.68 of 50" in report_of(course)
     assert ">16.68<" in page_of(course)
 
 

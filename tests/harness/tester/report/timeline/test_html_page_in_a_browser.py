@@ -433,7 +433,8 @@ def test_an_illegal_history_has_its_culprit(show):
     settle(page)
     assert "✗ the culprit" in page.locator("#tip").inner_text()
     assert "nowhere" in page.locator("#tip").inner_text()
-    assert page.locator("#history").inner_text().startswith("The clerks' history is not linearizable: client c0's get")
+    assert page.locator("#history").inner_text().startswith("The clerks' history is not linearizable: ")
+    assert "; client c0's get" in page.locator("#history").inner_text()
     page = show(read(journal()), operations_verdict=(kv_model(), info), verdict=LINEARIZABLE.broken("illegal"))
     assert page.locator("#history").is_hidden()
 

@@ -75,7 +75,7 @@ def test_a_server_that_keeps_refusing_breaks_a_rule_of_progress(tmp_path):
     search = search_with(tmp_path, fits="if prev and args.term == 300:\n    return again")
     finding = search.play(1, script(WRITE, FROM_THE_START, WRITE, AFTER_THE_LAST))
     assert finding.verdict.rule == "follows"
-    golden(re.search(r"(?s)seconds\n\n(.*?)\n\n +line", report(search, finding, shrinks=False))[1])
+    golden(re.search(r"(?s)seconds\)\n\n(.*?)\n\n +line", report(search, finding, shrinks=False))[1])
 
 
 @pytest.mark.slow

@@ -102,7 +102,7 @@ def test_a_run_without_end_is_stopped_as_under_pytest(replay, tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\ntimeout = 2\n")
     code, text = replay("test_lab.py::test_endless", "--seed", "7", own_process=True)
     assert code == 1
-    assert "the test took more than 2 s of real time; " in text
+    assert "the test took more than 2 s of real time;" in text
 
 
 @pytest.mark.slow
