@@ -149,7 +149,7 @@ def test_a_candidacy_that_a_crash_took_back_breaks_no_rule(planted):
 
 
 def test_a_folder_without_variants_is_named(tmp_path):
-    with pytest.raises(UsageError, match="there are no variants in"):
+    with pytest.raises(UsageError, match=r"there are no variants \(.*\) in"):
         correct_designs.load_all(tmp_path)
 
 
