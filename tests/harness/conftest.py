@@ -83,6 +83,11 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
         return (yield)
 
 
+def pytest_collection_finish() -> None:
+    """Commands that run in this process import the tests of a course, whose marks this pytest must not refuse."""
+    pytest.mark._config = None
+
+
 def pytest_runtest_teardown() -> None:
     """A command that ran in this process may have loaded a course, and with it the course's tests and solution."""
     if course_folder() is not None or added_tests():

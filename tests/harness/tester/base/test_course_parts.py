@@ -27,9 +27,8 @@ CODE, TESTS, HANDOUT = "quorum/__init__.py", "tests/labs/test_7a_register.py", "
 
 
 @pytest.fixture
-def course(tmp_path, pytestconfig) -> Path:
+def course(tmp_path) -> Path:
     """A copy of the worked example."""
-    pytestconfig.addinivalue_line("markers", "7A: of the example, whose tests this process imports")
     return shutil.copytree(ROOT / "docs" / "examples" / "own_part", tmp_path / "course")
 
 

@@ -88,9 +88,8 @@ ONLY_FOR_PYTEST = {
 
 
 @pytest.fixture
-def course(pytester, pytestconfig):
+def course(pytester):
     """Makes the current folder a course whose part 7A has these tests."""
-    pytestconfig.addinivalue_line("markers", "7A")
 
     def make(tests):
         pytester.makefile(".toml", course='[part.7A]\ntitle = "a counter"\npackages = ["counting"]')

@@ -176,7 +176,6 @@ def test_the_status_mentions_secret_tests(step):
 
 @pytest.mark.slow
 def test_a_push_that_runs_out_of_time_is_scored_by_one_run_of_each_test_of_each_part(step, monkeypatch):
-    monkeypatch.setattr(pytest.mark, "_config", None)  # this pytest does not know the course's parts
     monkeypatch.chdir(echo_course(step))
     monkeypatch.setattr(GradingProgress, "outcome", mock.Mock(side_effect=[None, None, None, KeyboardInterrupt]))
 

@@ -18,14 +18,6 @@ from tests.harness.docs.documents import run
 SLOW = "lengthy(seconds): takes 100% of a core"
 
 
-@pytest.fixture(autouse=True)
-def as_outside_pytest(monkeypatch):
-    """Our own pytest would refuse an unknown mark as soon as the course's test is imported."""
-    monkeypatch.setattr(pytest.mark, "_config", None)
-    yield
-    use_course(None)
-
-
 def make_course(folder: Path, marks: str, files: dict[str, str] | None = None) -> Path:
     test = (
         f'import pytest\nfrom tester.parts import part\n{marks}\n@part("2A", points=1)\ndef test_ours(lab_run): ...\n'

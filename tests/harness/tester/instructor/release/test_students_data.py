@@ -44,7 +44,6 @@ RULES = Path("course.toml")
 
 @pytest.fixture(autouse=True)
 def course(tmp_path, monkeypatch):
-    monkeypatch.setattr(pytest.mark, "_config", None)  # this pytest does not know the course's parts
     monkeypatch.chdir(echo_course(tmp_path))
     make_folder(tmp_path / "tests/labs", dict.fromkeys(DATA, b"1\n"))
 

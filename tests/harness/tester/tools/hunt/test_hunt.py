@@ -314,7 +314,9 @@ def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytes
 
 
 @pytest.mark.slow
-def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pytester):
+def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pytester, monkeypatch):
+    learn = Hunt._learn  # each run is charged one second, so the budget buys two runs on any machine
+    monkeypatch.setattr(Hunt, "_learn", lambda hunt, trial, result: learn(hunt, trial, replace(result, cpu_s=1)))
     [design] = [design for design in correct_designs.load_all(ROOT) if design.name == "late-vote-requests"]
     arguments = "--solution", str(plant(design, pytester.path / "solution")), "--seed", "10", "--seconds", "2"
     code, printed = run_tester("hunt", "test_election_storm", *arguments)
