@@ -43,13 +43,16 @@ class Check(TraceListener):
         """The number of the latest event."""
         return len(self._group.coordinator.journal)
 
-    def fail(self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, **fields: Any) -> None:
+    def fail(
+        self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, happens_now: bool = False, **fields: Any
+    ) -> None:
         """Reports `rule` as broken at the latest event. The other arguments are those of `Rule.broken`.
 
         If the durability probe has evidence from this event, its request and the reply are added as the fact `probe`.
 
         Args:
             earlier: the number of an earlier event that the verdict also refers to.
+            happens_now: whether `text` describes the latest event itself. Otherwise, the time is that of the detection.
         """
         group = self._group
         if group.name:
@@ -58,7 +61,8 @@ class Check(TraceListener):
             fields["probe"] = evidence
         hosts = dict.fromkeys(f"{group.prefix}{server}" for server in servers)
         events = dict.fromkeys(filter(None, (earlier, self.event)))
-        verdict = rule.broken(f"{text}; detected at {seconds(self.now)}", *hosts, events=events, **fields)
+        text += f" at {seconds(self.now)}" if happens_now else f"; detected at {seconds(self.now)}"
+        verdict = rule.broken(text, *hosts, events=events, **fields)
         group.coordinator.rule_broken(verdict)
 
     def warn(self, text: str) -> None:

@@ -100,7 +100,7 @@ def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest,
     result = failing(run_pytest, double_vote, "--junitxml=out.xml")
     text = result.stdout.str()
     verdict = re.search(
-        r"server \d voted for \d and for \d in term \d+ \(§5\.2: at most one vote per term\); detected at [\d.]+ s",
+        r"server \d voted for \d and for \d in term \d+ \(§5\.2: at most one vote per term\) at [\d.]+ s",
         text,
     )
     assert verdict is not None, text
@@ -324,7 +324,7 @@ def test_similar_failures_are_counted_and_only_the_first_is_shown_in_full(run_py
     assert "FAILED" not in text
     result.stdout.fnmatch_lines([
         "test_re_election: 2 of 3 runs failed, alike",
-        "     2 runs: server * voted for * and for * in term * (§5.2: at most one vote per term); detected at * s",
+        "     2 runs: server * voted for * and for * in term * (§5.2: at most one vote per term) at * s",
         "             seeds 1, 3",
         "one report is shown for each kind of failure; *",
     ], consecutive=True)  # fmt: skip
