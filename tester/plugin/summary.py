@@ -8,7 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from tester.base.course_parts import course_risk_cost
 from tester.base.text import listed, wrapped_lines
+from tester.engine.risks import cost_sentence, is_only_risk
 from tester.plugin import points, unproven_passes
 from tester.plugin.last_screen import LastScreen
 from tester.plugin.options import SETTINGS
@@ -69,6 +71,10 @@ class Summary:
                 f"The report of {shown} also applies to {listed(others)} (same rule and lines of code; -v prints "
                 "every report)."
             )
+            # The report that is shown gives the cost of a harmful run if there is one, so the others need their own.
+            harmless = [run for run in group if is_only_risk(run.verdict)]
+            if 0 < len(harmless) < len(group) and (cost := cost_sentence(harmless[0].verdict, course_risk_cost())):
+                yield f"In {listed([run.source.head_line for run in harmless])}, {cost}."
         yield from failure_kinds.rule_summary(self._others, self._columns)
 
     def _write(self, lines: Iterator[str]) -> None:
