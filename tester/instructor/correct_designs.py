@@ -4,13 +4,14 @@
 
 Each design is described by a `variant.toml`. That file also lists the graded tests that the design may fail, because
 those tests demand more than correctness. A design either has its own package, such as raft/, or is a set of changes to
-another design. A design's `raft/messages.py` may be a symbolic link to the reference's file. Planting replaces the link
-with a copy, so the planted solution is self-contained.
+another design. A design may share files with the reference or with another design, so it must be planted before it runs.
 """
 
 from __future__ import annotations
 
 from pathlib import Path
+
+from msgspec import field
 
 from labrpc.errors import UsageError
 from tester.base.stored_files import load
@@ -30,6 +31,7 @@ class Variant(Planted, frozen=True):
         lacks: the graded tests that the design may fail, since they demand more than correctness.
         of: the name of the design that this one is derived from, or "" if this one has its own packages.
         changes: the text replacements that turn the design `of` into this one.
+        shared: the files that planting copies into the design, each with the path of its source in the checkout.
     """
 
     folder: Path
@@ -37,6 +39,7 @@ class Variant(Planted, frozen=True):
     lacks: tuple[str, ...]
     of: str = ""
     changes: tuple[Replacement, ...] = ()
+    shared: dict[str, str] = field(default_factory=dict)
 
     @property
     def parts(self) -> list[str]:

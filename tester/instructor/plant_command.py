@@ -13,7 +13,8 @@ from tester.base.material import LABS, material_root
 from tester.base.shell_words import quoted, relative
 from tester.clusters.run import reference_root
 from tester.course.commands import on_os_error, say
-from tester.instructor import mutants
+from tester.instructor import correct_designs, mutants
+from tester.instructor.planted_changes import CORRECT
 from tester.parts import PACKAGES
 
 __all__ = ["register"]
@@ -30,7 +31,8 @@ def plant(
     name: Annotated[
         str,
         typer.Argument(
-            help="The name of the mutant, which is the name of a file in tests/mutants without .toml.",
+            help="The name of the mutant, which is the name of a file in tests/mutants without .toml. "
+            "To get a solution without a bug, name a folder in tests/correct.",
             show_default=False,
         ),
     ],
@@ -53,14 +55,26 @@ def plant(
       tester plant double-vote .raftlab/planted/double-vote
     """
     console = Console(highlight=False)
-    mutant = mutants.find(material_root() / mutants.FOLDER, name)
+    mutant = _find(name)
     for package in PACKAGES:
         if (folder / package).exists():
             raise UsageError(f"{folder / package} already exists; remove it, or name another folder")
     with on_os_error(f"cannot write into {folder}"):
         mutant.plant(reference_root(), folder)
+    if isinstance(mutant, correct_designs.Variant):
+        say(console, f"{folder} now contains the correct solution {name}")
+        return
     base = f"the solution {mutant.of}" if mutant.of else "the reference solution"
     say(console, f"{folder} now contains {base} with one deliberate bug: the code {mutant.title}")
     labs = "" if Path(LABS).is_dir() else f"{quoted(relative(material_root() / LABS))} "
     command = f"pytest {labs}-m {mutant.part} --runs 20 --solution={quoted(folder)}"
     say(console, f"to catch the bug, run: {command}")
+
+
+def _find(name: str) -> mutants.Mutant | correct_designs.Variant:
+    root = material_root()
+    if not (root / mutants.FOLDER / f"{name}.toml").is_file() and any((root / CORRECT).glob("*/variant.toml")):
+        for design in correct_designs.load_all(root):
+            if design.name == name:
+                return design
+    return mutants.find(root / mutants.FOLDER, name)

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tester.instructor import mutants
+from tester.instructor.planted_changes import ChangedSolution
 
 ROOT = Path(__file__).parents[4]
 GIT = {
@@ -60,10 +61,11 @@ def make_class(
             if mistake is not None:
                 mistake.solution(ROOT).write(tree, without=without)
             else:
-                for package in packages:
-                    if (correct[number] / package).is_dir():
-                        ignored = shutil.ignore_patterns("__pycache__", *without)
-                        shutil.copytree(correct[number] / package, tree / package, ignore=ignored)
+                design = correct[number]
+                ChangedSolution(design.name, ROOT, "" if design == ROOT else design.name).write(tree, without=without)
+                for package in list(tree.iterdir()):
+                    if package.name not in packages or not (design / package.name).is_dir():
+                        shutil.rmtree(package)
             name = f"student-{number:03}"
             path = _FORMS[number % len(_FORMS)](tree, folder, name, packages)
         students.append(Student(path, name, mistake.name if mistake else ""))

@@ -8,6 +8,8 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.instructor.planted_changes import CORRECT, ChangedSolution, Replacement
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import run_tester
 
 FILES = {
     "raft/raft.py": "term = 1\nvote = 2\n",
@@ -48,6 +50,28 @@ def test_changes_in_several_files_and_several_in_one(root, tmp_path):
         "--- a/raft/raft.py", "+++ b/raft/raft.py", "@@ -1,2 +1 @@", "-term = 1", "-vote = 2", "+vote = term = 7",
         "--- a/kvraft/clerk.py", "+++ b/kvraft/clerk.py", "@@ -1 +1 @@", "-patience = 1", "+patience = 9",
     ]  # fmt: skip
+
+
+def test_a_shared_file_is_copied_and_can_be_changed(root, tmp_path):
+    (root / CORRECT / "actor/variant.toml").write_text('[shared]\n"raft/entries.py" = "raft/log.py"')
+    design = ChangedSolution("design actor", root, "actor")
+    mutant = ChangedSolution("mutant x", root, "actor", [Replacement("raft/entries.py", "1", "0")])
+
+    for solution, text in (design, "first = 1\n"), (mutant, "first = 0\n"):
+        assert written(solution, tmp_path / "out") == solution.sources()
+        assert solution.sources()["raft/entries.py"] == text
+
+
+def test_a_design_notices_that_a_shared_file_is_edited_or_missing(root):
+    (root / CORRECT / "actor/variant.toml").write_text('[shared]\n"raft/entries.py" = "raft/log.py"')
+    design = ChangedSolution("design actor", root, "actor")
+    before = design.fingerprint()
+
+    (root / "raft/log.py").write_text("first = 2\n")
+    assert design.fingerprint() != before
+    (root / "raft/log.py").unlink()
+    with pytest.raises(UsageError, match=r"variant\.toml.*log\.py"):
+        design.sources()
 
 
 def test_a_design_takes_from_the_reference_what_it_lacks(root, tmp_path):
@@ -113,3 +137,9 @@ def test_the_fingerprint_is_that_of_the_code_and_its_changes(root):
     assert ChangedSolution("another name", root, "", changes).fingerprint() in prints
     (root / "raft/log.py").write_text("first = 0\n")
     assert ChangedSolution("x", root, "", changes).fingerprint() not in prints
+
+
+def test_the_command_plants_a_correct_design_with_its_shared_files(tmp_path):
+    assert run_tester("plant", "batching", str(tmp_path))[0] == 0
+    for source in ROOT / "raft/messages.py", ROOT / CORRECT / "batching/raft/raft.py":
+        assert (tmp_path / "raft" / source.name).read_bytes() == source.read_bytes()

@@ -32,7 +32,6 @@ from tester.instructor.matrix.kept_results import Results, StoredRun
 from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
 from tester.instructor.matrix.schedule_comparison import compare
-from tester.instructor.planted_changes import CORRECT
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
@@ -94,8 +93,7 @@ def kept() -> list[dict]:
 def test_every_mutant_fits_the_reference_and_compiles(path):
     mutant = mutants.load(path)
     changed = mutant.solution(ROOT).changed_files()
-    base = ROOT / CORRECT / mutant.of if mutant.of else ROOT
-    assert changed[mutant.file] != (base / mutant.file).read_text()
+    assert changed[mutant.file] != mutant.solution(ROOT).original(mutant.file)
     for file, text in changed.items():
         compile(text, file, "exec")
     assert not mutant.title.endswith("."), "a title goes on in a sentence"

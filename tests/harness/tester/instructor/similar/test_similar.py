@@ -20,6 +20,7 @@ from tester.cli import app
 from tester.course.rules.course_rules import Course
 from tester.course.runs.grades_database import Store
 from tester.course.submission.submission import Submission
+from tester.instructor.planted_changes import ChangedSolution
 from tester.instructor.similar.fingerprints import Index, functions_in
 from tester.instructor.similar.similar_code import REFERENCE, Comparison, comparisons, pairs_in, similar_line
 from tester.instructor.similar.similar_export import export
@@ -30,6 +31,9 @@ CORRECT = ROOT / "tests" / "correct"
 
 
 def code_in(folder: Path, package: str = "raft") -> dict[str, bytes]:
+    if folder.parent == CORRECT:
+        sources = ChangedSolution(folder.name, ROOT, folder.name).sources()
+        return {file: text.encode() for file, text in sources.items() if file.startswith(f"{package}/")}
     return {f"{package}/{file.name}": file.read_bytes() for file in (folder / package).glob("*.py")}
 
 

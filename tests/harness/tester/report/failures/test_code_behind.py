@@ -16,6 +16,7 @@ from tester.cli import app
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
+from tester.instructor.planted_changes import ChangedSolution
 from tester.report.causes.code_facts import CodeFacts
 from tester.report.causes.dependencies import Dependencies
 from tester.report.failures import folder
@@ -152,7 +153,7 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
 
 @pytest.mark.slow
 def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(failed, tmp_path):
-    shutil.copytree(ROOT / "tests/correct/async/raft", tmp_path / "raft")
+    ChangedSolution("async", ROOT, "async").write(tmp_path)
     file = tmp_path / "raft" / "raft.py"
     file.write_text(file.read_text().replace("self.voted_for in (None, args.candidate_id) and ", ""))
     evidence = failed(tmp_path, "test_many_elections")

@@ -1,1 +1,0 @@
-../../coroutines/raft/log.py

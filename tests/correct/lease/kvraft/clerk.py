@@ -1,1 +1,0 @@
-../../../../kvraft/clerk.py

@@ -1,1 +1,0 @@
-../../../../mapreduce/storage.py

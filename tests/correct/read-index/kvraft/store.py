@@ -1,1 +1,0 @@
-../../../../kvraft/store.py

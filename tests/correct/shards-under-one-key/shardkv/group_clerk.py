@@ -1,1 +1,0 @@
-../../../../shardkv/group_clerk.py

@@ -1,1 +1,0 @@
-../../../../shardkv/server.py

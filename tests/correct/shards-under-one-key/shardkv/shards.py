@@ -1,1 +1,0 @@
-../../../../shardkv/shards.py

@@ -1,1 +1,0 @@
-../../../../raft/messages.py

@@ -1,1 +1,0 @@
-../../plain-repair/raft/raft.py

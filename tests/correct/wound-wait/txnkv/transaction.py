@@ -1,1 +1,0 @@
-../../../../txnkv/transaction.py
