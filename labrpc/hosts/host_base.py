@@ -21,6 +21,7 @@ from typing import Any, NoReturn
 from labrpc.base import context
 from labrpc.base.decision_ledger import Ledger
 from labrpc.base.random_streams import Streams
+from labrpc.base.thread_names import CALL
 from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.coroutines import call_on_thread, run_on_loop
 from labrpc.hosts.sandbox import audit_hook
@@ -377,7 +378,7 @@ class HostBase:
         text lists the names of the threads, except for the lab's own.
         """
         detail = "\n".join(filter(None, (objects, described(threads))))
-        called = next((thread for thread in threads if thread.name.removeprefix("test calls ") == item.overdue), None)
+        called = next((thread for thread in threads if thread.name.removeprefix(CALL) == item.overdue), None)
         main = next((thread for thread in threads if thread.name in ("main", "MainThread") and thread.stack), None)
         site, in_constructor = "", False
         if not item.overdue:

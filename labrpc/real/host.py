@@ -16,6 +16,7 @@ from typing import Any
 
 from labrpc.base.context import HostEnded
 from labrpc.base.host_names import host_title
+from labrpc.base.thread_names import CALL
 from labrpc.errors import UsageError
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.coroutines import BLOCKED_LOOP, blocked_loop
@@ -169,7 +170,7 @@ class RealHost(HostBase):
             if not self._booted:
                 self._early_controls.append(item)
                 return
-        self._control_threads.submit(f"test calls {item.name}", self._run_control, item)
+        self._control_threads.submit(f"{CALL}{item.name}", self._run_control, item)
 
     def _set_clock(self, item: frames.SetClock) -> None:
         raise UsageError("the clock of a real server cannot be set; run with --clock virtual")

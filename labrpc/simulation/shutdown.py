@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from labrpc.base.code_rules import ENDS_AFTER_KILL
+from labrpc.base.thread_names import called_method
 from labrpc.errors import CodeFault
 from labrpc.simulation.event_loop import EventLoop
 
@@ -33,6 +34,10 @@ class Shutdown:
         while self._threads is None:
             self._coordinator.sleep_ns(max(1, self._due - self._coordinator.now))
         return self._threads
+
+    def remaining_calls(self) -> list[str | None]:
+        """Returns, for each of the `remaining_threads`, the method that the test has called in it, or else None."""
+        return [called_method(thread) for thread in self.remaining_threads()]
 
     def assert_all_returned(self) -> None:
         """Waits like `remaining_threads`, and fails the test if any thread of the server is still running.

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 
+from labrpc.base.thread_names import CALL
 from labrpc.virtual.green_thread import STALLED, GreenThread
-from labrpc.virtual.scheduler import CALL
 
 __all__ = ["HeldThreads"]
 

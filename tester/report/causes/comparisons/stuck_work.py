@@ -17,8 +17,8 @@ from labrpc.analysis.recording.recording import Change
 from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
 from labrpc.base.host_names import group_of, host_title
+from labrpc.base.thread_names import CALL
 from labrpc.base.verdict import RULES, Verdict
-from labrpc.virtual.scheduler import CALL
 from labrpc.wire.codec import Record
 from tester.base.text import listed, seconds
 from tester.judge import graded_rules

@@ -229,6 +229,15 @@ def test_a_thread_that_does_not_return_after_kill_is_named(lab, world):
         shutdown.assert_all_returned()
 
 
+def test_an_open_call_of_the_test_is_told_apart_from_the_servers_own_threads(lab, world):
+    cluster = lab(SHUTDOWN.format(hangs=True), world=world)
+    cluster.spawn(lambda: cluster.server(0).call("hang"))
+    cluster.sleep(0.5)
+    shutdown = cluster.shutdown(0)
+    assert shutdown.remaining_calls() == [None, "hang"]
+    assert shutdown.remaining_threads() == ["hanger", "test calls hang"], "old copies of test_3b_rsm.py need this name"
+
+
 def test_a_server_can_restart_while_its_former_incarnation_winds_down(lab, world):
     cluster = lab(COUNTER, world=world)
     cluster.server(0).call("add")

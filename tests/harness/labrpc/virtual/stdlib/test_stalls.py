@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from labrpc.base.random_streams import Streams
+from labrpc.base.thread_names import CALL
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import Disturbance
-from labrpc.virtual.scheduler import CALL
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
 from tests.harness.labrpc.virtual.stdlib.conftest import Run as RunsCode
