@@ -542,6 +542,41 @@ async def aio_statuses(serve):
 
 
 @aio_case
+async def aio_abort_with_status(serve):
+    class Status(grpc.Status):
+        code, details, trailing_metadata = grpc.StatusCode.ABORTED, "no", (("why", "so"),)
+
+    async def go(request, context):
+        try:
+            await context.abort_with_status(Status())
+        except Exception as error:
+            raised.put_nowait(type(error).__name__)
+            raise
+        raised.put_nowait(None)
+        return request
+
+    raised = asyncio.Queue()
+    _, channel = await serve(go)
+    call = channel.unary_unary("/S/go")(b"a")
+    return await awaited(call), await call.details(), list(await call.trailing_metadata()), await raised.get()
+
+
+@aio_case
+async def aio_compression(serve):
+    def plain(request, context):
+        context.set_compression(grpc.Compression.Gzip)
+        if request == b"off":
+            context.disable_next_message_compression()
+        return request * 99
+
+    async def coroutine(request, context):
+        return plain(request, context)
+
+    methods = [(await serve(go))[1].unary_unary("/S/go") for go in (plain, coroutine)]
+    return [await awaited(go(request)) == request * 99 for go in methods for request in (b"on", b"off")]
+
+
+@aio_case
 async def aio_metadata(serve):
     async def go(request, context):
         await context.send_initial_metadata((("first", "1"),))

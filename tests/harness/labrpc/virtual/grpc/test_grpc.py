@@ -74,6 +74,8 @@ def test_a_crash_ends_the_open_calls(shop):
     cluster, customer = shop()
     call = cluster.spawn(customer.attempt, 5000)
     cluster.sleep(1)
+    assert cluster.server(0).counts() == [5000]
+    assert not call.done
 
     cluster.crash(0)
 
