@@ -130,17 +130,19 @@ def test_a_callback_may_hand_over_a_save_but_not_wait_for_one() -> None:
     def callback(_: object) -> None:
         following = persister.save_async(b"2")
         calls: list[Callable[[], None]] = [lambda: persister.save(b"3"), following.result, persister.close]
-        for call in calls:
-            with pytest.raises(UsageError, match="in a callback would wait for itself") as info:
-                call()
-            seen.append(str(info.value).split("(")[0])
         following.add_done_callback(lambda _: finished.set())
+        for call in calls:
+            try:
+                call()
+            except UsageError as error:  # checked below, because a failure on this thread would not end the test
+                seen.append(str(error))
 
     with disk.held():
         persister.save_async(b"1").add_done_callback(callback)
     assert finished.wait(PATIENCE)
     persister.close()
-    assert seen == ["save", "result", "close"]
+    assert [message.partition("(")[0] for message in seen] == ["save", "result", "close"]
+    assert all("in a callback would wait for itself" in message for message in seen), seen
     assert reopened(disk) == (b"2", b"")
 
 

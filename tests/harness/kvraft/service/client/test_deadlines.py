@@ -202,9 +202,11 @@ def test_a_blocked_loop_does_not_keep_a_thread_past_its_deadline(unused_address,
     released = threading.Event()
     with Client([unused_address()]) as client:
         background_loop().submit(released.wait, (60,))
-        with pytest.raises(Unavailable, match="event loop is blocked"):
-            client.get("k", timeout=0.01)
-        released.set()
+        try:
+            with pytest.raises(Unavailable, match="event loop is blocked"):
+                client.get("k", timeout=0.01)
+        finally:
+            released.set()  # closing the client needs the loop
 
 
 def test_what_would_never_end_is_refused(unused_address):
