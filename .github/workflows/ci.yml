@@ -4,11 +4,13 @@ name: CI
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 4 * * 1"
   workflow_dispatch:
 permissions:
   contents: read
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 defaults:
   run:
@@ -17,7 +19,7 @@ defaults:
 jobs:
   linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 180
     # .ci/run installs Debian's packages, so it needs Debian and root.
     container:
       image: python:3.11-bookworm
@@ -33,7 +35,17 @@ jobs:
           init-shell: none
       - name: Give the checkout to root, because git refuses another user's repository
         run: chown -R root:root .
+      - name: Permit the user namespaces of the sandbox, which Ubuntu restricts
+        run: echo 0 > /proc/sys/kernel/apparmor_restrict_unprivileged_userns
+      - name: Once a week, use the newest dependencies, because simulated gRPC relies on a private interface of grpcio
+        if: github.event_name == 'schedule'
+        run: |
+          make constraints clean
+          git diff constraints.txt
       - run: .ci/run
+      - name: Once a week, run the third tier
+        if: github.event_name == 'schedule'
+        run: make test-exhaustive
 
   student:
     strategy:
@@ -41,7 +53,7 @@ jobs:
       matrix:
         include:
           - { os: macos-latest, python: python3, programs: bin }
-          - { os: windows-latest, python: py, programs: Scripts }
+          - { os: windows-latest, python: python, programs: Scripts }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     env:
@@ -51,6 +63,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.13"
       - name: Create a lab
         run: $PYTHON -m raftlab.new ../lab
       - name: Set up the lab from scratch, as a partner who clones it does

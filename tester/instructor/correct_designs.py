@@ -4,7 +4,7 @@
 
 Each design is described by a `variant.toml`. That file also lists the graded tests that the design may fail, because
 those tests demand more than correctness. A design either has its own package, such as raft/, or is a set of changes to
-another design. A design may share files with the reference or with another design, so it must be planted before it runs.
+another design. A design may share files with other solutions, so it must be planted before it runs.
 """
 
 from __future__ import annotations

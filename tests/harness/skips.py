@@ -4,7 +4,6 @@ Every skip is an error unless its reason is a `NotApplicable`. So when a new tes
 install, CI fails even if the author of that test has never heard of this plugin.
 """
 
-import shutil
 from collections.abc import Generator
 
 import pytest
@@ -13,13 +12,9 @@ import pytest
 class NotApplicable(str):
     """The reason for a skip that no installation could prevent, so that `--strict-skips` accepts the skip.
 
-    Use it if a test needs another version of Python, another kernel, other hardware or another user's rights.
+    Use it if a test needs another version of Python, another kernel, other hardware or another user's rights. Do not
+    use it for a missing sandbox or missing namespaces, because CI must fail if it cannot test the sandbox.
     """
-
-
-def reason_without(program: str, reason: str) -> str:
-    """Returns the reason to skip a test for which `program` does not work. CI accepts it if `program` is installed."""
-    return NotApplicable(reason) if shutil.which(program) else f"{program} is not installed"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -15,7 +15,6 @@ from kvraft.service.node.seen import read_seen
 from tests.harness.conftest import ROOT
 from tests.harness.kvraft.conftest import LocalCluster, environment, kvraft
 from tests.harness.released.releases import assert_contains, unpack
-from tests.harness.skips import reason_without
 from tests.harness.waiting import eventually
 
 KEYS = {
@@ -91,7 +90,7 @@ def test_an_added_node_knows_how_it_joined_and_whom_it_has_seen(tmp_path):
 @pytest.mark.parametrize("release", FIRST_PORT)
 def test_the_nodes_start_again_and_the_added_one_leads(tmp_path, release):
     if not shutil.which("bwrap") or subprocess.run([*OWN_NETWORK, "true"], capture_output=True, check=False).returncode:
-        pytest.skip(reason_without("bwrap", "the nodes need their stored ports, but cannot get their own network here"))
+        pytest.skip("the nodes need their stored ports, but cannot get their own network here")
     folder = unpack(release, tmp_path) / "service"
     program = [sys.executable, "-m", "tests.harness.released.restart_nodes", folder, *addresses_of(release)]
     done = subprocess.run(

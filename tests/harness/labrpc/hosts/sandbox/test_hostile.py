@@ -32,14 +32,13 @@ from tester.engine.sandboxed import sandboxed_run
 from tests.harness.conftest import REACH, Lab
 from tests.harness.labrpc.hosts.long_spin import SPIN
 from tests.harness.labrpc.hosts.server_processes import is_running
-from tests.harness.skips import NotApplicable, reason_without
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import assert_breaks, breaks, golden
 from tests.harness.waiting import eventually
 
 LACKS = {name: reason for name, reason in protections().items() if reason}
 
-pytestmark = pytest.mark.skipif(bool(LACKS), reason=NotApplicable(f"no whole sandbox here: {LACKS}"))
+pytestmark = pytest.mark.skipif(bool(LACKS), reason=f"no whole sandbox here: {LACKS}")
 
 NO_FILE = "PermissionError: [Errno 1] Operation not permitted"
 """What stands in a verdict when code tries to open a file in a sandbox without namespaces."""
@@ -68,7 +67,7 @@ def processes_below(pid: int) -> list[int]:
 def has_namespaces(request: pytest.FixtureRequest) -> Iterator[bool]:
     """Every test runs in both sandboxes, one after the other."""
     if request.param and shared_fork_server(sandboxed=True).no_namespaces:
-        pytest.skip(reason_without("bwrap", f"no namespaces here: {shared_fork_server(sandboxed=True).no_namespaces}"))
+        pytest.skip(f"no namespaces here: {shared_fork_server(sandboxed=True).no_namespaces}")
     with pytest.MonkeyPatch.context() as patched:
         if not request.param:
             patched.setattr(bubblewrap, "unavailable", lambda: "bubblewrap is not installed")

@@ -24,15 +24,13 @@ from tester.clusters.run import Options, protections
 from tester.course.rules.grading_options import sandbox
 from tester.engine.sandboxed import require_protections, sandboxed_run
 from tests.harness.conftest import ROOT, Lab
-from tests.harness.skips import NotApplicable, reason_without
+from tests.harness.skips import NotApplicable
 
 LACKS = {name: reason for name, reason in protections().items() if reason}
 NO_NAMESPACES = shared_fork_server(sandboxed=True).no_namespaces
 
-whole = pytest.mark.skipif(bool(LACKS), reason=NotApplicable(f"no whole sandbox here: {LACKS}"))
-with_namespaces = pytest.mark.skipif(
-    bool(NO_NAMESPACES), reason=reason_without("bwrap", f"no namespaces here: {NO_NAMESPACES}")
-)
+whole = pytest.mark.skipif(bool(LACKS), reason=f"no whole sandbox here: {LACKS}")
+with_namespaces = pytest.mark.skipif(bool(NO_NAMESPACES), reason=f"no namespaces here: {NO_NAMESPACES}")
 
 CHILD = (Path(__file__).parent / "system_calls.py").read_text()
 
