@@ -16,7 +16,7 @@ from __future__ import annotations
 import ast
 import functools
 import hashlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import accumulate
 from pathlib import Path
 
@@ -81,17 +81,18 @@ def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...], with_data: 
     return _digest(((path.name, path) for path in labs if not path.match("test_*.py")), text)
 
 
-def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
+def solution(raft: Path, kvraft: Path, change: str = "", *more: Path, shared: Mapping[Path, Path] = {}) -> str:
     """Returns a hash of the code under test: the packages in the folders `raft`, `kvraft` and `more`.
 
-    If the code is edited before it runs, `change` describes the edit, and is hashed too.
+    If the code is edited before it runs, `change` describes the edit, and is hashed too. `shared` has the source
+    of each further file that is copied into these folders first.
     """
-    files = (
-        *sorted(raft.rglob("*.py")),
-        *sorted(kvraft.glob("*.py")),
-        *sorted(path for folder in more for path in folder.rglob("*.py")),
-    )
-    return _digest(((f"{path.parent.name}/{path.name}", path) for path in files), change)
+
+    def modules(folder: Path, pattern: str = "**/*.py") -> list[Path]:
+        return sorted({*folder.glob(pattern), *(path for path in shared if path.is_relative_to(folder))})
+
+    files = *modules(raft), *modules(kvraft, "*.py"), *sorted(path for folder in more for path in modules(folder))
+    return _digest(((f"{path.parent.name}/{path.name}", shared.get(path, path)) for path in files), change)
 
 
 def _imported_by_test(code: bytes) -> Iterable[str]:
