@@ -49,6 +49,7 @@ class Shutdown:
         if threads:
             seconds = SHUTDOWN_NS // 1_000_000_000
             names = (name if count == 1 else f"{name} ({count} times)" for name, count in Counter(threads).items())
-            text = f"server {self.name} still runs {len(threads)} threads {seconds} s after kill(): {', '.join(names)}"
+            number = "1 thread" if len(threads) == 1 else f"{len(threads)} threads"
+            text = f"server {self.name} still runs {number} {seconds} s after kill(): {', '.join(names)}"
             verdict = ENDS_AFTER_KILL.broken(text, self.name, events=self._events)
             raise verdict.error(CodeFault, self._detail, is_overdue=True)

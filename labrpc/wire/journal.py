@@ -90,7 +90,10 @@ class Delivered(_Event):
 
 
 class Dropped(_Event):
-    """Message `message` is lost. `reason` says why, in words."""
+    """Message `message` is lost.
+
+    `reason` says why. It is part of the journal's hash, so never reword it; reports translate it for display.
+    """
 
     message: int
     reason: str

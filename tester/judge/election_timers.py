@@ -241,7 +241,7 @@ class ElectionTimers(Check):
             found = {best: found[best]}
         first, is_one, since = str(next(iter(found))), len(found) == 1, max(found.values())
         who = f"server {first} has" if is_one else f"servers {listed(found)} have"
-        text = f"{who} not started an election in a new term for {(now - since) / 1e9:.1f} s"
+        text = f"{who} not asked for votes in a new term for {(now - since) / 1e9:.1f} s"
         term, led = self.servers[first].led
         if is_one and led == since and term:
             text += f", ever since it last acted as the leader of term {term}"

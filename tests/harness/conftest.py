@@ -18,6 +18,7 @@ from hypothesis.internal.conjecture import providers
 
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
+from labrpc.virtual.busy_threads import busy_listeners
 from labrpc.virtual.untrusted_child import Bounds
 from tester.base.course_parts import added_tests, use_course
 from tester.clusters.cluster import Cluster
@@ -100,6 +101,14 @@ def own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Non
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(TEMPORARY_ROOT, str(tmp_path_factory.mktemp("pytests")))
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_notes_on_busy_threads() -> Iterator[None]:
+    """Silences this pytest's note, which bypasses the capture. Many servers in these tests spin on purpose."""
+    listeners, busy_listeners[:] = busy_listeners[:], []
+    yield
+    busy_listeners[:] = listeners
 
 
 @pytest.fixture

@@ -424,7 +424,7 @@ def gradebook_command(
     err = Console(stderr=True, highlight=False)
     if copy := found.write(out):
         warn(err, f"{out} was replaced; its previous content is now in {copy}")
-    say(err, f"{name_of(out)}: wrote the column {found.column!r} for {found.count} students")
+    say(err, f"{name_of(out)}: wrote the column {found.column!r} for {found.count} student{'s' * (found.count != 1)}")
     if feedback is not None:
         if copy := found.write_reports(feedback):
             warn(err, f"{feedback} was replaced; its previous content is now in {copy}")

@@ -260,7 +260,7 @@ class Reader:
     # -------------------------------------------------------------- disk, service, test
 
     def _saving(self, event: Saving) -> None:
-        snapshot = f" and a snapshot of {event.snapshot_size}" if event.snapshot_size >= 0 else ""
+        snapshot = f" and a snapshot of {event.snapshot_size} bytes" if event.snapshot_size >= 0 else ""
         text = f"saves {event.raft_state_size} bytes{snapshot}"
         note = self._note(event.at, event.host, "save", text, value=event.number)
         note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size

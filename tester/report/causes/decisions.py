@@ -130,7 +130,8 @@ class Decisions:
             if append.accepted and append.first - 1 <= index <= append.last and append.entries:
                 steps = self._reaction_to(append.message)
                 writes = [step for step in steps if any(map(_LOG.search, step.code.changes))]
-                return next(iter(writes or steps[-1:]), None)
+                skips = [step for step in steps if _guards_a_log_write(step)]
+                return next(iter(writes or skips[-1:] or steps[-1:]), None)
         return _last_write(action, _LOG)
 
     def _count_of_the_last_vote(self) -> Step | None:
@@ -152,6 +153,20 @@ def _changes_before(step: Step, name: re.Pattern[str], fits: Callable[[Change], 
         is_of_raft = type(entry) is Change and "".join(entry.origin.stack[:1]).startswith("raft/")
         if is_of_raft and name.search(attribute_of(entry.field)) and fits(entry):
             yield entry
+
+
+def _guards_a_log_write(step: Step) -> bool:
+    if not isinstance(step.code.node, ast.If):
+        return False
+    for node in ast.walk(step.code.node):
+        match node:
+            case (
+                ast.Attribute(attr=name, ctx=ast.Store())
+                | ast.Subscript(value=ast.Attribute(attr=name), ctx=ast.Store() | ast.Del())
+                | ast.Attribute(value=ast.Attribute(attr=name), attr="append" | "extend")
+            ) if _LOG.search(name):
+                return True
+    return False
 
 
 def _is_a_number(change: Change) -> bool:

@@ -480,9 +480,8 @@ class Model:
         """Checks the term and role that `get_state` or `start` returned. The term must be `least` or higher."""
         if term < least:
             rule = NEWER_TERM if least in self._heard else TERM_STAYS
-            self.fail(
-                rule, f"says that it is in term {term}, expected at least term {least} given the earlier messages"
-            )
+            reason = " given the earlier messages" if least else ", because terms start at 0"
+            self.fail(rule, f"says that it is in term {term}, expected at least term {least}{reason}")
         if term < self._asked_in:
             self.fail(
                 LEARNS_TERM,

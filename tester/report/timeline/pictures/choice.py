@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from labrpc.base.code_rules import IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
 from tester.judge.answers import VOTE_STAYS
 from tester.judge.convergence import CONVERGES
@@ -25,8 +26,8 @@ _MOST_ROWS = 12
 
 
 def picture_of(trace: RunTrace, verdict: Verdict) -> Picture | None:
-    """Returns None if there is nothing to draw: a data race is inside one server, or no message was sent."""
-    if verdict.breaks(NO_RACE):
+    """Returns None if there is nothing to draw: for a data race, for unwritten code, or if no message was sent."""
+    if verdict.breaks(NO_RACE, IS_IMPLEMENTED):
         return None
     scene = Scene(trace, verdict)
     if picture := promises_picture(scene) or operations_picture(scene):

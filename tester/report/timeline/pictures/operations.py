@@ -115,6 +115,8 @@ def _attempts(scene: Scene, call: Call) -> list[_Bar]:
     alike: dict[tuple[str, str], list[Message]] = {}
     for request in (request for request in requests if request.service != SOCKET):
         sign, fate = _fate(scene, request, replies.get(request.number), end)
+        if sign == "•" and request is not requests[-1] and _settles(call, replies.get(request.number), end):
+            fate += ", but the clerk asks again"  # the journal does not show whether the clerk was still waiting
         is_itself = request.method.rpartition(".")[2] == call.name and call.name != "put"
         is_itself |= request_text(request) == call_text(call.name, call.args)
         alike.setdefault((sign, fate if is_itself else f"{request_text(request)}: {fate}"), []).append(request)
@@ -132,6 +134,13 @@ def _attempts(scene: Scene, call: Call) -> list[_Bar]:
         text = f"sends nothing for {silence / 1e9:.1f} s" if requests else "sends no request"
         bars.append(_Bar("", first, until, "···", text))
     return bars
+
+
+def _settles(call: Call, reply: Message | None, end: int) -> bool:
+    """Whether `reply` has arrived before the event `end`, and would let a clerk return from its `put`."""
+    if call.name != "put" or reply is None or not reply.method.endswith(".put"):
+        return False
+    return _answer(reply) in ("OK", "VERSION", "NO_KEY") and any(order < end for order in reply.arrival_orders)
 
 
 def _of_all(fate: str, requests: Sequence[Message]) -> str:

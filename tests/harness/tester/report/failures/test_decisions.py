@@ -56,6 +56,11 @@ DECISIONS = {
         "self.log = self.log[:place] + entries", "self.log = self.log + entries", "test_rejoin",
         ["if [entry.term for entry in mine]"],
     ),
+    "a skipped entry": (
+        "[entry.term for entry in mine] != [entry.term for entry in entries]", "len(mine) < len(entries)",
+        "test_rejoin", [],
+    ),
+    "backing up": ("max(reply.retry_from, self.match_index[peer] + 1)", "max(1, prev)", "test_fast_backup", []),
     "a snapshot": ("self.snap = snapshot", "self.snap = self.snap or snapshot", "test_snapshot_install", []),
     "an index error": (
         "self.next_index = [self.last() + 1]", "self.next_index = [self.last() + 2]", "test_initial_election", [],
@@ -93,6 +98,12 @@ def test_a_reply_after_the_timeout_is_not_given_as_the_reason_for_a_retry(report
     change = "timeout=CALL_TIMEOUT)", "timeout=0.002 if attempts == 1 else 1) or time.sleep(0.1)"
     found = report(changed_reference(tmp_path, *change, "kvraft/clerk.py"), "test_put_concurrent")
     assert "may have timed out" in found.verdict.text
+    assert "the clerk asks again" in " ".join(" ".join(line.plain for line in found.picture.lines).split())
+
+
+def test_unwritten_code_gets_no_picture(report, go_shaped):
+    change = "def get_state(self):", "def get_state(self):\n        raise NotImplementedError"
+    assert report(go_shaped(*change), "test_initial_election").picture is None
 
 
 def test_a_race_is_blamed_on_the_line_that_takes_a_new_lock(report, go_shaped):
