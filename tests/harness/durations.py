@@ -25,6 +25,11 @@ def stored(config: pytest.Config) -> dict[str, dict[str, float]]:
     return json.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
 
 
+def of_files(config: pytest.Config) -> dict[str, float]:
+    """Returns the total seconds of each file's slow tests."""
+    return {file: sum(tests.values()) for file, tests in stored(config).items()}
+
+
 def file_and_name(test: pytest.Item | pytest.TestReport) -> tuple[str, str]:
     file, _, name = test.nodeid.partition("::")
     return file, name

@@ -23,7 +23,7 @@ def outside_of_pytest(*left_out: str) -> dict[str, str]:
     return {
         name: value
         for name, value in os.environ.items()
-        if name == TEMPORARY_ROOT or not (name.startswith(("PYTEST", "COV")) or name in left_out)
+        if name == TEMPORARY_ROOT or not (name.startswith(("PYTEST", "COV_")) or name in left_out)
     }
 
 

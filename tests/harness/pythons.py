@@ -89,7 +89,7 @@ def environment(version: str, *packages: str) -> Path:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="+")
-    parser.add_argument("--results", type=Path, help="the JUnit file of `make test`, which replaces this Python's run")
+    parser.add_argument("--results", type=Path, help="the JUnit file of `make test-graded`, to save one run")
     parser.add_argument("--parts", nargs="+", default=["*"], help="the parts whose tests are run; by default all")
     parser.add_argument("--download", action="store_true", help="only get the missing interpreters")
     options = parser.parse_args()

@@ -16,7 +16,10 @@ _OF_THE_MACHINE = [
     "PATH", "HOME", "USER", "LOGNAME", "TMPDIR", "XDG_CACHE_HOME", "LD_LIBRARY_PATH", "DYLD_*", "OPENBLAS_*", "PYENV_*",
     "PIP_*", "UV_*", "CONDA_*", "MAMBA_*", "SSL_CERT_*", "*_CA_BUNDLE", "*_CA_CERTS", "*_proxy", "*_PROXY",
 ]  # fmt: skip
-_OF_THE_TESTS = ["PYTEST_XDIST_*", "PYTEST_VERSION", "RAFTLAB_REWRITE_GOLDEN", "RAFTLAB_*_SEEDS", "TERMS", "TERMS_SEED"]
+_OF_THE_TESTS = [
+    "PYTEST_XDIST_*", "PYTEST_VERSION", "COVERAGE_PROCESS_CONFIG", "RAFTLAB_REWRITE_GOLDEN", "RAFTLAB_*_SEEDS", "TERMS",
+    "TERMS_SEED",
+]  # fmt: skip
 _IS_DONE = "TESTS_HAVE_OWN_VARIABLES"
 """Keeps a pytest that a test starts from removing what the test has set."""
 

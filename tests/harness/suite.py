@@ -11,33 +11,13 @@ import pytest
 
 from raftlab.plain_imports import import_lab_plainly
 
+pytest.register_assert_rewrite("tests.harness.durations")  # or pytest warns that this plugin is already imported
 import_lab_plainly()  # pytest loads this plugin before the lab's own, and rewritten asserts would lengthen verdicts
 
 from labrpc.virtual import interpreter_state  # noqa: E402
-from tests.harness import shell_variables  # noqa: E402
+from tests.harness import durations, shell_variables  # noqa: E402
 
 pytest_plugins = ["tests.harness.durations", "tests.harness.shards", "tests.harness.skips", "tests.harness.tiers"]
-
-LONGEST = (
-    "test_docs.py",
-    "test_packages.py",
-    "test_real_process_clusters.py",
-    "test_docs_clusters.py",
-    "test_site.py",
-    "test_scenarios.py",
-    "test_grade.py",
-    "test_html_page_in_a_browser.py",
-    "test_released_tree.py",
-    "test_worker_pool.py",
-    "test_correct_designs.py",
-    "test_hostile.py",
-    "test_debugging.py",
-    "test_story.py",
-    "test_clues.py",
-    "test_play_page.py",
-    "test_replay.py",
-)
-"""The files whose slow tests take longest. They start first, so that no core is idle at the end."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -84,4 +64,5 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items.sort(key=place)
     # xdist hides --dist from its workers, so look for --no-loadscope-reorder, which its older versions lack.
     elif not config.getoption("loadscopereorder", default=True):
-        items.sort(key=lambda item: (*LONGEST, item.path.name).index(item.path.name))
+        seconds = durations.of_files(config)  # the longest files start first, so that no core is idle at the end
+        items.sort(key=lambda item: -seconds.get(durations.file_and_name(item)[0], 0))

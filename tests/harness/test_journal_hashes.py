@@ -21,5 +21,6 @@ def test_a_difference_fails_until_the_file_is_rewritten(tmp_path, capsys, runs, 
     assert main([str(results)], golden) == bool(changed)
     printed = capsys.readouterr().out
     assert "".join(name for name in "abc" if f"test_2a.{name} " in printed) == changed
+    assert main([str(results), "--partial"], golden) == (changed in runs)
     assert main([str(results), "--rewrite"], golden) == 0
     assert main([str(results)], golden) == 0

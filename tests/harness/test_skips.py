@@ -47,9 +47,17 @@ def test_an_expected_failure_is_not_a_skip(pytester):
     run(pytester, "@pytest.mark.xfail\ndef test_it(): assert 0", "--strict-skips").assert_outcomes(xfailed=1)
 
 
-@pytest.mark.parametrize(("program", "is_accepted"), [("sh", True), ("no-such-program", False)])
-def test_a_program_that_does_not_work_excuses_a_test_only_if_it_is_installed(program, is_accepted):
-    assert isinstance(skips.reason_without(program, "no permission"), skips.NotApplicable) == is_accepted
+def test_ci_fails_where_bubblewrap_is_installed_but_namespaces_are_refused(pytester, monkeypatch):
+    pytester.makefile("", bwrap="#!/bin/sh\necho 'bwrap: Permission denied' >&2; exit 1").chmod(0o755)
+    monkeypatch.setenv("PATH", str(pytester.path), prepend=os.pathsep)
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    tests = ROOT / "tests/harness/labrpc/hosts/sandbox/test_sandbox.py"
+
+    result = pytester.runpytest_subprocess(
+        "-ptests.harness.suite", "-pno:cacheprovider", "--strict-skips", "-n0", tests, "-k", "fork_server_sees"
+    )
+
+    assert (result.ret, "could not run" in result.stdout.str()) == (pytest.ExitCode.TESTS_FAILED, True)
 
 
 @pytest.mark.slow
@@ -72,5 +80,5 @@ def test_ci_runs_each_tier_with_strict_skips_but_a_plain_make_does_not(tmp_path)
         printed = subprocess.check_output(command, cwd=tmp_path, env=variables, text=True).replace("\\\n", "")
         return ["--strict-skips" in line for line in re.findall(r"pytest .*--seed.*", printed)]
 
-    assert are_strict("bash", ".ci/run") == [True, True, True]
-    assert are_strict("make", "test", "test-slow") == [False, False]
+    assert are_strict("bash", ".ci/run") == [True, True, True, True]
+    assert are_strict("make", "test", "test-slow") == [False, False, False]

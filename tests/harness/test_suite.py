@@ -1,14 +1,17 @@
 """The project's own suite: its tiers and shards, its smoke tests, and the variables that its tests get."""
 
+import json
 import re
 import subprocess
+import sys
+import types
 
 import pytest
 import typer.main
 
 from kvraft.cli import make_app
 from tester import cli
-from tests.harness import shards, shell_variables, tiers
+from tests.harness import durations, shards, shell_variables, tiers
 from tests.harness.conftest import ROOT
 
 TESTS = """
@@ -31,7 +34,18 @@ def test_cases(case):
 
 def run(pytester, *arguments):
     options = "-pno:raftlab", "-pno:hypothesispytest", "-Wignore::pytest.PytestUnknownMarkWarning"
-    return pytester.runpytest_inprocess("-v", *options, *arguments, plugins=[shards, tiers])
+    return pytester.runpytest_inprocess("-v", *options, *arguments, plugins=[durations, shards, tiers])
+
+
+def passed(pytester, *arguments):
+    return re.findall(r"::test_(\S+) PASSED", run(pytester, *arguments).stdout.str())
+
+
+def store(pytester, seconds):
+    file = pytester.path / durations.FILE
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(json.dumps(seconds))
+    return file
 
 
 @pytest.mark.parametrize(
@@ -40,7 +54,7 @@ def run(pytester, *arguments):
 )
 def test_each_test_is_in_one_tier(pytester, tier, names):
     pytester.makepyfile(TESTS)
-    assert re.findall(r"::test_(\S+) PASSED", run(pytester, "--tier", tier).stdout.str()) == names
+    assert passed(pytester, "--tier", tier) == names
 
 
 def test_an_exception_that_names_no_case_is_refused(pytester):
@@ -49,26 +63,59 @@ def test_an_exception_that_names_no_case_is_refused(pytester):
     assert (result.ret, "test_cases[b*]" in result.stderr.str()) == (pytest.ExitCode.USAGE_ERROR, True)
 
 
-def test_quick_tests_that_take_too_long_are_named_and_still_pass(pytester, monkeypatch):
-    pytester.makepyfile(TESTS)
+def test_the_quick_tier_has_new_and_marked_tests_and_one_of_each_part_and_folder(pytester):
+    files = {
+        "tests/a/test_a.py": {"new": 0, "measured": 0.2, "marked": 9, "short_smoke": 1, "long_smoke": 2},
+        "tests/b/test_b.py": {"b_long": 3, "b_short": 2},
+        "tests/labs/test_2a.py": {"2a_new": 0, "2a_long": 3, "2a_short": 2},
+        "tests/labs/test_2b.py": {"2b": 5},
+    }
+    marks = {"marked": "quick", "short_smoke": "smoke", "long_smoke": "smoke"}
+    for file, tests in files.items():
+        functions = (f"@pytest.mark.{marks.get(name, 'plain')}\ndef test_{name}(): pass" for name in tests)
+        pytester.makepyfile(**{file: "\n".join(["import pytest", *functions])})
+    store(pytester, {file: {f"test_{name}": s for name, s in tests.items() if s} for file, tests in files.items()})
+
+    assert passed(pytester, "--tier=quick") == ["new", "marked", "short_smoke", "b_short", "2a_new", "2a_short", "2b"]
+    assert passed(pytester, "--tier=slow") == ["measured", "long_smoke", "b_long", "2a_long"]
+
+
+def test_tests_share_a_fixtures_time_and_only_finished_tests_are_measured(pytester, monkeypatch):
+    clock = types.SimpleNamespace(now=0)
+    monkeypatch.setitem(sys.modules, "clock", clock)
+    pytester.makepyfile(
+        test_it="""
+        import clock, pytest
+
+        @pytest.fixture(scope="module")
+        def shared(): clock.now += 8
+
+        def test_first(shared): clock.now += 1
+        def test_second(shared): pass
+        def test_now_quick(): pass
+        def test_skipped(): pytest.skip()
+        def test_left_out(): pass
+    """
+    )
+    before = dict.fromkeys(["test_now_quick", "test_skipped", "test_left_out", "test_deleted"], 7)
+    file = store(pytester, {"test_it.py": before, "test_gone.py": before})
+
     with monkeypatch.context() as patch:
-        patch.setattr(tiers, "MOST_QUICK_S", -1)
-        result = run(pytester)
-    named = re.findall(r" s  \S+::test_(\S+)", result.stdout.str())
-    assert (result.ret, sorted(named)) == (pytest.ExitCode.OK, ["cases[a]", "plain"])
+        patch.setattr(durations, "perf_counter", lambda: clock.now)
+        patch.setattr("_pytest.timing.perf_counter", lambda: clock.now)
+        run(pytester, "--store-durations", "-k", "not left_out")
+
+    expected = {"test_first": 5, "test_second": 4, "test_skipped": 7, "test_left_out": 7}
+    assert json.loads(file.read_text()) == {"test_it.py": expected}
 
 
-def test_a_test_that_replaces_the_clock_is_timed_by_the_real_one(pytester, monkeypatch):
-    monkeypatch.setattr(tiers, "MOST_QUICK_S", 3600)
-    pytester.makepyfile("""
-        from time import monotonic
+def test_shards_get_equal_work(pytester):
+    seconds = {"test_a": 2, "test_b": 6, "test_c": 3, "test_d": 1}
+    pytester.makepyfile(**{name: f"def {name}(): pass" for name in seconds})
+    store(pytester, {f"{name}.py": {name: seconds[name]} for name in seconds})
 
-        def test_a_day_passes(monkeypatch):
-            monkeypatch.setattr("time.monotonic", lambda: monotonic() + 86400)
-    """)
-    result = run(pytester)
-    result.assert_outcomes(passed=1)
-    assert "mark them slow" not in result.stdout.str()
+    assert [passed(pytester, f"--shard={number}/2") for number in (1, 2)] == [["b"], ["a", "c", "d"]]
+    assert run(pytester, "--shard=1/2", "--store-durations").ret == pytest.ExitCode.USAGE_ERROR
 
 
 @pytest.mark.slow
@@ -97,7 +144,14 @@ def commands_of_make(*arguments):
 
 @pytest.mark.slow
 def test_the_shards_together_do_once_what_cannot_be_split():
-    steps = "ruff check", "--tier quick", "journal_hashes", "pythons.py", "--tier slow", "--tier exhaustive"
+    steps = (
+        "ruff check",
+        "--tier quick",
+        "journal_hashes .venv/graded",
+        "pythons.py",
+        "--tier slow",
+        "--tier exhaustive",
+    )
     whole = commands_of_make("test-all")
     pieces = "".join(commands_of_make("test-all", f"SHARD={number}/11") for number in range(1, 12))
     assert [whole.count(step) for step in steps] == [1, 1, 1, 1, 1, 1]
@@ -132,6 +186,7 @@ def test_a_test_gets_only_the_variables_that_say_where_things_are():
 def test_workers_start_with_the_longest_files(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(**dict.fromkeys(["test_brief", "test_docs"], "def test_plain(): pass"))
+    store(pytester, {"test_docs.py": {"test_plain": 9}})
 
     result = pytester.runpytest_subprocess(
         "-v", "-ptests.harness.suite", "-n1", "--dist=loadfile", "--no-loadscope-reorder"

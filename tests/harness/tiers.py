@@ -1,28 +1,53 @@
-"""A pytest plugin that selects the tests of a tier, and names quick tests that have become slow.
+"""A pytest plugin that selects the tests of a tier.
 
-A test without a marker is quick. `@pytest.mark.slow` puts it into the second tier, and `@pytest.mark.exhaustive` into
-the third. Both take `but`, patterns of the ids of cases that the marker leaves out: `exhaustive(but=["README.md:*"])`.
-`@pytest.mark.smoke("tester hunt")` marks a command's test in the first tier. It may take longer than the others there.
+A test is slow if durations.json lists it, and otherwise quick. These tests are quick even if they are listed:
+
+- those marked `quick`, such as one real grading;
+- a command's test, such as one marked `smoke("tester hunt")`, if it takes at most a second;
+- the fastest listed test of each graded part, and of each folder that would otherwise have no quick test.
+
+The markers `exhaustive` and `slow` override all this. Both take `but`, patterns of the ids of cases that the marker
+leaves out: `exhaustive(but=["README.md:*"])`.
 """
 
-from collections.abc import Generator
+from collections import defaultdict
 from fnmatch import fnmatchcase
-from time import monotonic  # imported by name, because some tests replace `time.monotonic`
+from pathlib import Path
 
 import pytest
 
+from tests.harness import durations
+
 TIERS = "quick", "slow", "exhaustive"
 
-MOST_QUICK_S = 1
-_TOO_SLOW = "too_slow_s"
+MOST_SMOKE_S = 1
 
 
-def tier_of(item: pytest.Item) -> str:
-    """The last of the tiers whose markers apply to `item`."""
-    for tier in reversed(TIERS[1:]):
+def _tiers_of(items: list[pytest.Item], measured: dict[str, dict[str, float]]) -> dict[pytest.Item, str]:
+    def seconds(item: pytest.Item) -> float:
+        file, name = durations.file_and_name(item)
+        return measured.get(file, {}).get(name, 0)
+
+    tiers = {}
+    slow: defaultdict[Path, list[pytest.Item]] = defaultdict(list)
+    for item in items:
+        if marked := _marked_tier(item):
+            tiers[item] = marked
+        elif seconds(item) <= (MOST_SMOKE_S if item.get_closest_marker("smoke") else 0):
+            tiers[item] = "quick"
+        else:
+            tiers[item] = "slow"
+            slow[item.path if item.nodeid.startswith("tests/labs/") else item.path.parent].append(item)
+    folders = {item.path.parent for item in items if tiers[item] == "quick"}
+    return tiers | {min(tests, key=seconds): "quick" for place, tests in slow.items() if place not in folders}
+
+
+def _marked_tier(item: pytest.Item) -> str | None:
+    """Returns the last of the tiers whose markers apply to `item`."""
+    for tier in reversed(TIERS):
         if any(not _matching(mark, item) for mark in item.iter_markers(tier)):
             return tier
-    return TIERS[0]
+    return None
 
 
 def _matching(mark: pytest.Mark, item: pytest.Item) -> list[str]:
@@ -42,7 +67,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if tiers := config.option.tier:
         if not any("::" in argument for argument in config.args):  # else not all cases of a test are here
             _check_exceptions(items)
-        items[:] = [item for item in items if tier_of(item) in tiers]
+        tier_of = _tiers_of(items, durations.stored(config))
+        items[:] = [item for item in items if tier_of[item] in tiers]
 
 
 def _check_exceptions(items: list[pytest.Item]) -> None:
@@ -55,27 +81,3 @@ def _check_exceptions(items: list[pytest.Item]) -> None:
             found.update(f"{test}[{pattern}]" for pattern in _matching(mark, item))
     if missing := sorted(named - found):
         raise pytest.UsageError(f"`but` names cases that do not exist: {', '.join(missing)}")
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
-    """Measures wall-clock time, because many tests mostly wait. Fixtures serve many tests, and do not count."""
-    before = monotonic()
-    try:
-        return (yield)
-    finally:
-        seconds = monotonic() - before
-        is_exempt = item.get_closest_marker("smoke") or item.nodeid.startswith("tests/labs/")
-        if seconds > MOST_QUICK_S and tier_of(item) == "quick" and not is_exempt:
-            item.user_properties.append((_TOO_SLOW, seconds))
-
-
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    reports = terminalreporter.stats.get("passed", [])
-    slow = [
-        (seconds, report.nodeid) for report in reports for name, seconds in report.user_properties if name == _TOO_SLOW
-    ]
-    if slow:
-        terminalreporter.section(f"quick tests that took over {MOST_QUICK_S} s; if they always do, mark them slow")
-        for seconds, test in sorted(slow, reverse=True):
-            terminalreporter.line(f"{seconds:5.1f} s  {test}")

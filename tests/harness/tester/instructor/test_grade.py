@@ -101,6 +101,7 @@ def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, t
     assert len(set(seeds)) == len({fact[0] for fact in found("out")[2]}), "each run has a seed of its own"
 
 
+@pytest.mark.quick
 @pytest.mark.smoke("tester grade")
 def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     (folder / "bad.zip").write_bytes(b"PK\3\4 nonsense")
