@@ -12,7 +12,6 @@ import tomli_w
 from tests.harness.conftest import ROOT
 
 
-@pytest.mark.slow(but=["for types"])
 @pytest.mark.parametrize(
     ("last", "cycle"),
     [

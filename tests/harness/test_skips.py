@@ -60,7 +60,6 @@ def test_ci_fails_where_bubblewrap_is_installed_but_namespaces_are_refused(pytes
     assert (result.ret, "could not run" in result.stdout.str()) == (pytest.ExitCode.TESTS_FAILED, True)
 
 
-@pytest.mark.slow
 def test_ci_runs_each_tier_with_strict_skips_but_a_plain_make_does_not(tmp_path):
     """Runs a copy of .ci/run in which make and pytest only print their commands, and nothing is installed."""
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")

@@ -118,7 +118,6 @@ def test_shards_get_equal_work(pytester):
     assert run(pytester, "--shard=1/2", "--store-durations").ret == pytest.ExitCode.USAGE_ERROR
 
 
-@pytest.mark.slow
 def test_each_file_is_in_exactly_one_shard(pytester):
     files = [f"test_{number}" for number in range(12)]
     pytester.makepyfile(**dict.fromkeys(files, TESTS))
@@ -142,7 +141,6 @@ def commands_of_make(*arguments):
     return done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_the_shards_together_do_once_what_cannot_be_split():
     steps = (
         "ruff check",
@@ -159,7 +157,6 @@ def test_the_shards_together_do_once_what_cannot_be_split():
     assert re.findall(r"--shard (\d+)/11", pieces) == [str(number) for number in range(1, 12)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("target", ["test", "test-slow", "test-all"])
 def test_only_runs_nothing_but_the_tests_of_one_folder(target):
     [command] = re.findall(r"\.venv/bin/.*", commands_of_make(target, "ONLY=tests/harness/raft").replace("\\\n", ""))
@@ -182,7 +179,6 @@ def test_a_test_gets_only_the_variables_that_say_where_things_are():
     assert shell_variables.for_tests(machine).items() > machine.items()
 
 
-@pytest.mark.slow
 def test_workers_start_with_the_longest_files(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(**dict.fromkeys(["test_brief", "test_docs"], "def test_plain(): pass"))

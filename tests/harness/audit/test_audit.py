@@ -20,7 +20,6 @@ STUCK_LEADER = "applier-waits-before-it-looks"
 """The server that lacks an entry has never got a request."""
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=[*sample(6), *HARD_CASES])
 @pytest.mark.parametrize("mutant", sorted({*sample(20), *HARD_CASES, STUCK_LEADER}))
 def test_the_report_of_a_mutant_is_true(mutant):

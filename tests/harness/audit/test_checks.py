@@ -52,7 +52,6 @@ CHANGES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("phrase", verdict_checks.PHRASES, ids=lambda phrase: phrase.check.name)
 def test_a_check_recognises_and_accepts_a_real_verdict(phrase, tmp_path):
     test, seed = CATCHES[MUTANTS[phrase.check]]
@@ -64,7 +63,6 @@ def test_a_check_recognises_and_accepts_a_real_verdict(phrase, tmp_path):
         assert audit.problems == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("phrase", finding_checks.PHRASES, ids=lambda phrase: phrase.check.name)
 def test_a_check_recognises_and_accepts_a_real_finding(phrase, tmp_path):
     with failure_of(changed_reference(tmp_path, *CHANGES[phrase.check]), "test_basic_agree", 1) as failure:

@@ -71,7 +71,6 @@ def passing_run(solution: Path, test: str, seed: int) -> Iterator[Evidence]:
 
 
 @pytest.mark.exhaustive(but=SAMPLE)
-@pytest.mark.slow
 @pytest.mark.parametrize("design", DESIGNS)
 def test_what_is_shown_of_a_correct_design_is_true_and_mostly_up_to_date(design, tmp_path):
     solution, layout = plant(design, tmp_path), LAYOUTS[DESIGNS[design]]

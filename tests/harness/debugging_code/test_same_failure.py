@@ -52,7 +52,6 @@ def failure(request, tmp_path_factory):
     return run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_debugging_code_changes_neither_the_run_nor_the_code_in_its_report(failure, seed):
     assert failure(tuple(SNIPPETS)[seed::4], seed) == failure()

@@ -83,14 +83,12 @@ def skeleton(tmp_path_factory) -> Path:
 
 
 @pytest.mark.parametrize("block", of_kind("console"), ids=str)
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["student.md:*", "0.md:*"])
 def test_what_a_page_says_is_printed(block, student_tree):
     check(student_tree, block)
 
 
 @pytest.mark.parametrize("block", of_kind("console", "collected only"), ids=str)
-@pytest.mark.slow
 def test_what_takes_long_selects_tests(block, run_pytest):
     for command in commands_of(block):
         program, *arguments = shlex.split(command.text)
@@ -99,7 +97,6 @@ def test_what_takes_long_selects_tests(block, run_pytest):
 
 
 @pytest.mark.parametrize("block", of_kind("console", "tree"), ids=str)
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["0.md:*"])
 def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton):
     assert block.said == "skeleton"
@@ -107,7 +104,6 @@ def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton)
 
 
 @pytest.mark.parametrize("block", of_kind("console", "project"), ids=str)
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["README.md:*"])
 def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
     """Only the first block of the tutorial may start workers: that takes longer than the runs."""
@@ -119,7 +115,6 @@ def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
     check(ROOT, block, folder=folder, added={} if is_first else {"PYTEST_ADDOPTS": "-n 0"})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", sorted({file.relative_to(DOCS).parts[1] for file in DOCS.glob("examples/*/**/test_*.py")})
 )
@@ -215,7 +210,6 @@ def stories() -> ModuleType:
     return module
 
 
-@pytest.mark.slow
 def test_stories_are_what_their_runs_show_today(stories):
     old = [
         str(file.relative_to(ROOT))
@@ -381,7 +375,6 @@ def test_output_is_compared_line_by_line(shown: tuple[str, ...], printed: str, w
     assert differs(shown, printed) == wrong
 
 
-@pytest.mark.slow
 def test_a_command_of_a_page_leaves_the_folders_of_other_pytests_alone(tmp_path):
     old = tmp_path / f"pytest-of-{getpass.getuser()}"
     for number in range(5):

@@ -25,8 +25,6 @@ from tests.harness.solutions import plant_mutant
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 from tests.harness.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 EXAMPLES = DOCS / "examples"
 PROJECT = ("raft", "kvraft", "labrpc", "raftlab", "tester", "tests", "docs", "pyproject.toml")
 

@@ -18,7 +18,6 @@ from tests.harness.solutions import plant_mutant
 QUALITY = "docs/about/quality.md"
 
 
-@pytest.mark.slow
 def test_the_readme_shows_the_whole_report_of_the_demo():
     solution = mutants.find(ROOT / mutants.FOLDER, "double-vote").solution(ROOT)
     test = graded_test("test_many_elections")

@@ -177,7 +177,6 @@ def highlighted(lines: list[str]) -> bytes:
     return "".join(f"<span>{html.escape(word)}</span> " for line in lines for word in line.split(" ")).encode()
 
 
-@pytest.mark.slow
 def test_lines_of_the_solution_are_found_in_any_kind_of_file():
     source = (ROOT / "raft" / "raft.py").read_bytes()
     lines = [line.strip() for line in source.decode().splitlines() if "self." in line and len(line.strip()) > 60]
@@ -192,7 +191,6 @@ def test_lines_of_the_solution_are_found_in_any_kind_of_file():
     assert leaks_in_pages(ROOT, files, quoting=["short.html", "long.html"]).keys() == wrong.keys()
 
 
-@pytest.mark.slow
 def test_a_handout_that_quotes_the_solution_is_not_printed(printing, tmp_path, monkeypatch):
     page = highlighted((ROOT / "kvraft" / "clerk.py").read_text().splitlines()).decode()
     monkeypatch.setattr(printing, "handout_html", lambda name: page * (name == "3a"))

@@ -76,7 +76,6 @@ def test_a_history_orders_operations_as_the_journal_does(clock, monkeypatch):
         assert (first.return_time < second.call_time) == (first_call.end_order < second_call.order)
 
 
-@pytest.mark.slow
 def test_a_raft_that_takes_more_arguments_is_seen_too(tmp_path):
     solution = changed_rsm(
         tmp_path, "Raft(peers, me, persister, self.apply_ch)", 'Raft(peers, me, persister, self.apply_ch, "x")'
@@ -106,7 +105,6 @@ def test_a_service_without_a_raft_is_told_so(tmp_path):
         cluster.sleep(1)
 
 
-@pytest.mark.slow
 def test_a_killed_replica_refuses_and_ends(run):
     with RSMCluster(run, 3) as cluster:
         leader, _ = cluster.submit("inc")
@@ -116,7 +114,6 @@ def test_a_killed_replica_refuses_and_ends(run):
         assert cluster.submit("inc")[1] == 2
 
 
-@pytest.mark.slow
 def test_a_dead_leaders_clients_find_the_new_one(run):
     with ReplicatedKVCluster(run, 3) as cluster:
         clerk = cluster.clerk()
@@ -170,7 +167,6 @@ def test_a_client_that_gets_no_answer_is_named(run):
 # ------------------------------------------------------------------ mutants
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "rule"),
     [

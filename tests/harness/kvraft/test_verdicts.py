@@ -12,7 +12,6 @@ from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "rule"),
     [
@@ -32,7 +31,6 @@ def test_a_verdict_names_the_cause(tmp_path, mutant, test, rule):
     golden(str(error))
 
 
-@pytest.mark.slow
 def test_a_history_that_is_wrong_since_a_restore_names_the_snapshot(tmp_path):
     solution = plant_mutant("restore-keeps-what-it-has", tmp_path)
     error = attempt("test_snapshot_recover_many_clients", 2, solution=solution)

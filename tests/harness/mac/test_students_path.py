@@ -18,8 +18,6 @@ from tests.harness.conftest import ROOT
 from tests.harness.mac.stand_in import Mac, make_mac
 from tests.harness.solutions import plant_mutant
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def mac(tmp_path_factory) -> Mac:

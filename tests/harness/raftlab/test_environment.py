@@ -14,8 +14,6 @@ from raftlab import install as installer
 from raftlab.environment import Environment
 from raftlab.find_python import SetUpError
 
-pytestmark = pytest.mark.slow
-
 SITE = "lib/python{}.{}/site-packages".format(*sys.version_info)
 
 

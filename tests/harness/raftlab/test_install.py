@@ -22,8 +22,6 @@ from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.raftlab.handout_0 import follow_handout_0
 from tests.harness.released.releases import check_out
 
-pytestmark = pytest.mark.slow
-
 UV = Path(sys.executable).with_name("uv")
 KINDS = ["course", "small"]
 

@@ -120,7 +120,6 @@ def code_in(wheel: Path) -> dict[str, bytes]:
 # ------------------------------------------------------------------ what is in the package
 
 
-@pytest.mark.slow
 def test_it_has_the_whole_packages_harness_and_no_solution(wheel, whole_wheel):
     files, whole = code_in(wheel), code_in(whole_wheel)
     assert {path.partition("/")[0] for path in files} == {*HARNESS}
@@ -132,7 +131,6 @@ def test_it_has_the_whole_packages_harness_and_no_solution(wheel, whole_wheel):
     assert leaks(secret, {"raft/raft.py": whole["raft/raft.py"]})
 
 
-@pytest.mark.slow
 def test_it_has_the_whole_packages_name_version_and_dependencies(wheel, whole_wheel):
     ours, whole = (message_from_bytes(members(file)["dist-info/METADATA"]) for file in (wheel, whole_wheel))
     assert (ours["Name"], ours["Version"]) == (whole["Name"], f"{whole['Version']}+simulator")
@@ -155,7 +153,6 @@ def test_an_editable_installation_is_refused(wheel, clone, tmp_path):
 # ------------------------------------------------------------------ in a project
 
 
-@pytest.mark.slow
 def test_a_server_in_the_projects_own_raft_is_tested(wheel, tmp_path):
     own = OwnProject(tmp_path, "flat", wheel)
     own.install("uv", wheel)

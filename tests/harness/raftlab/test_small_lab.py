@@ -43,7 +43,6 @@ def lab(files, tmp_path, monkeypatch) -> Path:
     return tmp_path / "lab"
 
 
-@pytest.mark.slow
 def test_it_has_few_files_and_no_harness(lab, files):
     assert is_small_lab(lab)
     assert len(files) <= 150
@@ -61,7 +60,6 @@ def lab_of(release, folder: Path, file: str, old: bytes, changed: bytes) -> Path
     return folder
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -84,7 +82,6 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
     assert (other / "raft/raft.py").read_text() == "mine = True"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("lost", [WHEELS, "release.json"])
 def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
     shutil.move(lab / lost, lab.parent)
@@ -94,7 +91,6 @@ def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatc
     assert {path.relative_to(lab).as_posix(): path.read_bytes() for path in lab.rglob("*") if path.is_file()} == files
 
 
-@pytest.mark.slow
 def test_a_lab_of_a_newer_harness_is_refused_with_the_remedy(release, tmp_path):
     newer = lab_of(release, tmp_path / "newer", "pyproject.toml", rb'version = ".*"', b'version = "0.100.0"')
     with pytest.raises(UsageError, match="pip install") as refused:
@@ -112,7 +108,6 @@ def test_a_wrong_folder_is_refused_before_anything_is_installed(place, monkeypat
         new.main()
 
 
-@pytest.mark.slow
 def test_students_commands_use_the_labs_code_and_tests_and_others_do_not(lab):
     (lab / "tests/labs/test_2a_election.py").write_text(
         "from tester.parts import part\n\n@part('2A', points=7)\n"
@@ -166,7 +161,6 @@ def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, 
 # ------------------------------------------------------------------ handouts
 
 
-@pytest.mark.slow
 def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
     follow_handout_0(lab)
 
@@ -176,7 +170,6 @@ def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
     result.stdout.fnmatch_lines(["PASSED *test_initial_election*"] * 3)
 
 
-@pytest.mark.slow
 def test_all_pages_begin_with_the_same_part(files):
     pages = files["README.md"], files["docs/handouts/0.md"], (ROOT / "README.md").read_bytes()
     assert {part for page in pages for part in re.findall(rb"pytest -m (\w+)", page)} == {b"2A"}

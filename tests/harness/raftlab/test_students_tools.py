@@ -27,8 +27,6 @@ from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.pythons import environment
 from tests.harness.raftlab.editor import debugged
 
-pytestmark = pytest.mark.slow
-
 BIN = Path(sys.executable).parent
 
 

@@ -36,7 +36,6 @@ def zip_of(method, *pieces):
     return out.getvalue()
 
 
-@pytest.mark.slow
 @METHODS
 def test_a_zip_bomb_is_unpacked_only_up_to_the_limit(method):
     bomb = zip_of(method, *[bytes(CAP)] * 2)
@@ -121,7 +120,6 @@ def test_a_message_of_several_megabytes_is_read_whole():
     assert [socket_messages.read(file) for _ in range(3)] == [message, b"next", None]
 
 
-@pytest.mark.slow
 def test_thousands_of_columns_with_only_a_heading_are_left_out(tmp_path):
     import openpyxl
 

@@ -86,7 +86,6 @@ def explore(plans) -> set[tuple[bool | None, ...]]:
     return decided
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", RIVALS)
 def test_a_transaction_takes_effect_at_its_decision_and_only_at_its_versions(name):
     decided = explore(RIVALS[name])

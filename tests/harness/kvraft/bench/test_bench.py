@@ -136,7 +136,6 @@ def test_a_node_that_ended_meanwhile_is_told_of(tmp_path):
     assert bench.returncode == 1
 
 
-@pytest.mark.slow
 def test_a_good_file_is_not_replaced_by_a_worse_one(quick_disks, local, tmp_path):
     cluster, file = local(), tmp_path / "[old].json"
     file.write_text("a thesis")
@@ -154,7 +153,6 @@ def test_a_good_file_is_not_replaced_by_a_worse_one(quick_disks, local, tmp_path
     assert f"[old].json.partial: node {down} did not answer" in compared
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
@@ -175,7 +173,6 @@ def test_what_cannot_be_is_refused_in_one_line(arguments, code, message):
     assert len(done.stderr.splitlines()) == 1
 
 
-@pytest.mark.slow
 def test_a_cluster_that_is_not_there_is_told_in_one_line(unused_address):
     nobody = unused_address()
     done = kvraft_process("bench", "--nodes-at", nobody)
@@ -184,7 +181,6 @@ def test_a_cluster_that_is_not_there_is_told_in_one_line(unused_address):
     assert len(done.stderr.splitlines()) == 1
 
 
-@pytest.mark.slow
 def test_a_bad_token(local, tmp_path):
     cluster = local(token="s3cret")
     cluster.leader()

@@ -154,7 +154,6 @@ def history_of(records: list[Recorded]) -> list[Operation]:
     return history
 
 
-@pytest.mark.slow
 def test_everything_is_counted_and_recorded_once(quick_disks, local):
     cluster = local()
     cluster.leader()
@@ -188,7 +187,6 @@ def setup(records: list[Recorded], load: Load) -> int:
     return len(made)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["index"])
 @pytest.mark.parametrize("reads", ["index", "lease", "log"])
 def test_reads_are_linearizable_while_leaders_change(quick_disks, local, reads):
@@ -212,7 +210,6 @@ def disturb(cluster):
         cluster.start(leader)
 
 
-@pytest.mark.slow
 def test_in_an_open_loop_waiting_counts_from_when_it_was_due():
     load = Load(clients=1, rate=100, read_share=1, seconds=1.5, warm_up=0)
     records: list[Recorded] = []
@@ -231,7 +228,6 @@ def test_in_an_open_loop_waiting_counts_from_when_it_was_due():
     assert closed.corrected("get").percentile(90) > 0.1
 
 
-@pytest.mark.slow
 def test_a_rate_is_over_all_the_time_that_was_measured():
     records: list[Recorded] = []
     seconds: list[Any] = []
@@ -242,7 +238,6 @@ def test_a_rate_is_over_all_the_time_that_was_measured():
     assert found.throughput == pytest.approx(2 / max(0.4, until)), "the last was due after 0.2 s"
 
 
-@pytest.mark.slow
 def test_a_rate_is_over_no_time_in_which_only_lost_operations_ended():
     load = Load(clients=2, read_share=1, seconds=0.6, warm_up=0)
     found = run(load, ["nowhere:1"], connect=LOSING)
@@ -254,14 +249,12 @@ def test_a_rate_is_over_no_time_in_which_only_lost_operations_ended():
     assert found.elapsed >= 1, "who was stopped had asked until then"
 
 
-@pytest.mark.slow
 def test_the_clients_cpu_is_that_of_what_counts():
     load = Load(clients=200, connections=1, read_share=1, seconds=0.2, warm_up=1.5)
     found = run(load, ["nowhere:1"], connect=SLOW)
     assert 0 < found.client_cpu < found.elapsed + 0.1, "one thread computes no more than that"
 
 
-@pytest.mark.slow
 def test_a_load_that_is_too_much_says_so():
     load = Load(clients=1, rate=3000, read_share=1, seconds=0.3, warm_up=0, timeout=0.1)
     found = run(load, ["nowhere:1"], connect=SLOW)
@@ -269,7 +262,6 @@ def test_a_load_that_is_too_much_says_so():
     assert found.never_begun + found.count == pytest.approx(900, abs=1)
 
 
-@pytest.mark.slow
 def test_a_load_is_stopped_before_its_time():
     stop = threading.Event()
     began = time.monotonic()
@@ -280,7 +272,6 @@ def test_a_load_is_stopped_before_its_time():
     assert found.answered > 10
 
 
-@pytest.mark.slow
 def test_clients_that_die_while_they_are_stopped_leave_no_result():
     """Some of their operations are missing from the counts and from the records."""
     stop = threading.Event()
@@ -301,7 +292,6 @@ def test_a_terminal_that_goes_away_ends_what_is_not_under_nohup(is_ignored):
         signal.signal(signal.SIGHUP, before)
 
 
-@pytest.mark.slow
 def test_who_is_refused_hears_why():
     with pytest.raises(LoadFailed, match="the store is closed"):
         run(Load(seconds=1), ["nowhere:1"], connect=REFUSING)

@@ -163,7 +163,6 @@ def test_the_files_are_what_prometheus_takes():
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 @needs_prometheus
 def test_each_alert_fires_when_it_should_and_only_then(tmp_path):
     for path in (MONITORING / "alerts.yml", Path(__file__).with_name("alerts_test.yml")):
@@ -186,7 +185,6 @@ def series_of(case: str, labels: str) -> list[dict[str, str]]:
     ]
 
 
-@pytest.mark.slow
 @needs_prometheus
 @pytest.mark.parametrize(
     ("well", "ill"),

@@ -94,7 +94,6 @@ def test_a_node_that_is_told_to_end_must_do_so_in_order(tmp_path, code, is_repor
     assert bool(nodes.deaths) is is_reported
 
 
-@pytest.mark.slow
 def test_a_node_outlives_the_thread_that_started_it(tmp_path, monkeypatch, unused_address):
     monkeypatch.setenv("PYTHONPATH", str(ROOT), prepend=os.pathsep)
     nodes = Nodes(tmp_path, [unused_address()], mock.Mock(dial=[{}]), NodeProgram())

@@ -430,7 +430,6 @@ def test_an_outcome_is_json_and_only_kept_promises_hold():
 QUICK = ("--nodes", "3", "--clients", "8", "--election", "0.4-0.8")
 
 
-@pytest.mark.slow
 def test_a_sound_cluster_holds_and_leaves_nothing_behind(tmp_path):
     done = subprocess.run(
         [
@@ -528,7 +527,6 @@ def test_a_run_that_is_ended_early_gives_the_verdict_of_what_ran(tmp_path):
     assert not processes_of(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere nodes that are stopped stay")
 def test_a_run_that_is_killed_leaves_nothing_behind_either(tmp_path):
     process = start_a_run(tmp_path)
@@ -633,7 +631,6 @@ def test_no_node_is_taken_away_while_another_is_not_back(tmp_path):
     run.nodes.close()
 
 
-@pytest.mark.slow
 def test_the_load_of_a_run_that_is_ended_early_ends_there_and_not_when_all_is_undone(tmp_path, monkeypatch):
     def load(*arguments: Any, on_second: Any, stop: threading.Event, **others: Any) -> None:
         on_second(a_second())

@@ -54,7 +54,6 @@ def stalled(cluster, kind, count):
     eventually(lambda: not budget.accounts and not any(budget.held().values()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", CALLS)
 def test_stalled_readers_stay_within_the_budget_and_block_no_small_client(cluster, kind, monkeypatch):
     monkeypatch.setattr("kvraft.service.node.budget.STALL_SECONDS", 1000)
@@ -69,7 +68,6 @@ def test_stalled_readers_stay_within_the_budget_and_block_no_small_client(cluste
         tracemalloc.stop()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", CALLS)
 def test_a_stalled_reader_is_disconnected_when_another_needs_its_room(cluster, kind, monkeypatch):
     monkeypatch.setattr("kvraft.service.node.budget.STALL_SECONDS", 0.1)
@@ -79,7 +77,6 @@ def test_a_stalled_reader_is_disconnected_when_another_needs_its_room(cluster, k
         assert on_loop(call.code()) is grpc.StatusCode.UNAVAILABLE
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("reads", ["index", "lease", "log"])
 def test_many_times_the_budget_passes_through_one_client(cluster, reads):
     values = {"a": VALUE, "wide": "\U0001f600" * 50_000, "short": "v", "missing": ""}
@@ -132,7 +129,6 @@ def test_a_pause_of_the_event_loop_is_measured_also_without_a_port_for_metrics(l
     eventually(lambda: cluster.running[0][1].pauses.longest >= 0.17, 10)
 
 
-@pytest.mark.slow
 def test_snapshots_to_several_peers_stay_within_a_small_budget(local):
     limits = Limits(key_bytes=100, value_bytes=50_000, waiting_bytes=1 << 20)
     cluster = local(5, limits=limits, snapshot_bytes=100_000)

@@ -55,7 +55,6 @@ def is_logged(caplog, text):
 # ------------------------------------------------------------------ damage
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("harm", [flip, Path.unlink], ids=["a bit", "gone"])
 def test_a_damaged_snapshot_is_written_anew_and_reaches_nobody(local, caplog, harm):
     cluster = alone(local)
@@ -128,7 +127,6 @@ def test_a_snapshot_that_is_damaged_on_its_way_is_not_installed(local):
 # ------------------------------------------------------------------ parts
 
 
-@pytest.mark.slow
 def test_a_directory_that_lacks_any_of_its_files_is_refused_or_has_everything(local):
     cluster = alone(local)
     cluster.stop(0)
@@ -151,7 +149,6 @@ def test_a_directory_that_lacks_any_of_its_files_is_refused_or_has_everything(lo
             assert contents(data) == before, missing
 
 
-@pytest.mark.slow
 def test_a_log_that_is_cut_short_older_or_another_nodes_is_refused(local):
     cluster, other = alone(local), alone(local)
     log = cluster.folder / "0" / "raft" / "log"
@@ -205,7 +202,6 @@ def test_a_founder_with_an_empty_directory_is_not_asked_for_its_vote_and_stops(l
 # ------------------------------------------------------------------ copies
 
 
-@pytest.mark.slow
 def test_copies_neither_call_the_original_nor_name_it_unless_they_are_told_where_to_call(local, caplog):
     cluster = alone(local)
     with cluster.client(timeout=60) as client:
@@ -255,7 +251,6 @@ def test_a_not_found_of_another_program_removes_no_node(local, monkeypatch, capl
 # ------------------------------------------------------------------ the last survivor
 
 
-@pytest.mark.slow
 def test_a_stopped_nodes_directory_is_backed_up_and_left_as_it_is(local, tmp_path):
     cluster = alone(local)
     data, file = cluster.folder / "0", tmp_path / "saved"
@@ -273,7 +268,6 @@ def test_a_stopped_nodes_directory_is_backed_up_and_left_as_it_is(local, tmp_pat
     assert next(read_backup(file))[1] == "AMOUNT-1000"
 
 
-@pytest.mark.slow
 def test_a_restore_in_a_stopped_nodes_log_is_backed_up_only_if_it_is_whole(local, tmp_path):
     cluster = local(1)
     command = "backup", str(tmp_path / "saved"), "--data", str(cluster.folder / "0")

@@ -43,7 +43,6 @@ def test_every_err_of_the_lab_is_on_the_wire_but_the_clerks_own_and_those_of_sha
     assert {err.name for err in Err} - set(pb.Err.keys()) == {"MAYBE", "WRONG_GROUP", "OLD"}
 
 
-@pytest.mark.slow
 def test_health_and_reflection(local):
     cluster = local(token="s3cret")  # health checks and reflection need no token
     leader = cluster.leader()
@@ -67,7 +66,6 @@ def test_health_and_reflection(local):
     assert {"kvraft.KV", "kvraft.Raft", "grpc.health.v1.Health"} <= services
 
 
-@pytest.mark.slow
 def test_a_node_without_a_leader_is_alive_and_does_not_serve(local):
     cluster = local()
     last = cluster.followers()[0]

@@ -47,7 +47,6 @@ async def break_streams_to(cluster, number: int) -> None:
         node.transport.reset(number)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_watches_leave_a_node_that_is_not_up_to_date(local, monkeypatch, fault):
     cluster = local()
@@ -72,7 +71,6 @@ def test_watches_leave_a_node_that_is_not_up_to_date(local, monkeypatch, fault):
         watch.close()
 
 
-@pytest.mark.slow
 def test_a_watch_without_a_majority_says_so_and_says_when_it_goes_on(local, caplog):
     cluster = local(2)
     with cluster.client() as client, concurrent.futures.ThreadPoolExecutor() as pool:

@@ -27,7 +27,6 @@ from tests.harness.kvraft.conftest import on_loop
 from tests.harness.waiting import eventually
 
 
-@pytest.mark.slow
 def test_puts_and_gets_have_the_labs_semantics(local):
     with local().client() as client:
         assert client.get("a") == ("", 0, Err.NO_KEY)
@@ -45,7 +44,6 @@ def test_one_node_is_a_cluster(local):
         assert client.get("a") == ("1", 1, Err.OK)
 
 
-@pytest.mark.slow
 def test_a_follower_names_the_leader_and_has_not_started_what_it_refuses(local):
     cluster = local()
     with cluster.client() as client:
@@ -67,7 +65,6 @@ def test_a_follower_names_the_leader_and_has_not_started_what_it_refuses(local):
         assert client.put("a", "2", 5) is Err.VERSION
 
 
-@pytest.mark.slow
 def test_many_threads_share_a_client(local):
     cluster = local()
     with cluster.client() as client:
@@ -145,7 +142,6 @@ def test_a_node_that_stops_answers_also_those_that_wait_for_an_entry(local):
     assert [result.err for result in results] == [pb.OK, pb.OK]
 
 
-@pytest.mark.slow
 def test_a_put_whose_answer_is_lost_is_maybe(local):
     cluster = local()
     with cluster.client() as client:
@@ -171,7 +167,6 @@ def test_a_put_whose_answer_is_lost_is_maybe(local):
         assert client.get("a") == ("2", 2, Err.OK)
 
 
-@pytest.mark.slow
 def test_watchers_see_the_present_and_every_change(local):
     cluster = local()
     with cluster.client() as client:
@@ -193,7 +188,6 @@ def test_watchers_see_the_present_and_every_change(local):
         events.close()
 
 
-@pytest.mark.slow
 def test_a_watcher_that_reads_nothing_is_given_up_by_length_too(local):
     cluster = local(1, limits=Limits(waiting_bytes=17 << 20))
 
@@ -222,7 +216,6 @@ async def _channel(address: str) -> Any:
     return grpc.aio.insecure_channel(address)
 
 
-@pytest.mark.slow
 def test_a_watch_goes_on_when_its_node_is_gone(local):
     cluster = local()
     with cluster.client() as client:
@@ -235,7 +228,6 @@ def test_a_watch_goes_on_when_its_node_is_gone(local):
         events.close()
 
 
-@pytest.mark.slow
 def test_no_round_of_reads_for_each_read(local):
     cluster = local()
     with cluster.client() as client:
@@ -258,7 +250,6 @@ def test_no_round_of_reads_for_each_read(local):
         assert leader.raft.log.last_index == log
 
 
-@pytest.mark.slow
 def test_a_leader_that_is_cut_off_answers_no_read(local):
     cluster = local()
     with cluster.client(timeout=60) as client:
@@ -271,7 +262,6 @@ def test_a_leader_that_is_cut_off_answers_no_read(local):
         eventually(lambda: not cluster.node(leader).raft.get_state()[1])  # check-quorum
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("graceful", [True, False], ids=["SIGTERM", "crash"])
 def test_nothing_acknowledged_is_lost_when_leaders_end(local, graceful):
     cluster = local()
@@ -286,7 +276,6 @@ def test_nothing_acknowledged_is_lost_when_leaders_end(local, graceful):
             assert client.get("a") == (str(version), version + 1, Err.OK)
 
 
-@pytest.mark.slow
 def test_a_graceful_stop_hands_over_without_an_election_timeout(local):
     cluster = local()
     with cluster.client() as client:
@@ -300,7 +289,6 @@ def test_a_graceful_stop_hands_over_without_an_election_timeout(local):
         eventually(lambda: any(raft.get_state()[1] for raft in rafts))
 
 
-@pytest.mark.slow
 def test_snapshots_bound_the_log_and_serve_those_who_were_away(local):
     cluster = local(snapshot_bytes=20_000)
     with cluster.client() as client:
@@ -355,7 +343,6 @@ def test_a_snapshot_that_is_cut_short_is_not_installed(local):
     eventually(lambda: cluster.node(peer).store.frozen() == {"a": ("1", 1)})
 
 
-@pytest.mark.slow
 def test_a_snapshot_that_is_replaced_before_it_is_sent_is_not_the_last(local, monkeypatch):
     """Its connection opens only after the leader has removed its file."""
     cluster = local(snapshot_bytes=20_000)
@@ -383,7 +370,6 @@ def test_a_snapshot_that_is_replaced_before_it_is_sent_is_not_the_last(local, mo
         assert len(late) > 1
 
 
-@pytest.mark.slow
 def test_all_nodes_restarted_at_once_have_everything(local):
     cluster = local()
     with cluster.client() as client:
@@ -396,7 +382,6 @@ def test_all_nodes_restarted_at_once_have_everything(local):
         assert [client.get(f"key-{number}")[0] for number in range(50)] == [str(number) for number in range(50)]
 
 
-@pytest.mark.slow
 def test_what_is_too_large_is_refused_and_harms_nobody(local):
     cluster = local()
     limits = cluster.node(0).settings.limits
@@ -411,7 +396,6 @@ def test_what_is_too_large_is_refused_and_harms_nobody(local):
         assert len(client.get("k" * limits.key_bytes)[0]) == limits.value_bytes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("size", "text"), [(5_000_000, "this cluster takes"), (20_000_000, "no cluster takes")])
 def test_what_is_longer_than_a_message_is_refused_and_holds_up_nobody(local, size, text):
     with local(1).client() as client:
@@ -440,7 +424,6 @@ def test_a_client_with_nobody_to_talk_to_gives_up_in_time(unused_address, no_col
         assert time.process_time() - cpu < 0.3, "it must not spin"
 
 
-@pytest.mark.slow
 def test_an_idle_cluster_sleeps(local, no_collections):
     cluster = local()
     with cluster.client() as client:
@@ -450,7 +433,6 @@ def test_an_idle_cluster_sleeps(local, no_collections):
         assert time.process_time() - cpu < 0.5, "three nodes with 20 heartbeats a second"
 
 
-@pytest.mark.slow
 def test_status_tells_of_everyone(local):
     cluster = local()
     with cluster.client() as client:

@@ -2,8 +2,6 @@
 
 import subprocess
 
-import pytest
-
 from labrpc.base.child_processes import start_python
 
 CHAIN = """
@@ -17,7 +15,6 @@ threading.Event().wait(600)
 """
 
 
-@pytest.mark.slow
 def test_children_and_grandchildren_end_when_their_parent_is_killed(tmp_path):
     (tmp_path / "chain.py").write_text(CHAIN)
     with start_python("chain", "2", sees_folder=True, cwd=tmp_path, stdout=subprocess.PIPE) as top:

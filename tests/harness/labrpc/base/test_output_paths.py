@@ -155,7 +155,6 @@ OUTPUTS: dict[str, tuple[str, Callable[[bytes], bool] | None]] = {
 """For each option a command, and a check of its output. With None, a second run writes the same bytes to a file."""
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["tester check-history*", "tester gradebook --feedback"])
 @pytest.mark.parametrize("option", OUTPUTS)
 def test_a_dash_gets_the_file_alone(option, grades):
@@ -179,7 +178,6 @@ def test_text_is_written_in_utf_8_whatever_standard_output_uses(monkeypatch):
     assert sys.stdout.buffer.getvalue() == b"Zo\xc3\xab\n"
 
 
-@pytest.mark.slow
 def test_a_backup_goes_to_a_pipe_from_a_cluster_and_from_a_stopped_node(tmp_path):
     cluster = LocalCluster(tmp_path / "nodes", 1)
     try:
@@ -209,7 +207,6 @@ def test_a_dash_in_course_toml_names_a_file(grades):
     assert "Zoë" in Path("-").read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("line", "code"), [(f"{CHECK_HISTORY} --html -", 0), (f"{GRADEBOOK} --out -", 2)])
 def test_a_closed_pipe_is_an_error_only_if_a_part_of_the_file_is_useless(line, code, grades):
     reading, writing = os.pipe()
@@ -248,7 +245,6 @@ def test_two_outputs_cannot_share_standard_output(line):
     assert "would both write to standard output" in refusal(line)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["tester check *"])
 @pytest.mark.parametrize(
     "line",

@@ -42,7 +42,6 @@ def test_blocks_of_decisions_equal_split_mix_one_by_one(key: int) -> None:
             assert stream.at(other, 2**64) == split_mix(key + other * 0x9E3779B97F4A7C15)
 
 
-@pytest.mark.slow
 @given(seeds, names, st.lists(st.tuples(numbers, bounds), max_size=20), st.randoms(use_true_random=False))
 def test_a_decision_does_not_depend_on_what_was_asked_before(
     seed: int, name: str, asked: list[tuple[int, int]], shuffler: random.Random
@@ -56,7 +55,6 @@ def test_a_decision_does_not_depend_on_what_was_asked_before(
         assert other.at(*question) == answers[question]
 
 
-@pytest.mark.slow
 @given(seeds, names, st.lists(bounds, max_size=20))
 def test_drawing_takes_the_decisions_in_order(seed: int, name: str, asked: list[int]) -> None:
     stream = Streams(seed).stream(name)
@@ -128,7 +126,6 @@ def test_a_host_that_is_given_its_key_path_and_overrides_decides_alike() -> None
 # ------------------------------------------------------------------ weather and events
 
 
-@pytest.mark.slow
 @given(seeds, names, st.lists(st.tuples(numbers, bounds), max_size=20))
 def test_weather_draws_what_a_stream_of_its_name_draws_recorded_or_not(
     seed: int, name: str, asked: list[tuple[int, int]]

@@ -158,7 +158,6 @@ def test_they_do_not_change_the_run(lab, world, seed):
     assert run(SERVER) == run(without_annotations(SERVER))
 
 
-@pytest.mark.slow
 def test_endless_ones_are_cut_and_then_a_spin(lab, world):
     cluster = lab(SERVER + '    def go(self):\n        while True:\n            with annotate("x", "y" * 1000): pass\n')
     with breaks(NO_SPIN, 0):

@@ -153,7 +153,6 @@ def test_a_handler_that_returns_the_wrong_type_is_named(lab, world):
     golden(str(error))
 
 
-@pytest.mark.slow
 def test_a_server_that_prints_without_end_is_stopped(lab, world):
     error = error_of(lab, world, BASE + '    def go(self):\n        while True: print("x" * 1000)\n')
     place = line_of(BASE + "    def go(self):\n        while True: print()", "while True")
@@ -204,7 +203,6 @@ HOSTILE = {
 }
 
 
-@pytest.mark.slow(but=HOSTILE.keys() - {"closes its connection"})
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_child_process_that_fails_is_named_and_leaves_nothing_behind(lab, name):
     statement, expected = HOSTILE[name]
@@ -219,7 +217,6 @@ def test_a_child_process_that_fails_is_named_and_leaves_nothing_behind(lab, name
     wait_until_gone(pids)
 
 
-@pytest.mark.slow
 def test_a_child_that_hangs_in_c_code_is_named_with_its_line(lab):
     snippet = "import re\n" + BASE + '    def go(self): re.match("(a+)+$", "a" * 50 + "b")\n'
     cluster = lab(snippet, world="processes", step_wall_limit_s=3.0)
@@ -240,7 +237,6 @@ def test_a_failed_run_leaves_the_next_one_unharmed(lab):
     assert healthy.server(0).call("go") == 1
 
 
-@pytest.mark.slow
 def test_children_end_when_the_judge_is_killed(tmp_path):
     import subprocess
     import sys

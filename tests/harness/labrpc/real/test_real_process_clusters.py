@@ -80,14 +80,12 @@ ENDINGS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["a test fails"])
 @pytest.mark.parametrize("ending", ENDINGS)
 def test_nothing_is_left_when_the_judge_ends(ending):
     Judge(ENDINGS[ending]).check_that_nothing_is_left()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
 def test_nothing_is_left_when_the_judge_is_sent(number):
     judge = Judge("cluster.sleep(60)\n")
@@ -95,7 +93,6 @@ def test_nothing_is_left_when_the_judge_is_sent(number):
     judge.check_that_nothing_is_left()
 
 
-@pytest.mark.slow
 def test_nothing_is_left_when_paused_servers_lose_their_judge():
     judge = Judge("cluster.network.pause(0)\nprint('paused', flush=True)\ncluster.sleep(60)\n")
     assert judge.process.stdout is not None
@@ -104,7 +101,6 @@ def test_nothing_is_left_when_paused_servers_lose_their_judge():
     judge.check_that_nothing_is_left()
 
 
-@pytest.mark.slow
 def test_no_process_is_left_when_judge_and_fork_server_are_killed_at_once():
     judge = Judge("cluster.network.pause(0)\nprint('paused', flush=True)\ncluster.sleep(60)\n")
     assert judge.process.stdout is not None
@@ -117,7 +113,6 @@ def test_no_process_is_left_when_judge_and_fork_server_are_killed_at_once():
     shutil.rmtree(judge.folder)  # a folder is too much to ask
 
 
-@pytest.mark.slow
 def test_when_the_fork_server_dies_the_run_fails_and_nothing_is_left():
     judge = Judge("os.kill(machines.fork_server.pid, 9)\ncluster.crash(0)\ncluster.start(0)\n")
     _, errors = judge.process.communicate(timeout=30)
@@ -129,7 +124,6 @@ def run_cluster(servers: int = 3) -> Any:
     return RaftCluster(Run(1, Options(clock="real", servers="processes")), servers)
 
 
-@pytest.mark.slow
 def test_killed_servers_recover_from_their_disks():
     cluster = run_cluster()
     try:
@@ -144,7 +138,6 @@ def test_killed_servers_recover_from_their_disks():
         cluster.run.close()
 
 
-@pytest.mark.slow
 def test_a_paused_leader_is_replaced_and_learns_of_it():
     cluster = run_cluster()
     try:
@@ -196,7 +189,6 @@ def test_loses(raft_cluster):
 """
 
 
-@pytest.mark.slow
 def test_the_disk_that_lost_a_save_is_kept_beside_the_failure(pytester):
     pytester.makepyfile(LOSES)
     result = pytester.runpytest_subprocess(*FEW_PLUGINS, "--seed", "5", *REAL)
@@ -241,7 +233,6 @@ def test_few_files_are_enough_or_the_error_says_what_to_raise(tmp_path):
     assert "raise the limit on open files (ulimit -n)" in attempt(20, 15)
 
 
-@pytest.mark.slow
 def test_a_disk_that_fails_is_not_the_servers_fault(tmp_path):
     """A limit on the size of files replaces a full disk."""
     script = (

@@ -119,7 +119,6 @@ def boot(tmp_path: Path, fork_server: ForkServer) -> Iterator[Boot]:
 # ------------------------------------------------------------------ disks and crashes
 
 
-@pytest.mark.slow
 def test_a_restart_finds_what_was_saved(boot):
     server = boot()
     server.call("save", b"one")
@@ -129,7 +128,6 @@ def test_a_restart_finds_what_was_saved(boot):
     assert server.restart().call("found") == (b"two", b"")
 
 
-@pytest.mark.slow
 def test_a_kill_amid_saves_leaves_what_one_of_them_left(boot):
     server = boot()
     for round_ in range(10):
@@ -162,7 +160,6 @@ def test_an_instant_of_a_shut_down_server_is_what_its_successor_starts_from(boot
     assert successor.call("found") == (b"before", b"")
 
 
-@pytest.mark.slow
 def test_a_server_that_is_shut_down_amid_saves_may_go_on_saving(boot):
     """Its successor's disk need not hold the saves that it makes after that instant."""
     server = boot()
@@ -203,7 +200,6 @@ labrpc.storage.disk_store.DiskStore.commit = lambda self, state, *rest: state ==
 """
 
 
-@pytest.mark.slow
 def test_a_persister_that_forgets_a_save_is_caught_at_the_next_crash(tmp_path, monkeypatch):
     """The store is broken only in the servers' processes."""
     start = "import sys; sys.path[:0] = {first!r}\n" + FORGETFUL
@@ -323,7 +319,6 @@ HOSTILE = {
 }
 
 
-@pytest.mark.slow(but=HOSTILE.keys() - {"closes its connection"})
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_child_that_fails_is_reported_with_how(boot, name):
     statement, expected = HOSTILE[name]
@@ -346,7 +341,6 @@ STUCK = "def go(self): real('ctypes').PyDLL(None).sleep(600)\n"
 """A method that stays inside C code and keeps the interpreter's lock."""
 
 
-@pytest.mark.slow
 def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(boot):
     server = boot(STUCK, longest_unread_s=5.0)
     server.call("found")
@@ -362,7 +356,6 @@ def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(b
     assert not is_running(server.process.pid)
 
 
-@pytest.mark.slow
 def test_a_child_for_which_too_much_waits_is_reported(boot, monkeypatch):
     monkeypatch.setattr(processes, "MOST_UNREAD", 1 << 20)
     server = boot(STUCK)
@@ -374,7 +367,6 @@ def test_a_child_for_which_too_much_waits_is_reported(boot, monkeypatch):
     assert "and 3 MB wait for it" in server.next(frames.Diagnosis).text
 
 
-@pytest.mark.slow
 def test_a_child_that_sends_too_much_has_to_wait(boot, monkeypatch):
     monkeypatch.setattr(processes, "MOST_UNHANDLED", 100)
     server = boot("def go(self):\n    while True: self.ends[0].call('Server.x', Ping(1), timeout=0)\n")
@@ -389,7 +381,6 @@ def test_a_child_that_sends_too_much_has_to_wait(boot, monkeypatch):
     assert not is_running(server.process.pid)
 
 
-@pytest.mark.slow
 def test_large_messages_come_through_in_pieces(boot):
     server = boot("def echo(self, data): return data\n")
     data = os.urandom(5_000_000)
@@ -431,7 +422,6 @@ def test_a_paused_server_stands_still_and_goes_on(boot):
     assert counted <= (ran + time.monotonic() - began) / 0.001
 
 
-@pytest.mark.slow
 def test_a_paused_server_may_read_nothing_and_be_killed(boot):
     server = boot(longest_unread_s=0.5)
     server.call("save", b"x")

@@ -54,7 +54,6 @@ def new_threads(before) -> set[str]:
 # ------------------------------------------------------------------ the same tests, the same judge
 
 
-@pytest.mark.slow
 def test_servers_elect_and_agree_and_leave_no_thread_behind(real_run, threads_before):
     cluster = RaftCluster(real_run, 3)
     began = time.monotonic()
@@ -83,7 +82,6 @@ def test_the_journal_can_be_read_and_drawn(real_run):
     assert any("leads term" in str(row) for row in terminal.lines(read(cluster.journal), width=120))
 
 
-@pytest.mark.slow
 def test_a_sample_of_the_graded_tests_passes(run_pytest):
     result = run_pytest("--clock", "real", "--seed", "3", "-k", "initial", own_process=True)
     result.assert_outcomes(passed=1)
@@ -91,7 +89,6 @@ def test_a_sample_of_the_graded_tests_passes(run_pytest):
     assert "real seconds" in result.stdout.str()
 
 
-@pytest.mark.slow
 def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_pytest, tmp_path):
     solution = tmp_path / "solution"
     shutil.copytree(ROOT / "raft", solution / "raft")
@@ -306,7 +303,6 @@ def test_a_crash_ends_the_threads_of_a_server_that_has_no_kill(lab, threads_befo
     assert cluster.server(0).call("die") is None
 
 
-@pytest.mark.slow
 def test_a_thread_that_nothing_can_end_is_named_with_its_line(lab):
     cluster = lab(THREADS, clock="real")
     cluster.server(0).call("block_in", "lock")
@@ -380,7 +376,6 @@ def test_sleeps(raft_cluster):
 """
 
 
-@pytest.mark.slow
 def test_a_stall_is_reported_as_the_harness_s_fault(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text(STALLS)
     result = run_pytest(
@@ -392,7 +387,6 @@ def test_a_stall_is_reported_as_the_harness_s_fault(run_pytest, tmp_path):
     assert re.search(r"so the test was run (once|\d times) more", text)
 
 
-@pytest.mark.slow
 def test_a_test_whose_run_stood_still_has_one_more_try(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text(STALLS)
     result = run_pytest("--clock", "real", "-k", "first", tests=str(tmp_path / "test_slow.py"), own_process=True)
@@ -400,7 +394,6 @@ def test_a_test_whose_run_stood_still_has_one_more_try(run_pytest, tmp_path):
     result.stdout.re_match_lines([r".*was stalled for [\d.]+ s.* so the test was run (once|\d times) more"])
 
 
-@pytest.mark.slow
 def test_the_wall_time_limit_shows_where_every_thread_is(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text(STALLS)
     result = run_pytest(

@@ -85,7 +85,6 @@ def test_a_crash_can_fall_between_a_save_and_its_reply(lab, world):
     assert cluster.server(0).call("ask", 1) == 2, "the save before the crash must have survived"
 
 
-@pytest.mark.slow
 def test_a_save_that_a_crash_cuts_short_is_there_whole_or_not_at_all(lab, world):
     outcomes = set()
     for seed in range(10):
@@ -98,7 +97,6 @@ def test_a_save_that_a_crash_cuts_short_is_there_whole_or_not_at_all(lab, world)
     assert outcomes == {b"", encode(1)}
 
 
-@pytest.mark.slow
 def test_a_crash_keeps_a_prefix_of_the_pending_saves(lab, world):
     kept = set()
     for seed in range(12):
@@ -309,7 +307,6 @@ def test_a_paused_server_that_is_shut_down_hears_of_it(lab, world):
     assert cluster.shutdown(0).remaining_threads() == []
 
 
-@pytest.mark.slow
 def test_code_that_catches_everything_in_a_c_loop_cannot_hold_up_a_crash(lab):
     cluster = lab("""
         import itertools

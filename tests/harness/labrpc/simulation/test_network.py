@@ -159,7 +159,7 @@ class LinksAgainstModel(RuleBasedStateMachine):
 
 
 LinksAgainstModel.TestCase.settings = settings(max_examples=60, stateful_step_count=30)
-TestLinksAgainstModel = pytest.mark.slow(LinksAgainstModel.TestCase)
+TestLinksAgainstModel = LinksAgainstModel.TestCase
 
 
 @pytest.mark.parametrize(
@@ -323,7 +323,6 @@ def test_long_reordering_leaves_requests_alone() -> None:
     assert set(delays(net, 1000)) == {0}
 
 
-@pytest.mark.slow
 def test_late_requests_are_held_back_between_servers_alone() -> None:
     net = network(latency_ns=0)
     net.late_requests = True
@@ -503,7 +502,6 @@ weathers = st.sampled_from(list(every_weather()))
 PURPOSES = ["jitter", "drop", "delay", "reorder", "reorder-delay", "duplicate", "notice"]
 
 
-@pytest.mark.slow
 @given(st.integers(0, 2**64), scripts, weathers)
 def test_the_same_seed_gives_the_same_fates(seed: int, script: Any, weather: dict[str, Any]) -> None:
     assert fates(seed, script, {}, weather) == fates(seed, script, {}, weather)
@@ -514,7 +512,6 @@ def test_other_seeds_give_other_fates() -> None:
     assert len({repr(fates(seed, script, {}, {"reliable": False})) for seed in range(50)}) == 50
 
 
-@pytest.mark.slow
 @given(st.integers(0, 2**64), scripts, weathers)
 def test_a_links_fates_do_not_depend_on_other_links(seed: int, script: Any, weather: dict[str, Any]) -> None:
     together = fates(seed, script, {}, weather)
@@ -523,7 +520,6 @@ def test_a_links_fates_do_not_depend_on_other_links(seed: int, script: Any, weat
     assert [entry for entry in together if entry[0][:2] == (source, target)] == alone
 
 
-@pytest.mark.slow
 @given(st.integers(0, 2**64), scripts, weathers, st.data())
 @settings(max_examples=200)
 def test_overriding_one_decision_changes_no_other_messages_fate(

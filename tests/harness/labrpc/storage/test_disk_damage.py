@@ -82,7 +82,6 @@ def flips(data: bytes) -> Iterator[tuple[int, bytes]]:
             yield place, data[:place] + bytes([other]) + data[place + 1 :]
 
 
-@pytest.mark.slow
 def test_any_flip_in_a_confirmed_log_is_refused_or_harmless() -> None:
     log = saved(4, snapshot=b"snapshot", confirmed=True)["log"]
     confirmation = len(saved(4, snapshot=b"snapshot", confirmed=False)["log"])

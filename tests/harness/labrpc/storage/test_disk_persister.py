@@ -402,7 +402,6 @@ KILLED = textwrap.dedent(
 )
 
 
-@pytest.mark.slow
 def test_a_process_killed_in_the_middle_of_saves_loses_none_that_it_acknowledged(tmp_path: Path) -> None:
     draw = random.Random(20)
     last = 0

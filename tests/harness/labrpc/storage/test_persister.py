@@ -126,7 +126,7 @@ class DiskAgainstModel(RuleBasedStateMachine):
 
 
 DiskAgainstModel.TestCase.settings = settings(max_examples=80, stateful_step_count=30)
-TestDiskAgainstModel = pytest.mark.slow(DiskAgainstModel.TestCase)
+TestDiskAgainstModel = DiskAgainstModel.TestCase
 
 
 def test_a_callback_added_to_a_finished_save_runs_at_once() -> None:
@@ -548,7 +548,6 @@ def perform(driver: Driver, program: list[list[Action]], log: list[tuple[str, in
 latencies = st.lists(st.integers(0, 15).map(lambda ms: ms * MS), min_size=24, max_size=24)
 
 
-@pytest.mark.slow
 @given(programs, latencies)
 @settings(max_examples=150)
 def test_saves_complete_in_order_whatever_the_threads_do(program: list[list[Action]], latencies: list[int]) -> None:
@@ -564,7 +563,6 @@ def test_saves_complete_in_order_whatever_the_threads_do(program: list[list[Acti
     assert perform(Driver(latencies), program, []) == told
 
 
-@pytest.mark.slow
 @given(programs, latencies, st.data())
 @settings(max_examples=150)
 def test_a_crash_anywhere_keeps_a_prefix_with_all_that_was_promised(

@@ -16,8 +16,6 @@ from tester.engine.graded import graded_test
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant
 
-pytestmark = pytest.mark.slow
-
 TEST = "tests/labs/test_2a_election.py::test_initial_election"
 PYTEST = "pytest", TEST, "--seed", "1", "-p", "no:cacheprovider", "--keep-no-failures"
 COMMANDS = {

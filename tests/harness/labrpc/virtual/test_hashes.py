@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 HASHES = """
     import enum
 
@@ -22,7 +20,6 @@ HASHES = """
 """
 
 
-@pytest.mark.slow
 def test_each_incarnation_of_each_server_has_hashes_of_its_own(lab, world):
     cluster = lab(HASHES, world=world)
     seen = [cluster.server(0).call("hashes"), cluster.server(1).call("hashes")]
@@ -33,7 +30,6 @@ def test_each_incarnation_of_each_server_has_hashes_of_its_own(lab, world):
         assert len(set(hashes)) == 3
 
 
-@pytest.mark.slow
 def test_a_repeated_run_has_the_same_hashes(lab, world):
     first, again = (lab(HASHES, servers=1, world=each).server(0).call("hashes") for each in ("threads", world))
     assert first == again

@@ -6,8 +6,6 @@ import pytest
 
 from labrpc.virtual.idle_loops import IdleLoops
 
-pytestmark = pytest.mark.slow
-
 SERVER = """
 import collections, itertools
 total = 0

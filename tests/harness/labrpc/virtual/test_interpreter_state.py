@@ -4,8 +4,6 @@ import gc
 import sys
 import weakref
 
-import pytest
-
 from labrpc.virtual import interpreter_state
 
 
@@ -28,7 +26,6 @@ def test_a_collection_that_is_put_off_comes_at_the_end_of_the_block():
     assert gc.isenabled()
 
 
-@pytest.mark.slow
 def test_frozen_garbage_is_collected_once_memory_has_grown(monkeypatch):
     monkeypatch.setattr(interpreter_state, "_LOOKS_AT_ALL_EACH_S", -1.0)
     monkeypatch.setattr(interpreter_state._Before, "blocks", 1000)

@@ -76,21 +76,18 @@ def reports(lab, statement, method="on_host_loop", **options):
     return [(each.kind, each.site) for each in cluster.journal if type(each) is Reported]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("loop", ["on_host_loop", "on_own_loop"])
 @pytest.mark.parametrize("statement", WAITS)
 def test_a_blocking_wait_is_named(lab, statement, loop):
     assert reports(lab, statement, loop) == [("blocked-loop", SITE)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mode", [{"world": "processes", "sandbox": True}, {"clock": "real"}], ids=str)
 @pytest.mark.parametrize("statement", WAITS[:2])
 def test_it_is_named_in_other_modes(lab, statement, mode):
     assert reports(lab, statement, **mode) == [("blocked-loop", SITE)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("statement", CORRECT)
 def test_a_correct_coroutine_gets_no_warning(lab, statement):
     assert reports(lab, statement, disturbance=FixedDisturbance(5, 1_000_000, 5_000_000)) == []

@@ -49,12 +49,10 @@ def test_a_vote_handler_without_its_lock_votes_twice_under_preemption(lockless):
     assert any("at most one vote per term" in verdict for verdict in found)
 
 
-@pytest.mark.slow
 def test_without_preemption_the_same_handler_passes(lockless):
     assert failures(lockless, FixedDisturbance()) == []
 
 
-@pytest.mark.slow
 def test_under_the_same_preemption_the_reference_passes():
     assert failures(None, FixedDisturbance(20, 5_000_000)) == []
 

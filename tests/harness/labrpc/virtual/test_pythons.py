@@ -13,7 +13,6 @@ def test_the_seeds_cover_all_schedules():
     assert {Disturbance(Streams(seed)).schedule for seed in pythons.SEEDS} == {"uniform", "swarm", "pct"}
 
 
-@pytest.mark.slow
 def test_runs_are_equal_in_child_processes_and_with_every_hash_seed():
     first, *others = (
         pythons.journal_hashes(sys.executable, *pythons.ALL_SCHEDULES, f"--servers={servers}", hash_seed=str(number))

@@ -48,7 +48,6 @@ def journal_hash(result):
     return re.search(r"\b[0-9a-f]{32}\b", result.stdout.str())[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("scope", ["nonlocal", "global"])
 def test_a_lost_update_shrinks_to_a_stall_at_its_line_and_replays(pytester, scope):
     write(pytester, scope, "threading.Lock()")

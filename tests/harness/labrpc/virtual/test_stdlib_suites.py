@@ -110,13 +110,10 @@ def cases() -> list[Any]:
         for case in unittest.defaultTestLoader.getTestCaseNames(cls):
             reason = NOT_APPLICABLE.get((name, case)) or NOT_APPLICABLE.get((name, "*"))
             marks = [pytest.mark.skip(reason=NotApplicable(reason))] if reason else []
-            if case in LONG_CASES:
-                marks.append(pytest.mark.slow)
             found.append(pytest.param(name, case, id=f"{name}-{case}", marks=marks))
     return found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "case"), cases())
 def test_cpython_case_passes_on_a_host_under_preemption(name: str, case: str) -> None:
     for seed in range(min(SEEDS, LONG_CASES.get(case, SEEDS))):

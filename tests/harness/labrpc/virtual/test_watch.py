@@ -146,7 +146,6 @@ BREACHES = {  # name -> (statements, of which the last is at fault; variable; ol
 }  # fmt: skip
 
 
-@pytest.mark.slow(but=["annotated"])
 @pytest.mark.parametrize("name", BREACHES)
 def test_a_breach_is_reported_once_with_its_line(acted, name):
     statements, variable, old, new = BREACHES[name]
@@ -193,7 +192,6 @@ LEGAL = {
 }
 
 
-@pytest.mark.slow(but=["both at once"])
 @pytest.mark.parametrize("name", LEGAL)
 def test_what_is_no_breach(acted, name):
     run, _ = acted(f"{LEGAL[name]}\ntime.sleep(0.1); Machine(self).last_applied = 0")
@@ -216,7 +214,6 @@ def test_the_watch_calls_no_code_under_test(acted):
     assert ([each.place for each in run.breaches], calls) == ([f"watched.py:{setter}"], 0)
 
 
-@pytest.mark.slow
 def test_the_watch_changes_no_run_and_no_depth_of_recursion(acted, monkeypatch):
     watched, depth = acted("return self.deepest()")
     monkeypatch.setattr(bundle, "watch_assignments", lambda tree: tree)

@@ -102,7 +102,6 @@ def test_the_examples_are_of_every_kind() -> None:
     assert set(kinds) == public - {Event, Journal, journal_module.OUTPUT, UNHASHED, VERSION}
 
 
-@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.sampled_from(SPILLS))
 def test_events_come_back_in_order_and_unchanged(contents: list[Any], spill_bytes: int) -> None:
     journal = journal_of(contents, spill_bytes=spill_bytes)
@@ -184,7 +183,6 @@ def test_close_frees_the_file_and_twice_is_fine() -> None:
 # ------------------------------------------------------------------ the hash
 
 
-@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.sampled_from(SPILLS))
 def test_the_hash_does_not_depend_on_spilling(contents: list[Any], spill_bytes: int) -> None:
     journal = journal_of(contents, spill_bytes=spill_bytes)
@@ -192,7 +190,6 @@ def test_the_hash_does_not_depend_on_spilling(contents: list[Any], spill_bytes: 
     journal.close()
 
 
-@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.lists(st.tuples(st.integers(0, 20), events), max_size=5))
 def test_the_hash_does_not_depend_on_output_notes_and_diagnoses(
     contents: list[Any], more: list[tuple[int, Any]]
@@ -250,7 +247,6 @@ def test_the_hash_is_the_same_on_every_machine() -> None:
 # ------------------------------------------------------------------ files
 
 
-@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.sampled_from(SPILLS))
 def test_what_is_written_is_read_back(contents: list[Any], spill_bytes: int) -> None:
     journal = journal_of(contents, spill_bytes=spill_bytes)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from tests.harness.raft.paper.lone_server import Bench, entries, terms
 from tests.harness.raft.paper.stage import Stage
 from tests.harness.raft.paper.story import compare_with_golden
@@ -24,7 +22,6 @@ FIGURE_7 = {
 }
 
 
-@pytest.mark.slow
 def test_a_new_leader_repairs_the_logs_of_figure_7(bench: Bench) -> None:
     """Figure 7; §5.3: followers that lack entries, or have extra ones, end with the leader's log.
 
@@ -99,7 +96,6 @@ def figure_8_up_to_c(bench: Bench) -> Stage:
     return stage
 
 
-@pytest.mark.slow
 def test_an_entry_of_an_older_term_on_a_majority_can_still_be_lost_as_in_figure_8(bench: Bench) -> None:
     """Figure 8; §5.4.2: S1 must not commit the entry of term 2 by counting, but may once one of term 4 follows it."""
     stage = figure_8_up_to_c(bench)

@@ -382,14 +382,12 @@ def _no_new_golden_files(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("RAFTLAB_REWRITE_GOLDEN", raising=False)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_mutant_is_caught(tmp_path: Path, name: str) -> None:
     catch = MUTANTS[name]
     assert_caught(mutants.find(reference_root() / mutants.FOLDER, name), tmp_path, catch.test, catch.arguments)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("title", MISTAKES)
 def test_a_mistake_is_caught(tmp_path: Path, title: str) -> None:
     mistake = MISTAKES[title]

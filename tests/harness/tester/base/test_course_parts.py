@@ -104,7 +104,6 @@ def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course
     assert list(take_folder(handed_in, parts=["7A"]).files) == [CODE]
 
 
-@pytest.mark.slow
 def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     def fingerprint() -> str:
         code_fingerprint.forget()
@@ -118,7 +117,6 @@ def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     assert fingerprint() != first
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("course_first", [True, False])
 def test_the_fingerprint_follows_the_course_in_use(course, course_first):
     change(course / TESTS, "class Register", "import tester.instructor.similar.fingerprints\nclass Register")
@@ -198,7 +196,6 @@ def test_a_part_that_cannot_be_released_safely_is_an_error(course, file, before,
         files_of_own_parts()
 
 
-@pytest.mark.slow
 def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
     quiet, lab = Console(quiet=True), course / "lab"
     write_release(quiet, out=lab, force=False, git=False, course=course / "course.toml")

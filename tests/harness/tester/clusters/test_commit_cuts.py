@@ -17,8 +17,6 @@ from tester.judge.graded_rules import COMMITS_IN_TIME
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt, plant_mutant
 
-pytestmark = pytest.mark.slow
-
 
 def textbook(folder, *changes):
     replacements = [Replacement("txnkv/clerk.py", *change) for change in changes]

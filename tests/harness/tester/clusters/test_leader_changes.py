@@ -18,8 +18,6 @@ from tester.instructor.planted_changes import ChangedSolution
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt
 
-pytestmark = pytest.mark.slow
-
 
 def old_and_new(run: Run) -> None:
     with contextlib.closing(run):

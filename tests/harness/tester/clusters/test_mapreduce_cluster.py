@@ -31,13 +31,11 @@ def first_failure(solution, tests) -> str:
     return ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [each.name for each in mutants.load_all(ROOT / mutants.FOLDER) if each.part == "1A"])
 def test_a_mistake_is_caught(tmp_path, name):
     assert first_failure(plant_mutant(name, tmp_path), graded_tests("1A"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "clue"),
     [
@@ -92,7 +90,6 @@ def test_a_report_says_which_job_has_failed(tmp_path):
     assert report.more == ["in job 2 of the test, with no input files and 3 reduce tasks"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "rule"), [("test_no_task_twice", "workers-pause"), ("test_nobody_leaves_early", None)]
 )

@@ -155,7 +155,6 @@ def build(shop):
         each.discard()
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["processes-real"])
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_groups_disks_and_libraries_work_in_every_world(shop, build, clock, world):
@@ -260,7 +259,6 @@ def test_a_module_that_is_imported_after_a_change_is_under_test(shop, build):
         forget_compiled_code()
 
 
-@pytest.mark.slow
 def test_faults_take_a_named_servers_number_too(shop, build):
     cluster = build({"coordinator": shop.Node, "backup": shop.Node})
     cluster.network.disconnect(1)
@@ -269,7 +267,6 @@ def test_faults_take_a_named_servers_number_too(shop, build):
         cluster.network.connect("bakup")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("lost", "read"), [(("c0", 0), 0), ((0, "c0"), 1)], ids=["request", "reply"])
 def test_an_operation_that_timed_out_may_have_taken_effect_or_not(shop, build, lost, read):
     cluster = build(shop.Node, arguments={"first": 0})
@@ -367,7 +364,6 @@ def test_operations_that_overlap_within_one_instant_are_concurrent(shop, build):
     cluster.assert_linearizable(Table)
 
 
-@pytest.mark.slow
 def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in_browser):
     cluster = build(shop.Node, 2, arguments={"first": 0})
     client = cluster.client(shop.Client)
@@ -415,7 +411,6 @@ def test_misuse_is_named(shop, build, misuse, text):
         misuse(shop, build)
 
 
-@pytest.mark.slow
 def test_settings_are_read_and_a_class_may_stand_in_its_test_file(tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\naddopts = --strict-config\nraftlab_imports = msgspec, pathlib\n")
     (tmp_path / "test_other.py").write_text("def test_other(): pass\n")

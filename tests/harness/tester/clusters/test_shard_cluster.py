@@ -35,7 +35,6 @@ from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "rule"),
     [
@@ -61,7 +60,6 @@ def test_a_mistake_is_named(tmp_path, mutant, test, rule):
     golden(str(error))
 
 
-@pytest.mark.slow
 def test_the_raft_of_a_group_is_judged(tmp_path):
     solution = plant_mutant("shard-shares-its-dictionary-with-messages", tmp_path)
     error = attempt("test_server_misses_changes", 1, solution=solution)
@@ -69,7 +67,6 @@ def test_the_raft_of_a_group_is_judged(tmp_path):
     golden(str(error))
 
 
-@pytest.mark.slow
 def test_a_clerk_may_wait_for_a_new_configuration_after_wrong_group(tmp_path):
     before = "                return reply.value, reply.version, reply.err\n"
     waits = (
@@ -80,7 +77,6 @@ def test_a_clerk_may_wait_for_a_new_configuration_after_wrong_group(tmp_path):
     assert attempt("test_requests_come_again", 1, solution=tmp_path) is None
 
 
-@pytest.mark.slow
 def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
     change = Replacement(
         "shardkv/clerk.py", "in_doubt or has_failed", "in_doubt or has_failed or err is Err.WRONG_GROUP"
@@ -89,7 +85,6 @@ def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
     assert attempt("test_shards_move_to_and_fro", 1, solution=tmp_path) is None
 
 
-@pytest.mark.slow
 def test_the_disks_of_a_group_are_probed(tmp_path):
     shutil.copytree(ROOT / "shardkv", plant_mutant("vote-not-saved", tmp_path) / "shardkv")
     golden(str(attempt("test_one_group", 1, solution=tmp_path)))
@@ -103,13 +98,11 @@ def test_an_older_file_of_messages_is_told_what_it_lacks(tmp_path):
     assert "part 5 needs two more members of Err" in str(attempt("test_one_group", 1, solution=tmp_path))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("test", ["test_old_controller_returns", "test_worker_comes_back"])
 def test_it_passes_in_the_sandbox(test):
     assert sandboxed_run(ROOT, test, 1, allow_unsandboxed=True).text == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("servers", ["threads", "processes"])
 def test_it_passes_on_the_real_clock(run_pytest, servers):
     tests = "test_groups_answer_while_others_are_down or test_word_count"
@@ -117,7 +110,6 @@ def test_it_passes_on_the_real_clock(run_pytest, servers):
     result.assert_outcomes(passed=2)
 
 
-@pytest.mark.slow
 def test_a_solution_of_parts_2_to_4_is_not_asked_for_more(run_pytest, tmp_path):
     solution = plant_mutant("double-vote", tmp_path)
     result = run_pytest("-m", "1A or 5B", "--solution", str(solution), tests=str(ROOT / "tests" / "labs"))
@@ -126,7 +118,6 @@ def test_a_solution_of_parts_2_to_4_is_not_asked_for_more(run_pytest, tmp_path):
     assert list(load_course(None, parts=["5A", "1A"]).parts) == ["1A", "5A"]
 
 
-@pytest.mark.slow
 def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
     with ShardCluster(Run(1, Options())) as cluster:
         cluster.start_group(2)

@@ -18,8 +18,6 @@ from tester.judge.scope import Scope
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, plant
 
-pytestmark = pytest.mark.slow
-
 SITUATIONS = {name: getattr(file, name) for file in (votes, logs, commits, snapshots, races) for name in file.__all__}
 RAFTS = {design.name: design for design in load_all(ROOT) if "2D" in design.parts}
 USUAL = "reference", "go-shaped", "a-thread-a-call", "poll-and-broadcast", "only-at-heartbeats", "plain-repair", "actor"

@@ -41,7 +41,6 @@ CASES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "build", "feature"), CASES)
 def test_a_subject_is_brought_about_even_in_a_shrunk_run_and_needs_its_feature(name, build, feature):
     subject = getattr(subjects, name)

@@ -212,7 +212,6 @@ def covered() -> dict[str, str]:
     return deciding_code(own_sources(), [*ENTRIES, WORKER, *(name for test in tests for name in modules_named(test))])
 
 
-@pytest.mark.slow
 def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(covered):
     shown = (
         "labrpc.real", "labrpc.virtual.debugger", "labrpc.virtual.pdb_prompt", "tester.engine.pytest_", "tester.cli",

@@ -107,7 +107,6 @@ def under_pytest(pytester, *options):
     return properties, next(iter(re.findall(r"(\d+) of (\d+) points", printed)), ("0", "0"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", GRADABLE | ONLY_FOR_PYTEST)
 def test_status_and_hash_are_the_same_everywhere(course, pytester, case):
     tests, status = (GRADABLE | ONLY_FOR_PYTEST)[case]
@@ -142,7 +141,6 @@ def test_status_and_hash_are_the_same_everywhere(course, pytester, case):
     assert (outcome_of(job, graded).status, sandboxed.passed) == (status, status == "passed")
 
 
-@pytest.mark.slow
 def test_a_grading_gives_the_points_that_pytest_gives(course, pytester):
     tests = [test for test, status in GRADABLE.values() if status != "harness"]
     tests.append(
@@ -164,7 +162,6 @@ def test_a_grading_gives_the_points_that_pytest_gives(course, pytester):
     assert (float(row["total"]), row["status"]) == (int(earned), "final")
 
 
-@pytest.mark.slow
 def test_repetitions_get_new_fixtures_one_after_the_other_and_share_wider_ones(course, pytester):
     course("""
 def note(sign):

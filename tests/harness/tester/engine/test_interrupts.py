@@ -23,7 +23,6 @@ from tester.porcupine import Model, Operation
 from tests.harness.verdicts import assert_breaks
 
 
-@pytest.mark.slow
 def test_a_time_limit_stops_the_checker_while_a_cluster_is_alive():
     def step(state, *_):
         signal.raise_signal(signal.SIGPROF)

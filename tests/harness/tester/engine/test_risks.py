@@ -54,7 +54,6 @@ def test_the_first_verdict_stays_and_tells_what_followed(scope, rules, risk):
     assert (verdict.rule, verdict.text, risk_of(verdict)) == (rules[0].name, rules[0].name, risk)
 
 
-@pytest.mark.slow
 def test_a_repetition_that_does_not_finish_earns_nothing():
     assert risk_of(assessed(WITH_CREDIT, ONE_VOTE, then=lambda: time.sleep(60), wall_s=0.05)) == "unfinished"
 
@@ -82,7 +81,6 @@ OWN_VOTE = "self.tally = 1\n                    self.persist()", "self.tally = 1
 TESTS_OF_2C = str(ROOT / "tests/labs/test_2c_persistence.py")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("course", "options", "points"),
     [

@@ -67,7 +67,6 @@ def edit(file: Path) -> None:
     file.write_text(file.read_text() + "changed = 1\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [*INPUTS, *OTHERS])
 def test_a_change_counts_if_a_test_may_read_the_file(name):
     watch, before = InputWatch(), digest()
@@ -75,7 +74,6 @@ def test_a_change_counts_if_a_test_may_read_the_file(name):
     assert (digest() != before, watch.changed_files()) == (name in INPUTS, [os.path.abspath(name)] * (name in INPUTS))
 
 
-@pytest.mark.slow
 def test_data_counts_by_its_name_but_not_by_the_place_of_the_course(tmp_path_factory):
     watch, before = InputWatch(), digest()
     Path("elsewhere/loop").unlink()
@@ -86,7 +84,6 @@ def test_data_counts_by_its_name_but_not_by_the_place_of_the_course(tmp_path_fac
     assert digest() == before
 
 
-@pytest.mark.slow
 def test_the_line_ends_of_a_test_do_not_count():
     before = digest()
     OURS.write_text(READS, newline="\r\n")
@@ -125,7 +122,6 @@ def test_changed_data_is_collected_and_announced_once():
     assert (calls, watch.changed_data) == (["changed"], {"tests/labs/log.txt", "data/deep/a.txt"})
 
 
-@pytest.mark.slow
 def test_a_dask_worker_follows_the_tests_from_one_grading_to_the_next(monkeypatch, tmp_path):
     def do(suite: str) -> object:
         task = Task(Job("d", "2A", "test_more", 0, 1), {})

@@ -83,7 +83,6 @@ def root(tmp_path_factory):
         yield root
 
 
-@pytest.mark.slow(but=["a crash-KeyboardInterrupt"])
 @pytest.mark.parametrize("error", [interrupts.TookTooLong, KeyboardInterrupt])
 @pytest.mark.parametrize("case", CASES)
 def test_a_stuck_run_is_ended(case, error, root, monkeypatch):
@@ -104,7 +103,6 @@ def test_a_stuck_run_is_ended(case, error, root, monkeypatch):
     assert time.monotonic() - began < PATIENCE_S / 2
 
 
-@pytest.mark.slow
 def test_pytest_exits_with_the_stack_if_no_handler_can_run(root):
     (root / "test_stuck.py").write_text(
         "import real_waits\nfrom tester.engine import interrupts\ninterrupts._EXIT_AFTER_S = 0.1\n"

@@ -24,7 +24,6 @@ def in_turn(*operations):
     return "".join(f"0 :invoke {each}\n0 :ok {each}\n" for each in operations)
 
 
-@pytest.mark.slow(but=["JSON Lines"])
 @pytest.mark.parametrize("form", FORMS)
 def test_the_form_does_not_change_the_verdict(form):
     seen = set()
@@ -107,7 +106,6 @@ OPEN = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "code", "note", "option"), OPEN.values(), ids=OPEN)
 def test_what_the_file_leaves_open_is_said_with_the_option_that_decides(tester, text, code, note, option):
     first, out, _ = tester("-", "--model=cas-register", stdin=text.encode())
@@ -158,7 +156,6 @@ WRONG = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("keys", [False, True], ids=["plain", "with keys"])
 @pytest.mark.parametrize("name", NOTATIONS)
 def test_each_models_example_is_legal_until_a_wrong_answer_follows(tester, tmp_path, name, keys):

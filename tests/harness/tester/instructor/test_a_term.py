@@ -93,7 +93,6 @@ def course(tmp_path, monkeypatch):
     Path("course.toml").write_text(COURSE)
 
 
-@pytest.mark.slow
 def test_a_term(tmp_path):
     designs = {each.name: each for each in correct_designs.load_all(ROOT)}
     own = {"Ann Ames": "actor", "Team Red": "one-thread", "Dee Dunn": "thread-a-peer"}
@@ -170,7 +169,6 @@ def test_the_work_of_a_team_counts_for_each_member_in_a_term_with_work_alone():
     assert [word for word in ("Team Red", "2A", "absent", "Cid Cole", "Bo Li") if word in page] == ["Team Red"]
 
 
-@pytest.mark.slow
 def test_work_that_is_newer_than_the_worksheet_is_named():
     code, worksheet = raft_in(ROOT), Path(__file__).with_name("moodle_worksheet.csv")
     for name in ("Ann Ames", "Bo Li"):

@@ -138,7 +138,6 @@ def test_others_get_the_same_rules_without_the_table():
     assert b"secret" not in without_table(path)
 
 
-@pytest.mark.slow
 def test_gradescope_gets_the_secret_but_not_the_table():
     Path("secret").write_text("0123456789abcdef")
     assert run("gradescope --parts 2A", f"runs = 1\n{EXAMPLE}").exit_code == 0

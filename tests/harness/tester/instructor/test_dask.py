@@ -30,8 +30,6 @@ pytest.importorskip("distributed", reason="Dask is not installed: pip install 'r
 from tester.instructor import dask_pool
 from tester.instructor.dask_pool import DaskPool
 
-pytestmark = pytest.mark.slow
-
 RUNS = 1
 
 

@@ -82,7 +82,6 @@ def found(out: str | Path) -> list[object]:
 # ------------------------------------------------------------------ grading
 
 
-@pytest.mark.slow
 def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, three_tests, students):
     result = grade(students, "--json", workers=2)
     assert result.exit_code == 0, result.output
@@ -118,7 +117,6 @@ def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     assert f"tester replay {failed[0].test} --seed {failed[0].seed}\n" in failed[5]["report.txt"].decode()
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["constructor raises"])
 @pytest.mark.parametrize(
     ("code", "runs", "why"),
@@ -149,7 +147,6 @@ def test_code_that_does_not_start_is_final_after_a_few_runs_and_is_told_why_firs
     assert page.index(why) < page.index("<table")
 
 
-@pytest.mark.slow
 def test_the_secret_is_in_no_file_and_in_no_output(folder, students):
     failing = students[2:3]
     result = grade(failing, "--json")
@@ -165,7 +162,6 @@ def test_the_secret_is_in_no_file_and_in_no_output(folder, students):
     assert found("other") == found("out"), "the same secret, however it is given"
 
 
-@pytest.mark.slow
 def test_the_courses_rules_count(folder, three_tests, students):
     (folder / "course.toml").write_text(
         'name = "Raft :x: 2026"\nruns = 1\n[test.test_re_election]\npoints = 70\n[late]\npercent_per_day = 50\n'
@@ -228,7 +224,6 @@ def canvas(folder: Path, *files: str) -> Path:
     return folder
 
 
-@pytest.mark.slow
 def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
     first = canvas(folder / "2a", "doejane_5_61_x.zip", "liwei_7_62_x.zip", "mullerzoe_LATE_6_63_x.zip")
     second = canvas(folder / "3a", "doejane_LATE_5_71_x.zip", "liwei_7_72_x.zip", "mullerzoe_6_73_x.zip")
@@ -254,7 +249,6 @@ def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
     assert students() == ["Li Wei", "Li Wei (maths)", "doejane", "mullerzoe"]
 
 
-@pytest.mark.slow
 def test_what_is_not_taken_is_named(folder, students):
     make = folder / "class"
     shutil.copytree(students[3].path, make / "ann")
@@ -265,7 +259,6 @@ def test_what_is_not_taken_is_named(folder, students):
     assert "ann: the last commit is graded, but raft/later.py in the folder differs from it" in result.stderr
 
 
-@pytest.mark.slow
 def test_what_the_instructor_wrote_is_used_or_named(folder):
     export = {"submission_metadata.yml": METADATA, "submission_11/kvraft/x.py": b"", "submission_12/kvraft/x.py": b""}
     unpacked(export, folder / "export")
@@ -287,7 +280,6 @@ def test_what_the_instructor_wrote_is_used_or_named(folder):
     assert (folder / "up.csv").read_text() == "name,email,2A\nLi Wei,wei@example.edu,\nWei Lee,li@example.edu,0\n"
 
 
-@pytest.mark.slow
 def test_files_of_others_among_the_results_are_left_alone(folder, students):
     (folder / "out" / "work").mkdir(parents=True)
     for name in ("class.csv", "work/thesis.txt"):
@@ -349,7 +341,6 @@ Store.add = keep_two
 """
 
 
-@pytest.mark.slow
 def test_a_killed_grading_goes_on_where_it_was_and_repeats_nothing(folder, students, monkeypatch):
     short_parts.choose(monkeypatch, short_parts.TWO)
     some = [students[0], students[2]]
@@ -386,7 +377,6 @@ def test_stopped_it_says_so_and_keeps_what_was_done(folder, students, number):
     assert not list((folder / "out").glob(".*"))
 
 
-@pytest.mark.slow
 def test_two_cannot_grade_into_one_folder(folder, students):
     with process(students[:1], runs=360) as running:
         wait_for(1, running)
@@ -396,7 +386,6 @@ def test_two_cannot_grade_into_one_folder(folder, students):
         running.kill()
 
 
-@pytest.mark.slow
 def test_another_secret_is_refused(folder, students):
     assert grade(students[:1]).exit_code == 0
     (folder / "secret").write_text(SECRET + "?")
@@ -429,7 +418,6 @@ def test_a_mistake_of_the_user_is_told(folder, arguments, expected):
     assert expected in str(result.exception)
 
 
-@pytest.mark.slow
 def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkeypatch):
     monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "no seccomp")
     result = grade(students[:1])
@@ -440,7 +428,6 @@ def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkey
     assert "not sandboxed: no seccomp" in allowed.stderr
 
 
-@pytest.mark.slow
 def test_the_help_teaches():
     text = " ".join(command_line("grade", "--help").output.replace("\\", "").split())
     assert "tester grade hand-ins/ --parts 2A,2B --runs 20 --hidden-seed-file secret --out grades" in text
@@ -512,7 +499,6 @@ def test_what_would_be_refused_is_told_to_the_student(folder):
     assert ". would be refused as a submission: 'raft/__init__.py' is a link" in str(result.exception)
 
 
-@pytest.mark.slow
 def test_a_part_of_which_nothing_is_written_is_told_in_one_line(folder, three_tests):
     (folder / "raft").mkdir()
     (folder / "raft" / "__init__.py").write_text(

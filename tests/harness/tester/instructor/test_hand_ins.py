@@ -81,7 +81,6 @@ def used_by(part: str, files: dict[str, bytes]) -> dict[str, bytes]:
     return {path: text for path, text in as_run(files).items() if module_of(path) in modules}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("part", PARTS)
 def test_each_way_of_packing_runs_the_code_that_was_checked(part, tmp_path):
     ways = packings(part, tmp_path)
@@ -162,7 +161,6 @@ print([take_folder(folder, parts=[part]).digest for part, folder in folders])
 """
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive
 def test_gradescope_and_a_students_lab_choose_the_same_files_for_every_part(autograder, tmp_path):
     for part in PARTS:
@@ -172,7 +170,6 @@ def test_gradescope_and_a_students_lab_choose_the_same_files_for_every_part(auto
     assert len({run_in(tree, "-c", DIGESTS_OF_FOLDERS, tmp_path, *PARTS) for tree in trees}) == 1
 
 
-@pytest.mark.slow
 def test_check_grade_and_gradescope_give_the_same_points(autograder, tmp_path):
     lab = make_folder(students_tree(tmp_path / "tree"), solved("3A"))
     said = run_in(lab, "-m", "tester", "check", "--parts", "3A", "--runs", "1", "--hand-in", "hand-in.zip")

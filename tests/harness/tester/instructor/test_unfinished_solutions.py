@@ -32,7 +32,6 @@ def leave_unwritten(package: Path, *methods: str) -> None:
     assert found == set(methods)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["-1"])
 @pytest.mark.parametrize("placeholder", [0, -1, None])
 def test_a_raft_without_a_log_passes_part_2a(tmp_path, placeholder):
@@ -45,7 +44,6 @@ def test_a_raft_without_a_log_passes_part_2a(tmp_path, placeholder):
         assert attempt(test.name, 1, solution=solution) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["actor-numbered", "actor-own-ack"])
 def test_acknowledgements_of_another_kind_pass_part_2b_before_anything_is_saved(tmp_path, name):
     solution = VARIANTS[name].plant(ROOT, tmp_path)
@@ -55,7 +53,6 @@ def test_acknowledgements_of_another_kind_pass_part_2b_before_anything_is_saved(
     assert attempt("test_backup", 1, solution=solution) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("saves", [True, False], ids=["with disks", "nothing saved"])
 def test_a_follower_of_three_may_apply_its_leaders_entry_before_it_replies(tmp_path, saves):
     """It and its leader are a majority."""
@@ -77,7 +74,6 @@ def test_a_follower_of_three_may_apply_its_leaders_entry_before_it_replies(tmp_p
         assert attempt(test, 1, solution=solution) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "test", "verdict"),
     [
@@ -97,7 +93,6 @@ def test_a_wrong_commit_is_caught_before_anything_is_saved(tmp_path, mistake, te
     assert verdict in str(error)
 
 
-@pytest.mark.slow
 def test_a_leader_that_waits_for_no_reply_is_caught_before_anything_is_saved(tmp_path):
     raft = changed_reference(tmp_path, "committed_index(self.match_index)", "self.log.last_index") / "raft" / "raft.py"
     replace(raft, "save_async(encode(state), snapshot)", 'save_async(b"")')
@@ -108,7 +103,6 @@ def test_a_leader_that_waits_for_no_reply_is_caught_before_anything_is_saved(tmp
     assert "but no majority has acknowledged" in str(error)
 
 
-@pytest.mark.slow
 def test_a_raft_without_snapshots_passes_tests_of_part_2c(tmp_path):
     solution = VARIANTS["a-thread-a-call"].plant(ROOT, tmp_path)
     leave_unwritten(solution / "raft", "snapshot", "install_snapshot")
@@ -117,7 +111,6 @@ def test_a_raft_without_snapshots_passes_tests_of_part_2c(tmp_path):
         assert attempt(test, 1, solution=solution) is None
 
 
-@pytest.mark.slow
 def test_a_store_without_snapshots_passes_a_test_of_part_4a(tmp_path):
     solution = VARIANTS["store"].plant(ROOT, tmp_path)
     leave_unwritten(solution / "kvraft", "snapshot", "restore")

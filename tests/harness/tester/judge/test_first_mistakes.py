@@ -64,7 +64,6 @@ def attempt(folder: Path, test: str, before: str, after: str) -> tuple[Run, Exce
         run.close()
 
 
-@pytest.mark.slow(but=["a handler without a return"])
 @pytest.mark.parametrize("name", MISTAKES)
 def test_a_first_mistake_is_named(tmp_path, name):
     test, before, after, rule = MISTAKES[name]

@@ -31,7 +31,6 @@ def test_all_changes_of_a_family_can_be_combined_and_say_why_they_are_safe(famil
     assert [name for name, change in family.changes.items() if len(change.reason.split()) < 4] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("family", "names"), list(sample()))
 def test_a_safe_solution_fails_no_rule_of_safety(family, names, tmp_path):
     assert accusations(family.write(names, tmp_path), family.tests, seed=1) == []
@@ -50,7 +49,6 @@ SAVES_NOTHING = "        more = 0\n", "        return\n"
 ALWAYS_CUTS = "if at > self.last_index() or self.term_at(at) != entry.term:", "if True:"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "pause", ["deaf-after-a-restart", "answers-with-term-0-after-a-restart", "no-vote-near-a-leader"]
 )
@@ -59,7 +57,6 @@ def test_a_pause_after_a_restart_does_not_hide_unsaved_entries(pause, tmp_path):
     assert ENTRIES_SAVED.name in accusation
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistakes", "change", "test", "rules"),
     [
@@ -75,7 +72,6 @@ def test_a_real_mistake_is_named_beside_a_safe_change(mistakes, change, test, ru
     assert any(verdict.breaks(*rules) for seed in (1, 2, 3) for _, verdict in verdicts(solution, [test], seed))
 
 
-@pytest.mark.slow
 def test_a_server_in_a_newer_term_need_not_follow_the_old_leader(tmp_path):
     solution = RAFT.write(["stale-refusal-echoes-the-term"], tmp_path)
     assert list(verdicts(solution, ["test_rejoin", "test_late_acknowledgements"], 1)) == []

@@ -53,7 +53,6 @@ def test_advice_and_the_rules_of_later_parts_are_waived(scope, rule, is_waived, 
     assert (bool(scope.waiver(rule)), scope.requires(rule)) == (is_waived, is_required)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "rule", "warns", "fails"),
     [
@@ -73,7 +72,6 @@ def test_a_rule_warns_once_where_it_costs_no_points(tmp_path, mutant, rule, warn
         assert Verdict.of(made.error).rule == rule
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["append-not-saved-saves-2C"])
 @pytest.mark.parametrize(
     ("mutant", "feature", "part"),

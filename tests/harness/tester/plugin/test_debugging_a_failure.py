@@ -10,8 +10,6 @@ from tester.report.omissions import STRICT
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
 
-pytestmark = pytest.mark.slow
-
 TESTS = """
 def test_votes(raft_cluster):
     raft_cluster(servers=3).one_leader()

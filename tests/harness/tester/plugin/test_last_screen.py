@@ -15,8 +15,6 @@ import pytest
 from tests.harness.own_pytest import run_in_process
 from tests.harness.solutions import changed_reference
 
-pytestmark = pytest.mark.slow
-
 TESTS = """
 from tester.parts import part
 

@@ -16,8 +16,6 @@ from tester.plugin.options import SEED_VARIABLE
 from tests.harness.conftest import ROOT
 from tests.harness.skips import NotApplicable
 
-pytestmark = pytest.mark.slow
-
 TESTS = """
 import time
 

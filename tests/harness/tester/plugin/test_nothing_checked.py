@@ -17,7 +17,6 @@ def test_a_check_of_runs_needs_a_run(run_pytest, pytester, option):
     result.stdout.fnmatch_lines([f"{option} has checked nothing*"])
 
 
-@pytest.mark.slow
 def test_a_hunt_whose_only_run_is_given_up_has_checked_nothing(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("tester.tools.hunt.search.LONG_S", 0.001)

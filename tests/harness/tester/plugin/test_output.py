@@ -30,7 +30,6 @@ def shown(run_pytest, tmp_path):
     return run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", ["-s", "-rP", "-rA", "-s -rP", "--capture=tee-sys", "-s --servers=processes"])
 def test_each_line_of_a_passing_run_is_shown_once(shown, options):
     lines, digest = shown()
@@ -38,11 +37,9 @@ def test_each_line_of_a_passing_run_is_shown_once(shown, options):
     assert shown(*options.split()) == (EXPECTED, digest)
 
 
-@pytest.mark.slow
 def test_the_repetitions_of_a_failing_run_show_nothing(shown):
     assert shown("-s", "--shrink", "--shrink-budget=3runs", passes=False)[0] == EXPECTED
 
 
-@pytest.mark.slow
 def test_workers_report_the_lines_too(shown):
     assert shown("-rP", "-n", "1")[0] == EXPECTED

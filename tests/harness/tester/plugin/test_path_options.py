@@ -31,7 +31,6 @@ def run(home: Path, *command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([sys.executable, "-m", *command], cwd=ROOT, env=environment, capture_output=True, text=True)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["home"])
 @pytest.mark.parametrize(
     "written",
@@ -53,7 +52,6 @@ def test_every_way_to_write_a_path_tests_that_solution(home, written):
     assert "test_many_elections" in done.stdout
 
 
-@pytest.mark.slow
 def test_journals_are_written_into_a_folder_after_a_blank(home, tmp_path):
     folder = tmp_path / "my journals"
     folder.mkdir()
@@ -62,7 +60,6 @@ def test_journals_are_written_into_a_folder_after_a_blank(home, tmp_path):
     assert [path.name for path in folder.iterdir()] == ["test_initial_election-seed-1-cluster-0.journal"]
 
 
-@pytest.mark.slow
 def test_the_solution_is_not_taken_for_the_lab(home, tmp_path):
     """A submission may hold a whole tree, with a lab that passes everything."""
     tree = tmp_path / "tree"
@@ -78,13 +75,11 @@ def test_the_solution_is_not_taken_for_the_lab(home, tmp_path):
     assert f"judged by raftlab in {ROOT}" in done.stdout
 
 
-@pytest.mark.slow
 def test_commands_of_tester_know_the_home_folder_too(home):
     done = run(home, "tester", "timeline", "--root=~/nowhere")
     assert f"no failing run is saved in {home}/nowhere" in done.stderr
 
 
-@pytest.mark.slow
 def test_a_program_that_calls_pytest_is_told_to_join_them(home):
     call = f"import pytest; pytest.main(['-m', '2A', '--collect-only', '--solution', {str(home / 'my raft')!r}])"
     done = subprocess.run([sys.executable, "-c", call], cwd=ROOT, capture_output=True, text=True)

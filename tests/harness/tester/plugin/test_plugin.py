@@ -44,7 +44,6 @@ def test_a_part_is_selected_by_its_mark(run_pytest):
     assert run_pytest("-m", "2B", "--collect-only", "-q").ret == pytest.ExitCode.NO_TESTS_COLLECTED
 
 
-@pytest.mark.slow
 def test_ids_do_not_depend_on_the_seed_and_runs_are_numbered(run_pytest):
     first = run_pytest("--runs", "2", "--collect-only", "-q").outlines[:6]
     second = run_pytest("--runs", "2", "--collect-only", "-q", "--seed", "99").outlines[:6]
@@ -53,7 +52,6 @@ def test_ids_do_not_depend_on_the_seed_and_runs_are_numbered(run_pytest):
     assert first[1].endswith("::test_initial_election[run1]")
 
 
-@pytest.mark.slow
 def test_the_environment_may_name_the_seed(run_pytest, monkeypatch):
     monkeypatch.setenv("RAFTLAB_SEED", "0x10")
     run_pytest("--collect-only").stdout.fnmatch_lines("raftlab: --seed 16;*")
@@ -62,13 +60,11 @@ def test_the_environment_may_name_the_seed(run_pytest, monkeypatch):
     run_pytest("--collect-only").stderr.fnmatch_lines("*RAFTLAB_SEED=any is not a seed*")
 
 
-@pytest.mark.slow
 def test_a_report_of_one_line_is_the_verdict_with_its_place(run_pytest, double_vote):
     result = run_pytest("--solution", str(double_vote), "--seed", "2", "-k", "many_elections", "--tb=line")
     result.stdout.fnmatch_lines("*test_2a_election.py:*: server 2 voted for 1 and for 6 *")
 
 
-@pytest.mark.slow
 def test_without_a_seed_a_fresh_one_is_drawn_and_shown(run_pytest, monkeypatch):
     monkeypatch.delenv("RAFTLAB_SEED")
     seeds = set()
@@ -80,7 +76,6 @@ def test_without_a_seed_a_fresh_one_is_drawn_and_shown(run_pytest, monkeypatch):
     assert len(seeds) == 2
 
 
-@pytest.mark.slow
 def test_seed_and_hash_are_in_every_report_and_junit_file_and_repeat(run_pytest, tmp_path):
     hashes = []
     for servers in ("threads", "processes"):
@@ -95,7 +90,6 @@ def test_seed_and_hash_are_in_every_report_and_junit_file_and_repeat(run_pytest,
     assert len(set(hashes[0])) == 4
 
 
-@pytest.mark.slow
 def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest, double_vote):
     result = failing(run_pytest, double_vote, "--junitxml=out.xml")
     text = result.stdout.str()
@@ -119,7 +113,6 @@ def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest,
     assert (digest in text, f"hash {digest}" in again.stdout.str()) == (False, True)
 
 
-@pytest.mark.slow
 def test_the_report_shows_what_servers_printed(run_pytest, double_vote, tmp_path):
     solution = tmp_path / "talkative"
     plant_mutant("double-vote", solution)
@@ -138,7 +131,6 @@ def test_the_report_shows_what_servers_printed(run_pytest, double_vote, tmp_path
     )
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["-arguments0-True"])
 @pytest.mark.parametrize(
     ("no_color", "arguments", "coloured"), [("", ["--color=yes"], True), ("1", [], False), ("", [], False)]
@@ -150,7 +142,6 @@ def test_the_report_is_coloured_only_on_request(run_pytest, double_vote, monkeyp
     assert ("\x1b[" in failing(run_pytest, double_vote, *arguments).stdout.str()) is coloured
 
 
-@pytest.mark.slow
 def test_runs_of_one_test_spread_over_workers(run_pytest, tmp_path):
     path = tmp_path / "results.xml"
     result = run_pytest("--runs", "8", "-n", "2", "-k", "initial", "--seed", "5", "-v", f"--junitxml={path}")
@@ -165,12 +156,10 @@ def test_runs_of_one_test_spread_over_workers(run_pytest, tmp_path):
     assert seeds == list(range(5, 13))
 
 
-@pytest.mark.slow
 def test_check_determinism_passes_on_the_reference(run_pytest):
     run_pytest("--check-determinism", "-k", "initial", "--seed", "3").assert_outcomes(passed=1)
 
 
-@pytest.mark.slow
 def test_check_determinism_names_the_first_event_that_differs(run_pytest, tmp_path):
     # An object's address differs from process to process: the one thing a server can get at that no seed decides.
     by_address = "0.3 + (id(object()) >> 4) % 1000 / 5000"
@@ -183,7 +172,6 @@ def test_check_determinism_names_the_first_event_that_differs(run_pytest, tmp_pa
     assert "second run: " in text
 
 
-@pytest.mark.slow
 def test_journals_and_histories_are_kept_in_the_given_folder(run_pytest, tmp_path):
     tests = str(LABS.with_name("test_4a_kvraft.py"))
     run_pytest("-k", "one_partition", "--seed", "3", "--journal", str(tmp_path), tests=tests).assert_outcomes(passed=1)
@@ -195,7 +183,6 @@ def test_journals_and_histories_are_kept_in_the_given_folder(run_pytest, tmp_pat
     assert sum(operation.input.op == "put" for operation in history) == len(puts) > 0
 
 
-@pytest.mark.slow
 def test_warnings_of_the_lab_are_pytest_warnings(run_pytest, tmp_path):
     call = "            reply = self.peers[peer].call(self.methods[type(request)], request, timeout=RPC_TIMEOUT)\n"
     solution = changed_reference(tmp_path / "solution", call, f"            with self.mu:\n    {call}")
@@ -206,7 +193,6 @@ def test_warnings_of_the_lab_are_pytest_warnings(run_pytest, tmp_path):
     )
 
 
-@pytest.mark.slow
 def test_the_exit_of_one_script_does_not_hide_that_of_another(run_pytest, tmp_path):
     (tmp_path / "node.py").write_text("import sys\nsys.exit(int(sys.argv[1]))")
     (tmp_path / "test_exits.py").write_text(
@@ -242,7 +228,6 @@ def test_bad_options_are_refused_in_one_line(run_pytest, arguments, expected):
     assert "Traceback" not in result.stderr.str()
 
 
-@pytest.mark.slow
 def test_a_solution_that_does_not_import_fails_with_its_line(run_pytest, tmp_path):
     package = tmp_path / "raft"
     package.mkdir()
@@ -255,7 +240,6 @@ def test_a_solution_that_does_not_import_fails_with_its_line(run_pytest, tmp_pat
     )
 
 
-@pytest.mark.slow
 def test_wall_time_limits_end_a_run_that_bare_excepts_would_keep(run_pytest, tmp_path):
     package = tmp_path / "raft"
     package.mkdir()
@@ -283,7 +267,6 @@ def test_the_header_names_the_world(run_pytest):
     result.stdout.fnmatch_lines(["raftlab: --seed *; 3 runs of each graded test; virtual clock, servers as processes"])
 
 
-@pytest.mark.slow
 def test_no_child_process_is_left_when_pytest_ends(run_pytest, monkeypatch, tmp_path):
     """Children inherit the environment, so a variable in it identifies them."""
     if not Path("/proc/self/environ").exists():
@@ -303,7 +286,6 @@ def test_no_child_process_is_left_when_pytest_ends(run_pytest, monkeypatch, tmp_
     assert marked() == []
 
 
-@pytest.mark.slow
 def test_points_are_summed_by_part_and_need_every_run(run_pytest, double_vote):
     passing = run_pytest(*TWO, "--seed", "1", "--runs", "2")
     assert "part 2A, leader election: 15 of 15 points in 2 tests" in passing.stdout.str()
@@ -338,7 +320,6 @@ def test_runs_that_fail_before_there_is_a_cluster_are_counted_too(run_pytest, tm
     assert "seeds 7, 8" in text
 
 
-@pytest.mark.slow
 def test_a_single_failing_run_is_reported_as_pytest_does(run_pytest, double_vote):
     result = run_pytest("-k", "many_elections", "--seed", "2", "--solution", str(double_vote))
     assert "FAILED" in result.stdout.str()

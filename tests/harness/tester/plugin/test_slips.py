@@ -39,7 +39,6 @@ def test_a_slip_gets_one_line(new_lab, folder, arguments, line):
     assert len(said.strip().splitlines()) <= 3
 
 
-@pytest.mark.slow
 def test_what_is_not_written_yet_is_reported_once(new_lab):
     said = said_by_pytest(new_lab, "-m", "2A")
     assert said.count("rule  is-implemented") == 1

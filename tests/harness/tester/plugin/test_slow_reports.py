@@ -37,7 +37,6 @@ def start(folder, *arguments, **fields):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["-n0"])
 @pytest.mark.parametrize("workers", ["-n0", "-n1"])
 def test_a_failure_is_announced_while_its_report_is_being_made(tmp_path, workers):
@@ -52,7 +51,6 @@ def test_a_failure_is_announced_while_its_report_is_being_made(tmp_path, workers
     assert (process.returncode, "rule  assertion" in printed) == (1, True)
 
 
-@pytest.mark.slow
 def test_ctrl_c_during_the_report_leaves_the_verdict_and_no_traceback(tmp_path):
     with start(tmp_path, "-n0", seconds=3600, meanwhile="os.kill(os.getpid(), signal.SIGINT)") as process:
         printed, errors = process.communicate()

@@ -86,7 +86,6 @@ def test_every_test_has_its_first_run_before_any_has_its_second(run_pytest):
     assert list(map(int, numbers)) == sorted(map(int, numbers))
 
 
-@pytest.mark.slow
 def test_runs_on_many_cores_are_those_of_one_process(run_pytest):
     options = ("-k", "initial_election", "--runs", "10", "--seed", "3")
     spread, alone = (run_pytest(*options, spread=spread) for spread in (True, False))

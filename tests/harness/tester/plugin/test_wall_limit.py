@@ -9,8 +9,6 @@ import pytest
 
 from tests.harness.conftest import ROOT
 
-pytestmark = pytest.mark.slow
-
 TEST = """
 import pathlib, signal, time
 import pytest

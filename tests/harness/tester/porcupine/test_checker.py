@@ -73,7 +73,6 @@ def get(client: int, value: str, version: int, start: float, end: float) -> Oper
 # -------------------------------------------------------------- agreement
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["cas"])
 @pytest.mark.parametrize("kind", MODELS)
 def test_every_method_agrees_with_brute_force(kind: str) -> None:
@@ -87,7 +86,6 @@ def test_every_method_agrees_with_brute_force(kind: str) -> None:
     assert verdicts == {True, False}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_the_general_search_agrees_with_the_textbook_search(kind: str) -> None:
     model = MODELS[kind]()
@@ -97,7 +95,6 @@ def test_the_general_search_agrees_with_the_textbook_search(kind: str) -> None:
         assert not wrong, (wrong, legal, history)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_a_generated_history_is_judged_as_by_brute_force(kind: str) -> None:
     model = MODELS[kind]()
@@ -110,7 +107,6 @@ def test_a_generated_history_is_judged_as_by_brute_force(kind: str) -> None:
     judge()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_the_order_in_which_operations_are_listed_does_not_matter(kind: str) -> None:
     model = MODELS[kind]()
@@ -235,7 +231,6 @@ def test_an_illegal_history_is_explained_in_one_sentence(name: str) -> None:
     assert info.culprit is not None
 
 
-@pytest.mark.slow
 def test_the_culprit_is_what_returned_first_of_all_that_cannot_be_placed() -> None:
     """Without it, or anything returning later, the history is legal."""
     for kind in ("cas", "string"):
@@ -321,7 +316,6 @@ def _events(history: list[Operation]) -> list[Event]:
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_events_are_judged_as_operations_are(kind: str) -> None:
     model = MODELS[kind]()
@@ -348,7 +342,6 @@ def test_without_a_timeout_there_is_a_verdict_and_with_one_there_may_be_none() -
     assert check_operations(register_model(), hard) is ILLEGAL
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["cas-5000"])
 @pytest.mark.parametrize(
     ("kind", "operations"), [("kv", 100_000), ("register", 5_000), ("cas", 5_000), ("string", 500)]

@@ -20,7 +20,6 @@ from tests.harness.tester.porcupine.object_histories import OBJECTS, legal, shak
 EACH = pytest.mark.parametrize("name", OBJECTS)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["general search-counter"])
 @EACH
 @pytest.mark.parametrize("small", [0, 400], ids=["general search", "textbook search"])
@@ -37,7 +36,6 @@ def test_verdicts_are_those_of_the_definition(name, small, monkeypatch):
     assert seen == {CheckResult.OK, CheckResult.ILLEGAL}
 
 
-@pytest.mark.slow
 @EACH
 def test_a_long_run_of_the_real_object_is_legal_also_from_a_file(name, tmp_path):
     save_history(tmp_path / "history", name.replace("_", "-"), legal(name, 1, 1000))

@@ -38,7 +38,6 @@ def opened(monkeypatch) -> Iterator[list[weakref.ref[Any]]]:
     gc.enable()
 
 
-@pytest.mark.slow
 def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local, opened):
     cluster = local(3)
     cluster.stop(0, graceful=False)
@@ -50,7 +49,6 @@ def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local
     eventually(lambda: opened[0]() is None)
 
 
-@pytest.mark.slow
 def test_what_is_given_up_is_closed_at_once(opened):
     """The nodes accept connections and never answer, as if the network dropped all packets."""
     with socket.create_server(("127.0.0.1", 0)) as silent, socket.create_server(("127.0.0.1", 0)) as other:
@@ -63,7 +61,6 @@ def test_what_is_given_up_is_closed_at_once(opened):
         eventually(lambda: all(each() is None for each in opened))  # the thread of the event loop releases the last one
 
 
-@pytest.mark.slow
 def test_a_client_leaves_a_node_that_reads_nothing(local):
     """More is sent to it than the connection buffers, so that sending blocks."""
     cluster = local(1)
@@ -73,7 +70,6 @@ def test_a_client_leaves_a_node_that_reads_nothing(local):
         assert client.get("key-9")[1] == 1
 
 
-@pytest.mark.slow
 def test_an_answer_that_takes_long_is_waited_for():
     """Over a slow link, a long value takes longer than a client waits for a silent leader."""
 
@@ -86,7 +82,6 @@ def test_an_answer_that_takes_long_is_waited_for():
         assert client.put("a", "1", 0) is Err.OK
 
 
-@pytest.mark.slow
 def test_what_waits_behind_operations_that_had_their_time_is_asked_elsewhere(local, monkeypatch):
     monkeypatch.setattr("kvraft.service.client.dispatcher.MOST_UNANSWERED", 2)
     cluster = local(1)

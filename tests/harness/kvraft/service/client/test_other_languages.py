@@ -20,8 +20,6 @@ from kvraft.service.node.settings import Limits
 from tests.harness.kvraft.conftest import LocalCluster, on_loop
 from tests.harness.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 FINAL = {"UNAUTHENTICATED", "PERMISSION_DENIED", "INVALID_ARGUMENT", "UNIMPLEMENTED"}
 
 

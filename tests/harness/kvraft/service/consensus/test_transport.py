@@ -9,8 +9,6 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from kvraft.service import Listener, Node, Operation, Settings, Transport
 from kvraft.service import kvraft_pb2 as pb
 from tests.harness.kvraft.conftest import PATIENT, environment, on_loop
@@ -71,7 +69,6 @@ class Counts(Listener):
         self.heard["peer_connected"] += 1
 
 
-@pytest.mark.slow
 def test_a_transport_that_calls_the_nodes_alone_carries_a_cluster_and_is_heard(tmp_path: Path) -> None:
     async def run() -> tuple[Any, list[Counts]]:
         nodes: dict[int, Node] = {}
@@ -98,7 +95,6 @@ def test_a_transport_that_calls_the_nodes_alone_carries_a_cluster_and_is_heard(t
     assert {kind for kind in kinds if everyone[kind]} == set(kinds)
 
 
-@pytest.mark.slow
 def test_a_node_is_imported_without_grpc() -> None:
     program = "import sys; sys.modules['grpc'] = None; from kvraft.service import Node, Operation, Settings, Transport"
     subprocess.run([sys.executable, "-c", program], check=True, env=environment())

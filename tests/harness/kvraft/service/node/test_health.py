@@ -150,7 +150,6 @@ def test_a_pause_is_no_sick_disk(local, disks):
     assert on_loop(call(node.health.calls.run, "a write", pause)) is None
 
 
-@pytest.mark.slow
 def test_status_names_sick_followers_and_fails_without_a_majority_of_disks(local, disks):
     cluster = local(2, timing=TOGETHER)
     with cluster.client() as client:
@@ -163,7 +162,6 @@ def test_status_names_sick_followers_and_fails_without_a_majority_of_disks(local
     assert cluster.node(follower).health.sickness.text in done.stderr
 
 
-@pytest.mark.slow
 def test_a_leader_notices_hung_followers_that_do_not_say_so(local, disks):
     cluster = local(2, timing=TOGETHER)
     with cluster.client() as client:
@@ -175,7 +173,6 @@ def test_a_leader_notices_hung_followers_that_do_not_say_so(local, disks):
     eventually(lambda: reason(cluster.node(1 - follower)) == COMMIT)
 
 
-@pytest.mark.slow
 def test_disks_that_are_slower_than_the_election_timeout_elect_a_leader(local, disks):
     cluster = local(timing=Timing())
     leader = cluster.leader()
@@ -195,7 +192,6 @@ main()
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_started", [False, True], ids=["at the start", "later"])
 def test_sigterm_ends_a_node_whose_disk_hangs(tmp_path, unused_address, has_started):
     flag, address, log = tmp_path / "hang", unused_address(), tmp_path / "log"

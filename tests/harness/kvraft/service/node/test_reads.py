@@ -52,7 +52,6 @@ def gets(ids, keys, reads=pb.INDEX):
     return pb.OperationBatch(gets=[pb.Gets(ids=ids, keys=keys, reads=reads)])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("reads", MODES)
 def test_each_get_has_its_own_answer(local, reads):
     cluster = local(limits=Limits(key_bytes=10))
@@ -67,7 +66,6 @@ def test_each_get_has_its_own_answer(local, reads):
         assert futures[4].result() == ("2", 2, Err.OK)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("reads", [pb.INDEX, pb.LOG])
 def test_answers_fit_into_what_a_client_receives(local, reads):
     """By default a gRPC client accepts at most 4 MB in a message."""
@@ -82,7 +80,6 @@ def test_answers_fit_into_what_a_client_receives(local, reads):
         assert [len(each.result()[0]) for each in later] == [1_000_000] * 20
 
 
-@pytest.mark.slow
 def test_a_client_that_takes_no_answers_is_not_read_for_ever(local):
     """Otherwise its answers would fill the node's memory."""
     cluster = local(1)
@@ -190,7 +187,6 @@ def test_gets_that_are_no_columns_end_the_stream(local):
     assert ask(leader, gets([1], ["a"]), answers=1) == {1: ("NO_KEY", "", 0)}
 
 
-@pytest.mark.slow
 def test_a_listener_hears_of_each_get(local):
     cluster = local()
     heard: Counter[tuple[str, str]] = Counter()

@@ -111,7 +111,6 @@ def test_parts_may_come_twice_and_a_snapshot_between_them():
     asyncio.run(restore())
 
 
-@pytest.mark.slow
 def test_no_turn_of_the_event_loop_grows_with_the_store(monkeypatch):
     """The work of a turn is counted in calls and in blocks of memory, which a busy machine does not change."""
     monkeypatch.setattr(table, "KEYS_A_SLICE", 50)

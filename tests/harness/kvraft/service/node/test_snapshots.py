@@ -125,7 +125,6 @@ def test_a_disk_that_has_no_room_for_a_snapshot_stops_its_node(local):
     assert "No space left on device" in str(cluster.node(away).failed.result())
 
 
-@pytest.mark.slow
 def test_a_long_snapshot_may_take_long(local, monkeypatch):
     """The disk takes longer than the limit for a short snapshot."""
     monkeypatch.setattr("kvraft.service.net.links.SNAPSHOT_SECONDS", 0.2)
@@ -137,7 +136,6 @@ def test_a_long_snapshot_may_take_long(local, monkeypatch):
     eventually(lambda: cluster.node(away).raft.log.last_included_index > 5, 20)
 
 
-@pytest.mark.slow
 def test_a_log_that_a_follower_needs_after_its_snapshot_waits_for_it(local, monkeypatch):
     cluster = local(snapshot_bytes=20_000)
     may_go_on, installed = threading.Event(), []
@@ -177,7 +175,6 @@ def test_a_log_that_a_follower_needs_after_its_snapshot_waits_for_it(local, monk
     assert len(installed) == 1
 
 
-@pytest.mark.slow
 def test_a_log_does_not_wait_for_ever(local, monkeypatch):
     cluster = local(snapshot_bytes=20_000)
     leader = cluster.node(cluster.leader())

@@ -25,7 +25,6 @@ run(main())
 """
 
 
-@pytest.mark.slow
 def test_grpc_knows_all_that_it_is_told():
     variables = {**grpc_environment(), "GRPC_VERBOSITY": "ERROR"}
     done = subprocess.run([sys.executable, "-c", SERVES], capture_output=True, text=True, check=True, env=variables)

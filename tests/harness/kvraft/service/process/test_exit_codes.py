@@ -109,7 +109,6 @@ def test_a_number_is_never_taken_from_the_place_of_an_address():
     assert [row.id for row in Survey(client, ["b:2"], 1.0).rows] == [None]
 
 
-@pytest.mark.slow
 def test_status_and_transfer_need_only_one_address_and_tell_of_a_dead_node(local):
     cluster = local()
     leader, (alive, dead) = cluster.leader(), cluster.followers()

@@ -22,7 +22,6 @@ from tests.harness.kvraft.service.simulated.service_mutants import MUTANTS, SEED
 from tests.harness.kvraft.service.simulated.service_storm import service_storm
 
 
-@pytest.mark.slow
 def test_storm(lab_run: Run) -> None:
     """For `--runs`, `tester hunt` and `tester shrink`."""
     service_storm(lab_run)
@@ -39,7 +38,6 @@ def hash_of(seed: int) -> str:
         run.discard()
 
 
-@pytest.mark.slow
 def test_a_seed_repeats_its_storm() -> None:
     assert hash_of(3) != hash_of(2) == hash_of.__wrapped__(2)
 
@@ -71,7 +69,6 @@ def test_every_mutant_fits_the_code() -> None:
         compile(mutant.source(), mutant.file, "exec")
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["appends-in-flight-count-as-acknowledged"])
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_storm_catches_the_mutant(name: str) -> None:

@@ -85,7 +85,6 @@ def consistent(ordered: Any) -> None:
 # ------------------------------------------------------------------ operations without a change
 
 
-@pytest.mark.slow
 @given(kinds, items)
 def test_a_set_iterates_in_insertion_order(kind: Any, values: list[Any]) -> None:
     ordered = kind(values)
@@ -94,7 +93,6 @@ def test_a_set_iterates_in_insertion_order(kind: Any, values: list[Any]) -> None
     consistent(ordered)
 
 
-@pytest.mark.slow
 @given(kinds, items, items, st.sampled_from(OPERATORS), st.sampled_from(WRAPPINGS))
 @settings(max_examples=200)
 def test_operators_agree_with_builtin_sets(
@@ -109,7 +107,6 @@ def test_operators_agree_with_builtin_sets(
         consistent(ours)
 
 
-@pytest.mark.slow
 @given(
     kinds,
     items,
@@ -135,7 +132,6 @@ def in_order(op: Any, left: list[Any], right: list[Any]) -> list[Any]:
     return [item for item in first_of([*left, *right]) if item in members]
 
 
-@pytest.mark.slow
 @given(kinds, items, items, st.sampled_from(COMPARISONS), st.sampled_from(WRAPPINGS))
 @settings(max_examples=300)
 def test_comparisons_agree_with_builtin_sets(
@@ -147,7 +143,6 @@ def test_comparisons_agree_with_builtin_sets(
     assert outcome(lambda: op(make(), kind(left))) == outcome(lambda: op(make(), BUILTIN[kind](left)))
 
 
-@pytest.mark.slow
 @given(kinds, items, st.lists(st.tuples(items, st.sampled_from(WRAPPINGS)), max_size=3), st.sampled_from(METHODS))
 @settings(max_examples=200)
 def test_methods_agree_with_builtin_sets(kind: Any, values: list[Any], others: list[Any], method: str) -> None:
@@ -316,7 +311,7 @@ class SetAgainstBuiltin(RuleBasedStateMachine):
 
 
 SetAgainstBuiltin.TestCase.settings = settings(max_examples=100, stateful_step_count=30)
-TestSetAgainstBuiltin = pytest.mark.slow(SetAgainstBuiltin.TestCase)
+TestSetAgainstBuiltin = SetAgainstBuiltin.TestCase
 
 
 def test_pop_removes_the_oldest_element() -> None:
@@ -455,7 +450,6 @@ def test_a_copy_keeps_a_subclasss_attributes() -> None:
 # ------------------------------------------------------------------ the operators that instrumented code calls
 
 
-@pytest.mark.slow
 @given(
     items, items, st.sampled_from(["and", "or", "xor", "sub"]), st.sampled_from(WRAPPINGS), st.sampled_from(WRAPPINGS)
 )
@@ -539,7 +533,6 @@ def in_a_process(hash_seed: int) -> Any:
     return json.loads(done.stdout)
 
 
-@pytest.mark.slow
 def test_hashes_and_orders_are_the_same_in_every_process() -> None:
     (hashes, orders, salted), (others, other_orders, other_salted) = in_a_process(1), in_a_process(2)
     assert salted != other_salted
@@ -561,7 +554,6 @@ def test_hashes_are_the_same_in_every_version(value: object, expected: int) -> N
     assert stable_hash(value) == expected
 
 
-@pytest.mark.slow
 @given(elements, elements)
 @settings(max_examples=300)
 def test_equal_values_have_equal_hashes(left: Any, right: Any) -> None:

@@ -176,7 +176,6 @@ def answers(tmp_path, monkeypatch):
         sys.modules.pop(name, None)
 
 
-@pytest.mark.slow(but=["checks of an event loop"])
 @pytest.mark.filterwarnings("ignore:codecs.open")
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):
@@ -187,7 +186,6 @@ def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):
     assert simulated == [(tmp_path / "answer").read_text()] * 2
 
 
-@pytest.mark.slow
 def test_flask_answers_requests(answers):
     assert answers(WEB) == ["'hello you'"]
 
@@ -205,7 +203,6 @@ thread = threading.Thread(target=it.set, args=[1], context=given); thread.start(
     assert answers(text) == ["1"]
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the sandbox needs Linux")
 def test_the_sandbox_keeps_its_list_of_modules(answers):
     with pytest.raises(CodeFault, match="may not import zipfile"):
@@ -303,7 +300,6 @@ def test_a_use_is_refused_at_its_line_even_if_the_error_is_caught(answers, tmp_p
     assert not (tmp_path / "made").exists()
 
 
-@pytest.mark.slow(but=["reads_api"])
 @pytest.mark.skipif(sys.platform != "linux", reason="the libraries call the C library")
 @pytest.mark.parametrize("library", USERS_OF_CTYPES)
 def test_a_library_that_needs_ctypes_is_named_with_a_remedy_that_works(answers, library):

@@ -81,7 +81,6 @@ def test_a_helper_in_another_file_is_output():
     assert found[1].places == {(3, 4), (1, 0)}
 
 
-@pytest.mark.slow
 def test_a_stored_run_keeps_the_timing_of_the_version_that_stored_it(tmp_path):
     def journal_hash(**options):
         with execute(RunSpec("test_initial_election", 1, Options(**options))) as made:

@@ -246,7 +246,6 @@ SENTENCES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SENTENCES)
 def test_a_hostile_server_is_stopped_and_named(lab, name, has_namespaces):
     body, sentence = SENTENCES[name]
@@ -274,7 +273,6 @@ AT_IMPORT = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", AT_IMPORT)
 def test_what_is_done_at_import_is_stopped_and_named(lab, name, has_namespaces):
     above, sentence = AT_IMPORT[name]
@@ -285,7 +283,6 @@ def test_what_is_done_at_import_is_stopped_and_named(lab, name, has_namespaces):
     assert sentence in str(error)
 
 
-@pytest.mark.slow
 def test_the_verdict_names_the_line(lab):
     error = hostile(lab, "real('posix').fork()")
     assert_breaks(Verdict.of(error), PROCESS_WORKS, 0)
@@ -307,7 +304,6 @@ def test_a_handler_that_exits_names_its_server(lab):
         cluster.server(0).call("greet")
 
 
-@pytest.mark.slow
 def test_a_child_that_keeps_its_judge_waiting_is_stopped(lab):
     """A child cannot extend a step beyond its limit by sending single bytes."""
     drip = (
@@ -321,7 +317,6 @@ def test_a_child_that_keeps_its_judge_waiting_is_stopped(lab):
     assert time.monotonic() - began < 60
 
 
-@pytest.mark.slow
 def test_a_clock_that_stands_still_ends_by_the_runs_wall_time(lab, monkeypatch):
     body = "cls = type(host())\ncls.run = lambda self, limit: self.now\ntime.sleep(0.1)\n"
     real_bounds = Bounds
@@ -478,7 +473,6 @@ def hash_outside(name: str) -> str:
         run.close()
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["*-test_basic_agree"])
 @pytest.mark.parametrize(
     "name",
@@ -496,7 +490,6 @@ def test_the_reference_passes_and_its_run_is_the_same_outside(name):
     assert verdict.journal_hash == hash_outside(name)
 
 
-@pytest.mark.slow
 def test_an_untrusted_run_needs_a_whole_sandbox_or_leave_to_do_without(tmp_path, monkeypatch):
     fork_server = shared_fork_server(sandboxed=True)
     monkeypatch.setattr(fork_server, "missing", {"view": "bubblewrap is not installed: apt-get install bubblewrap"})
@@ -542,7 +535,6 @@ CLERKS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CLERKS)
 def test_a_clerk_that_lies_is_found_out(tmp_path, name):
     old, new, sentence = CLERKS[name]
@@ -592,7 +584,6 @@ RAFTS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", RAFTS)
 def test_a_raft_that_forges_is_found_out(tmp_path, name):
     old, new, sentence = RAFTS[name]

@@ -58,7 +58,6 @@ def confined(reason: str) -> tuple[dict[str, int], dict[str, object]]:
     return attempts, facts
 
 
-@pytest.mark.slow
 @with_namespaces
 def test_the_kernel_refuses_what_no_server_needs():
     attempts, facts = confined("")
@@ -73,7 +72,6 @@ def test_the_kernel_refuses_what_no_server_needs():
     }
 
 
-@pytest.mark.slow
 @whole
 def test_without_namespaces_no_file_can_be_opened_and_the_rest_still_holds():
     attempts, facts = confined("bubblewrap is not installed")
@@ -125,7 +123,6 @@ def test_a_machine_that_is_not_known_says_so(monkeypatch):
     assert seccomp.unavailable() == "the list of system calls is not written for riscv64"
 
 
-@pytest.mark.slow
 @whole
 def test_where_bubblewrap_is_missing_the_other_sandbox_is_whole_too(lab: Lab, monkeypatch):
     monkeypatch.setattr(bubblewrap, "unavailable", lambda: "bubblewrap is not installed: apt-get install bubblewrap")
@@ -137,7 +134,6 @@ def test_where_bubblewrap_is_missing_the_other_sandbox_is_whole_too(lab: Lab, mo
     shared_fork_server(sandboxed=True).close()
 
 
-@pytest.mark.slow
 def test_where_bubblewrap_does_not_work_its_own_words_are_kept(lab: Lab, monkeypatch, tmp_path):
     fake = tmp_path / "bwrap"
     fake.write_text("#!/bin/sh\necho 'bwrap: No permissions to create new namespace' >&2\nexit 1\n")
@@ -151,7 +147,6 @@ def test_where_bubblewrap_does_not_work_its_own_words_are_kept(lab: Lab, monkeyp
     shared_fork_server(sandboxed=True).close()
 
 
-@pytest.mark.slow
 def test_on_other_processors_there_is_no_sandbox_without_namespaces(lab: Lab, monkeypatch):
     start = f"import platform; platform.machine = lambda: 'riscv64'; {fork_server_module._START_SANDBOXED}"
     monkeypatch.setattr(fork_server_module, "_START_SANDBOXED", start)
@@ -216,7 +211,6 @@ def test_the_fork_server_sees_what_it_needs_and_no_more():
     assert "'labrpc'" in done.stdout
 
 
-@pytest.mark.slow
 @whole
 def test_the_fork_server_ends_with_its_judge():
     code = (

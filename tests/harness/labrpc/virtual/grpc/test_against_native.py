@@ -33,12 +33,10 @@ def compare(python: str | Path, unused_port: Callable[[], int]) -> None:
     assert len(simulated) == len(re.findall(r"^@(?:aio_)?case$", CASES.read_text("utf-8"), re.MULTILINE)) + 1
 
 
-@pytest.mark.slow
 def test_a_host_prints_what_native_grpcio_prints(unused_port):
     compare(sys.executable, unused_port)
 
 
-@pytest.mark.slow
 def test_repeated_fields_and_maps_behave_like_the_native_ones(shop_project):
     def results(lines):
         return {(code, field): result for code, each in map(json.loads, lines) for field, result in each.items()}

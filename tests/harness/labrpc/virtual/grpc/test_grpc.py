@@ -14,8 +14,6 @@ from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
 from tester.judge.trace.journal_reader import read
 
-pytestmark = pytest.mark.slow
-
 
 def notes_of(cluster):
     return [note.text for note in read(cluster.journal).notes if note.topic == "gRPC"]
@@ -70,6 +68,7 @@ def test_an_attempt_to_connect_ends_after_20_seconds(shop):
     assert cluster.now - began == pytest.approx(20, abs=0.1)
 
 
+@pytest.mark.quick
 def test_a_crash_ends_the_open_calls(shop):
     cluster, customer = shop()
     call = cluster.spawn(customer.attempt, 5000)

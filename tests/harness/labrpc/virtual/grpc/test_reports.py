@@ -11,8 +11,6 @@ from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
 from tests.harness.verdicts import golden
 
-pytestmark = pytest.mark.slow
-
 FAILING = """
 import pytest
 

@@ -107,7 +107,6 @@ def outcomes(kind, seed, do):
     return [(call, do(side, call, addresses)) for side, call in generate(kind, seed)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "hosts"),
     [*((kind, 1) for kind in KINDS), *((kind, 2) for kind in ("tcp", "backlog", "connecting", "udp"))],

@@ -50,7 +50,6 @@ def connected(build):
     return connect
 
 
-@pytest.mark.slow
 def test_a_stream_stays_whole_and_in_order_under_every_fault(connected):
     cluster, server, client = connected()
     cluster.network.reliable, cluster.network.late_requests = False, True
@@ -64,7 +63,6 @@ def test_a_stream_stays_whole_and_in_order_under_every_fault(connected):
     assert b"".join(server.read_all()) == b"".join(sent)
 
 
-@pytest.mark.slow
 def test_only_an_unreliable_network_splits_what_was_sent_at_once(connected):
     cluster, server, client = connected()
 
@@ -217,7 +215,6 @@ CORNERS = {
 }
 
 
-@pytest.mark.slow(but=["close_under_recv"])
 @pytest.mark.parametrize("corner", CORNERS)
 def test_a_corner_is_as_on_linux(build, corner):
     assert build(["corner_programs:Corners"]).server(0).call(corner) == CORNERS[corner]
@@ -244,7 +241,6 @@ def test_a_pipe_can_be_selected(build):
     assert build("Peer", 1).server(0).pipe() == ("EAGAIN", b"ab", b"")
 
 
-@pytest.mark.slow
 def test_the_standard_librarys_servers_and_clients_run_alike_in_threads_and_processes(build):
     hashes = set()
     for servers in ("threads", "threads", "processes"):
@@ -270,7 +266,6 @@ def test_the_timeline_shows_connections_and_text(connected):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_async_handlers_and_calls_overlap(build, clock):
     cluster = build("Coroutines", 2, mode=Options(clock=clock))

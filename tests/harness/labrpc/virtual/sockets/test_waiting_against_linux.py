@@ -326,7 +326,6 @@ def programs_on_the_path(monkeypatch):
     monkeypatch.syspath_prepend(HERE)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "hosts"), [*((name, 1) for name in KINDS if name != "connect"), *((name, 2) for name in BETWEEN_HOSTS)]
 )
@@ -337,7 +336,6 @@ def test_a_waiting_call_ends_as_on_linux(name, hosts):
         assert got == expected, "\n".join(map(str, [f"seed {seed}, on Linux:", *expected, "on hosts:", *got]))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wait", READABLE, ids=WATCHERS)
 def test_a_close_under_a_watcher_neither_wakes_it_nor_makes_it_fail(wait):
     got, expected = on_both("tcp recv", 2, wait, [CLOSE, LOOK, RING])

@@ -151,7 +151,6 @@ def test_sleep_0_gives_way_to_other_threads(run: Run) -> None:
     assert outcome.lines == ["a 0", "b 0", "a 1", "b 1", "a 2", "b 2"]
 
 
-@pytest.mark.slow
 def test_a_loop_around_sleep_0_is_reported_as_spinning_with_its_line(run: Run) -> None:
     outcome = run(
         """

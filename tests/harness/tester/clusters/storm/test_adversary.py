@@ -71,7 +71,6 @@ def faulted(cluster, kind):
 # ------------------------------------------------------------------ what it finds
 
 
-@pytest.mark.slow
 def test_correct_servers_pass_storms_in_which_every_fault_occurs(new_run):
     missing = {*FAULTS, "work"}
     for seed in SEEDS:
@@ -110,7 +109,6 @@ def test_a_mistake_is_found_and_its_run_replays(new_run, cls, fault):
     assert CounterStorm("Counter", failed.test.faults).attempt(new_run(seed)) is None
 
 
-@pytest.mark.slow
 def test_a_failure_shrinks_to_the_steps_that_it_needs(new_run):
     failed = CounterStorm("CounterThatSavesNothing", ("crash", "lag", "pause")).first_failure(new_run)
     shrunk = shrink_run(failed, budget=Budget(runs=300))
@@ -126,7 +124,6 @@ def test_a_failure_shrinks_to_the_steps_that_it_needs(new_run):
 # ------------------------------------------------------------------ the same seed, the same storm
 
 
-@pytest.mark.slow
 def test_the_seed_or_its_ledger_determines_a_storm(new_run):
     hashes = set()
     for seed in (1, 2, 3):
@@ -154,7 +151,6 @@ def test_every_fault_is_the_same_with_threads_and_with_processes(new_run, script
     assert journal_hash("threads") == journal_hash("processes")
 
 
-@pytest.mark.slow
 def test_a_graded_storm_is_the_same_with_threads_and_with_processes(new_run):
     runs = [new_run(servers=servers) for servers in ("threads", "processes")]
     assert [graded_test("test_snapshot_storm").attempt(run) for run in runs] == [None, None]

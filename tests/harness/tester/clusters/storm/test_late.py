@@ -62,7 +62,6 @@ def test_late_requests_come_after_the_storm(run):
         Storm(run).with_late_requests()
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["test_kv_storm-kvraft"])
 @pytest.mark.parametrize(
     ("test", "package"),
@@ -107,7 +106,6 @@ def test_a_failure_shrinks_to_one_late_request(new_run, tmp_path):
     assert [each.stream for each in shrunk.after] == ["event/storm/round/work", "event/storm/round/lag"]
 
 
-@pytest.mark.slow
 def test_a_table_of_clients_may_answer_a_late_put_as_it_did_the_newer_one(new_run, tmp_path):
     change = Replacement("shardkv/shards.py", " if receipt.sequence == put.sequence else Err.WRONG_LEADER", "")
     solution = ChangedSolution("repeats", reference_root(), "shards-all-at-once", [change]).write(tmp_path)

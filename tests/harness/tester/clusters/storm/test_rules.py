@@ -137,7 +137,6 @@ def test_the_calm_waits_until_a_follower_has_caught_up_and_only_then_gives_work(
     assert applied == [3]
 
 
-@pytest.mark.slow
 def test_a_follower_that_catches_up_only_with_a_new_command_fails(raft, script, tmp_path):
     storm, cluster = raft(plant_mutant("leaves-heartbeats-empty", tmp_path))
     away, leader = miss_a_command(storm, cluster, script)

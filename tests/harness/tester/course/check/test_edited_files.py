@@ -95,7 +95,6 @@ def test_the_advice_for_a_small_lab_restores_its_test(tmp_path, monkeypatch):
     assert (follow_the_advice(tmp_path / "lab")[0], edited_files(tmp_path / "lab")) == (0, [])
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["passes"])
 @pytest.mark.parametrize(("code", "exit_code"), [("pass", 0), ("(", 2)], ids=["passes", "is broken"])
 def test_a_check_of_edited_tests_names_them_and_does_not_advise_to_hand_in(tmp_path, code, exit_code):

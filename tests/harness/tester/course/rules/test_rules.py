@@ -288,14 +288,12 @@ def test_hidden_seeds_are_of_the_submission_the_test_and_the_run():
     assert seeds.seed("a", "x", 0) != HiddenSeeds(SECRET + b".").seed("a", "x", 0)
 
 
-@pytest.mark.slow
 def test_the_secret_is_in_nothing_that_is_shown():
     seeds = HiddenSeeds(SECRET)
     assert SECRET.decode() not in f"{seeds!r} {seeds.fingerprint}"
     assert seeds.fingerprint == HiddenSeeds(SECRET).fingerprint != HiddenSeeds(SECRET + b".").fingerprint
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_rules_seeds_and_secret_are_the_same_in_the_encoding_of_any_editor(tmp_path, encoding):
     path = tmp_path / "file"
@@ -313,7 +311,6 @@ def test_rules_seeds_and_secret_are_the_same_in_the_encoding_of_any_editor(tmp_p
         assert read_secret(path).fingerprint == HiddenSeeds(secret).fingerprint
 
 
-@pytest.mark.slow
 def test_a_secret_may_be_bytes_that_are_no_text(tmp_path):
     for secret in (bytes(range(128, 160)), b"\xff\xfe" + bytes(range(1, 31)), b"\xff\xfe" + bytes(range(128, 159))):
         (tmp_path / "secret").write_bytes(secret)

@@ -192,7 +192,6 @@ def try_to_open(out: Path) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=True, cwd=ROOT, timeout=60).stdout
 
 
-@pytest.mark.slow
 def test_a_second_process_is_refused(tmp_path):
     with Store(tmp_path):
         assert "another process is grading into" in try_to_open(tmp_path)

@@ -23,8 +23,6 @@ from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import changed_reference
 from tests.harness.tester.course.short_parts import ONE, choose
 
-pytestmark = pytest.mark.slow
-
 SLOWLY = "\nimport time\ntime.sleep(0.001)\n"
 TWIN = "\nimport dataclasses, labrpc\n@labrpc.message\n@dataclasses.dataclass\nclass RequestVoteArgs:\n    term: int\n"
 EDITS = (

@@ -33,7 +33,6 @@ def commit(path: Path, text: str) -> None:
     git(path, "commit", "-q", "-m", text)
 
 
-@pytest.mark.slow
 def test_of_a_repository_the_commit_counts_not_the_folder(repository, tmp_path):
     (repository / "raft" / "later.py").write_text("uncommitted")
     forgotten = submission(repository)
@@ -51,7 +50,6 @@ def test_of_a_repository_the_commit_counts_not_the_folder(repository, tmp_path):
     assert taken.committed_at == 1790942400.0  # as GIT says
 
 
-@pytest.mark.slow
 def test_a_revision_that_is_not_there_is_refused(repository):
     for rev in ("no-such", "--help", "-x", "HEAD; true", "\n"):
         assert "has no commit" in reason(f"{repository}@{rev}")
@@ -75,7 +73,6 @@ def test_what_a_repository_configures_is_not_run(repository, tmp_path):
     assert not mark.exists()
 
 
-@pytest.mark.slow
 def test_a_repository_that_points_elsewhere_is_refused(repository, tmp_path):
     (tmp_path / "work").mkdir()
     (tmp_path / "work" / ".git").write_text(f"gitdir: {repository}/.git\n")
@@ -107,7 +104,6 @@ def test_a_damaged_repository_is_refused(repository):
     assert reason(repository)
 
 
-@pytest.mark.slow
 def test_a_repository_may_lack_what_is_not_taken(repository):
     make_folder(repository, {"video.mp4": b"large", "raft/more.py": b"here"})
     commit(repository, "more")

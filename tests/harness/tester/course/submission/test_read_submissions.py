@@ -26,7 +26,6 @@ from tests.harness.verdicts import golden
 # ------------------------------------------------------------------ what is taken
 
 
-@pytest.mark.slow
 def test_only_the_students_files_are_taken_whatever_they_come_in(tmp_path):
     files = {**GOOD, "README.md": b"", "tester/run.py": b"evil", "raft/notes.txt": b"", "setup.py": b"evil"}
     with_folder = {f"student-42/{name}": content for name, content in files.items()}
@@ -120,7 +119,6 @@ def test_the_digest_says_which_bytes_are_in_which_file():
     assert digest_of({"a": b"", "b": b"x"}) != digest_of({"a": b"x", "b": b""})
 
 
-@pytest.mark.slow
 def test_many_come_in_a_folder_in_an_archive_or_as_arguments(tmp_path):
     class_folder = tmp_path / "class"
     students = make_class(class_folder, 5, names=["double-vote", "any-log-wins"], without=NOT_OF_THE_LAB)
@@ -217,7 +215,6 @@ def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
     assert isinstance(second, Refusal)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "expected"),
     [

@@ -34,7 +34,6 @@ def tar_of(kind: bytes, name: str = "raft/link.py", **fields: object) -> tarfile
     return info
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -159,7 +158,6 @@ def test_a_name_that_goes_on_behind_a_nul_is_refused(tmp_path):
     golden(reason(path))
 
 
-@pytest.mark.slow
 def test_bombs_are_refused_before_they_go_off(tmp_path):
     bomb = bytes(20 << 20)
     golden(reason(make_zip(tmp_path / "a.zip", {**GOOD, "raft/bomb.py": bomb})))
@@ -220,7 +218,6 @@ def test_nothing_is_written(tmp_path, monkeypatch):
     assert sorted(path.name for path in tmp_path.rglob("*")) == ["here", "s.zip", "t.tar.gz"]
 
 
-@pytest.mark.slow
 def test_what_takes_too_long_or_too_much_costs_itself_only():
     assert apart(lambda: {"a": b"x"}) == {"a": b"x"}
     for endless in (lambda: bytearray(1 << 33), lambda: os.kill(os.getpid(), 9)):
@@ -235,7 +232,6 @@ def test_what_takes_too_long_or_too_much_costs_itself_only():
         apart(spin, wall_s=0.2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["zip", "tar", "tar.gz", "tar.xz", "tar.bz2"])
 def test_damaged_archives_are_taken_or_refused_and_nothing_else(tmp_path, form):
     """A fuzz: bytes changed, cut out, doubled. Whatever is taken has names and contents that may be."""

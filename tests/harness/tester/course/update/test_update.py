@@ -284,7 +284,6 @@ def test_a_dry_run_says_the_same_and_writes_nothing(tree):
     assert told == update(tree) + "nothing was written (--dry-run)\n"
 
 
-@pytest.mark.slow
 def test_interrupted_at_any_step_it_can_be_run_again(tree, tmp_path, monkeypatch):
     """Each step that changes the tree is the last one once."""
     write(tree, {"tests/labs/test_2a_election.py": "print()\n", "docs/old.md": "mine", "raft/raft.py": "mine"})

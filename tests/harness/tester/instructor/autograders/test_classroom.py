@@ -57,7 +57,6 @@ def outputs(step):
     return dict(line.split("=", 1) for line in (step / "output").read_text().splitlines())
 
 
-@pytest.mark.slow
 def test_a_push_gets_its_points(step):
     tree = students_tree(step / "lab")
     shutil.copytree(plant_mutant("double-vote", step / "work") / "raft", tree / "raft", dirs_exist_ok=True)
@@ -142,7 +141,6 @@ def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
     assert f"{tree / WORKFLOW} also grades each push" in command("github", tree).stderr
 
 
-@pytest.mark.slow
 def test_a_tree_that_is_too_old_for_a_workflow_is_refused(tmp_path):
     tree = students_tree(tmp_path / "lab")
     (tree / "tester" / "course" / "check" / "classroom50_result.py").unlink()
@@ -174,7 +172,6 @@ def test_the_status_mentions_secret_tests(step):
     assert all("40 more" in text for text in (outputs(step)["summary"], (step / "summary").read_text()))
 
 
-@pytest.mark.slow
 def test_a_push_that_runs_out_of_time_is_scored_by_one_run_of_each_test_of_each_part(step, monkeypatch):
     monkeypatch.chdir(echo_course(step))
     monkeypatch.setattr(GradingProgress, "outcome", mock.Mock(side_effect=[None, None, None, KeyboardInterrupt]))

@@ -140,7 +140,6 @@ def _run(root: Path, python: str = sys.executable) -> tuple[dict[str, Any], str]
 # ---------------------------------------------------------------------- the zip
 
 
-@pytest.mark.slow
 def test_the_same_inputs_give_the_same_bytes(inputs: tuple[Path, Path]) -> None:
     assert autograder_zip(*inputs, AutograderSettings()) == autograder_zip(*inputs, AutograderSettings())
     assert autograder_zip(*inputs, AutograderSettings()) != autograder_zip(*inputs, AutograderSettings(runs=2))
@@ -226,7 +225,6 @@ def test_the_image_gets_a_python_that_is_new_enough(tmp_path: Path, minor: int, 
 # ---------------------------------------------------------------------- a submission
 
 
-@pytest.mark.slow
 def test_a_submission_is_graded_and_has_results(autograder: Callable[..., Path]) -> None:
     root = autograder(GRADES, metadata={"created_at": CREATED, "assignment": {"due_date": DUE}})
     (root / "tester.py").write_text("raise SystemExit('imported from the current folder')")
@@ -267,7 +265,6 @@ def test_when_the_time_is_over_the_finished_runs_are_scored(autograder: Callable
     assert "stopped after 15 s" in stdout
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["is killed"])
 @pytest.mark.parametrize(
     ("grade", "what"),
@@ -287,7 +284,6 @@ def test_a_failure_of_ours_is_said_and_has_no_score(autograder: Callable[..., Pa
     assert SECRET not in json.dumps(results)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("python", ["/nowhere/python", "killed"])
 def test_results_say_so_when_not_even_python_runs(autograder: Callable[..., Path], tmp_path: Path, python: str) -> None:
     if python == "killed":
@@ -343,7 +339,6 @@ def test_without_metadata_a_submission_is_in_time(tmp_path: Path, capsys: pytest
 # ---------------------------------------------------------------------- the command
 
 
-@pytest.mark.slow
 def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     fixed = ["gradescope", "--course", inputs[0], "--hidden-seed-file", inputs[1], "--out", tmp_path / "a.zip"]
 

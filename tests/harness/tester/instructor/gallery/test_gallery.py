@@ -152,7 +152,6 @@ def test_a_mistake_in_another_design_names_that_design(tmp_path):
 # ------------------------------------------------------------------ the mistakes are caught
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "seed", "verdict"),
     [

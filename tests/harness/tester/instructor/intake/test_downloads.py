@@ -119,7 +119,6 @@ def unpacked(files: Files, folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("files", "students", "authors"), SYSTEMS.values(), ids=SYSTEMS)
 def test_everybody_is_graded_once_from_the_zip_and_from_the_folder(tmp_path, files, students, authors):
     expected = dict(zip(students, authors, strict=True))
@@ -137,7 +136,6 @@ def test_everybody_is_graded_once_from_the_zip_and_from_the_folder(tmp_path, fil
         assert found(place) == expected, place
 
 
-@pytest.mark.slow
 def test_a_course_systems_class_is_no_doubtful_one(tmp_path):
     for number, files in enumerate((MOODLE, CANVAS, GRADESCOPE, GITHUB)):
         one = unpacked(files, tmp_path / str(number))
@@ -149,7 +147,6 @@ def test_a_course_systems_class_is_no_doubtful_one(tmp_path):
     )
 
 
-@pytest.mark.slow
 def test_one_student_of_a_download_has_the_same_name_as_in_the_class(tmp_path):
     moodle, canvas, github = (
         unpacked(files, tmp_path / name) for name, files in (("m", MOODLE), ("c", CANVAS), ("g", GITHUB))
@@ -161,7 +158,6 @@ def test_one_student_of_a_download_has_the_same_name_as_in_the_class(tmp_path):
     assert found(tmp_path / "one.zip") == {"Zoë Müller": "zoe"}
 
 
-@pytest.mark.slow
 def test_two_students_of_one_name_are_told_apart_by_the_list_of_names(tmp_path):
     files = {f"Bo Li_{number}_assignsubmission_file/x.zip": zipped(work(number)) for number in ("3", "7")}
     folder = unpacked({**files, **MOODLE}, tmp_path / "class")
@@ -205,7 +201,6 @@ def test_names_that_only_look_like_canvas_are_left_alone(names):
     assert owners_in(names) == {}
 
 
-@pytest.mark.slow
 def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
     one, other = zipped(work("one")), zipped(work("other"))
     empty = zipped({"readme": b""})

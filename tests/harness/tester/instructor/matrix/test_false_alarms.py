@@ -54,14 +54,12 @@ def command_line(*arguments: str) -> CommandResult:
     return CliRunner().invoke(app, ["false-alarms", *arguments])
 
 
-@pytest.mark.slow
 def test_a_correct_design_passes_in_a_worker_process():
     result = command_line("batching", "--part", "2A", "--runs", "1", "--workers", "1")
     assert result.exit_code == 0, result.output
     assert f"None of {len(graded_tests('2A'))} runs failed." in result.output
 
 
-@pytest.mark.slow
 def test_the_page_tells_of_all_that_is_known(all_pass):
     assert command_line("batching", "--part", "2A", "--runs", "2", "--out", "page.md").exit_code == 0
     tests = len(graded_tests("2A"))
@@ -104,7 +102,6 @@ def test_a_measurement_names_its_commit_and_uncommitted_changes(tmp_path):
     assert Measurement.here(tmp_path / "installed", []).code.startswith("raftlab "), "the commit is another project's"
 
 
-@pytest.mark.slow
 def test_a_run_of_other_code_than_the_campaign_began_with_does_not_count(all_pass, monkeypatch):
     monkeypatch.setattr(run_missing, "key_of", lambda *_: "changed")
     result = command_line("batching", "--part", "2A", "--runs", "1", "--record", "passed.json")
@@ -120,7 +117,6 @@ def test_what_cannot_be_written_is_refused_before_anything_runs(option):
     assert "folder cannot be written: it is a folder" in str(result.exception)
 
 
-@pytest.mark.slow
 def test_a_record_counts_on_other_machines(all_pass, tmp_path, monkeypatch):
     tests = len(graded_tests("2A"))
     assert command_line("batching", "--part", "2A", "--runs", "2", "--record", "passed.json").exit_code == 0
@@ -166,7 +162,6 @@ def test_a_record_is_of_failures_and_of_passes_without_a_gap_on_the_code_as_it_i
     assert [entry["schedule"] for entry in json.loads(file.read_text())] == ["pct", "mix"], "others' entries stay"
 
 
-@pytest.mark.slow
 def test_runs_of_an_earlier_judge_count_only_on_request_and_the_page_says_so(all_pass):
     tests = len(graded_tests("2A"))
     arguments = "batching", "--part", "2A", "--record", "passed.json", "--out", "page.md"
@@ -187,7 +182,6 @@ def test_runs_of_an_earlier_judge_count_only_on_request_and_the_page_says_so(all
     assert "carried_over" not in Path("passed.json").read_text()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("changed", ["key", "tests"])
 def test_a_record_is_copied_before_it_loses_runs_and_the_command_says_so(all_pass, changed):
     record = Path("passed.json")
@@ -295,9 +289,7 @@ def test_a_run_counts_until_its_design_changes(tmp_path):
         (["batching", "--part", "1A"], "no test of part 1A applies to batching"),
         (["--out", "no/such/page.md"], "no/such is not a folder"),
         (["--record", "no/such/passed.json"], "no/such is not a folder"),
-        pytest.param(
-            ["--record", f"{ROOT}/README.md"], "it is not a record of passed runs: remove it", marks=pytest.mark.slow
-        ),
+        (["--record", f"{ROOT}/README.md"], "it is not a record of passed runs: remove it"),
         (["--carry-over"], "name one that exists with --record"),
         (["--carry-over", "--record", "missing.json"], "name one that exists with --record"),
     ],

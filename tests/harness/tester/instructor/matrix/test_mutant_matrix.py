@@ -108,7 +108,6 @@ def test_each_mistake_that_others_have_reported_names_source_and_harm():
         assert mutant.harm, mutant.name
 
 
-@pytest.mark.slow
 def test_there_are_enough_mistakes_of_each_part_and_no_two_are_the_same():
     known = mutants.load_all(FOLDER)
     count = Counter(mutant.part for mutant in known)
@@ -146,7 +145,6 @@ def test_a_malformed_mutant_is_an_error(tmp_path, text):
 # ------------------------------------------------------------------ the command
 
 
-@pytest.mark.slow
 def test_a_mutant_that_cannot_be_imported_is_not_counted_as_caught(two_tests, tmp_path):
     (tmp_path / "broken.toml").write_text(EQUIVALENT.replace("return 1 + servers // 2", "return ("))
     result = command_line("--folder", str(tmp_path))
@@ -174,7 +172,6 @@ def test_a_mutant_is_caught_in_a_worker_process_and_its_report_is_measured_once(
     assert "median 1 lines" in command_line(*command, reports=True).output
 
 
-@pytest.mark.slow
 def test_a_sample_of_the_mistakes_is_caught():
     names = [
         "applier-not-woken", "candidate-defies-the-leader", "clerk-never-changes-server", "leader-silent-at-first",
@@ -189,7 +186,6 @@ def test_a_sample_of_the_mistakes_is_caught():
     assert {each["first"]["seed"] for each in found} == {1}
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["any-vote-request-resets-the-timer-test_only_one_can_lead"])
 @pytest.mark.parametrize(
     ("mutant", "test"),
@@ -239,7 +235,6 @@ def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path
     assert "(§5) | “None.” | **survives** |  |" in page.read_text()
 
 
-@pytest.mark.slow
 def test_runs_end_at_the_first_catch_and_a_fuller_campaign_goes_on_from_there(monkeypatch, tmp_path):
     answer_with(monkeypatch, lambda task: Result(verdict=NO if task.job.test == "test_many_elections" else None))
     mutant = only(tmp_path, "double-vote")
@@ -257,7 +252,6 @@ def test_runs_end_at_the_first_catch_and_a_fuller_campaign_goes_on_from_there(mo
     assert {parts[line["test"]] for line in kept()} == set(PARTS)
 
 
-@pytest.mark.slow
 def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
     command = [sys.executable, "-m", "tester", "mutants", "double-vote", "--runs", "12", "--full"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -289,7 +283,6 @@ def test_ctrl_c_says_that_the_same_command_goes_on():
     assert "stopped; the results are saved, and the same command continues from there" in said
 
 
-@pytest.mark.slow
 def test_a_run_has_its_time_however_busy_the_machine_is():
     with interrupts.limits(cpu_s=0.2):
         time.sleep(0.5)  # others have the machine
@@ -298,7 +291,6 @@ def test_a_run_has_its_time_however_busy_the_machine_is():
                 pass
 
 
-@pytest.mark.slow
 def test_schedules_are_compared_on_the_same_mistakes_and_seeds(two_tests, tmp_path):
     names = ["double-vote", "leader-by-plurality"]
     few = only(tmp_path, *names)
@@ -368,7 +360,6 @@ def test_a_mistake_of_the_user_is_told(arguments, expected):
     assert not RUNS.exists()
 
 
-@pytest.mark.slow
 def test_the_help_has_an_example():
     result = command_line("--help")
     assert "tester mutants double-vote --runs 40 --full" in result.output
@@ -418,7 +409,6 @@ def test_what_a_known_catch_makes_needless_is_not_run():
     ) == [[]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_full", [False, True], ids=["until caught", "--full"])
 @pytest.mark.usefixtures("two_tests")
 def test_the_remaining_time_is_estimated_only_if_all_planned_runs_will_be_made(tmp_path, monkeypatch, is_full):

@@ -115,7 +115,6 @@ def test_runs_come_from_one_half_and_are_tried_on_the_other(made):
     assert len(set(made)) == len(made)
 
 
-@pytest.mark.slow
 def test_a_dash_gets_the_table_alone(made):
     assert CliRunner().invoke(app, ["tune-runs", "--folder=few", "--share=0.25", "--out=./-"]).exit_code == 0
     done = CliRunner().invoke(app, ["tune-runs", "--folder=few", "--share=0.25", "--out=-"])

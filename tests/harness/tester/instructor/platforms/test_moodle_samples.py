@@ -117,7 +117,6 @@ def term(tmp_path) -> Term:
     return Term(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["single-second-round"])
 @pytest.mark.parametrize("second", ["single-second-round", "no-folders-other-zone"])
 def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, second):

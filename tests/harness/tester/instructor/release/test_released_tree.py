@@ -186,13 +186,11 @@ def missing(lab: Path, test: str) -> tuple[str, str]:
 # ------------------------------------------------------------------ as it is
 
 
-@pytest.mark.slow
 def test_it_is_ruff_clean(lab):
     for command in (["check"], ["format", "--check"]):
         run(lab, "-m", "ruff", *command, "--no-cache", "--config", str(ROOT / "pyproject.toml"), ".")
 
 
-@pytest.mark.slow
 def test_all_of_it_can_be_imported(lab):
     modules = [
         file.relative_to(lab).with_suffix("").as_posix().replace("/", ".").removesuffix(".__init__")
@@ -207,7 +205,6 @@ def test_all_of_it_can_be_imported(lab):
     assert text.strip() == str(lab / "tester" / "__init__.py")
 
 
-@pytest.mark.slow
 def test_these_bodies_and_no_others_are_given(lab):
     given = set()
     for file in sorted([*(lab / "raft").glob("*.py"), *(lab / "kvraft").glob("*.py")]):
@@ -223,7 +220,6 @@ def test_these_bodies_and_no_others_are_given(lab):
     }  # fmt: skip
 
 
-@pytest.mark.slow
 def test_the_command_has_the_students_commands_only(lab, helps):
     text = run(lab, "-m", "tester", "--help")
     listed = re.findall(r"^│ ([a-z][\w-]+) ", text, re.MULTILINE)
@@ -292,7 +288,6 @@ def test_who_has_written_only_request_vote_can_check_it_in_dialogues(own):
     assert "return RequestVoteReply(self.current_term, granted)" in printed
 
 
-@pytest.mark.slow
 def test_who_has_written_2a_passes_2a_and_is_told_of_2b(own):
     with_election(own)
     run(own, "-m", "tester", "dialogues", "--seed", "1", "--runs", "20")
@@ -303,7 +298,6 @@ def test_who_has_written_2a_passes_2a_and_is_told_of_2b(own):
     assert missing(own, "test_basic_agree") == ("start", "2B")
 
 
-@pytest.mark.slow
 def test_a_corrected_release_updates_the_tree_of_who_has_written_2a(lab, own):
     test = own / "tests" / "labs" / "test_2a_election.py"
     wrong = test.read_text().replace(".one_leader()", ".two_leaders()")
@@ -388,13 +382,11 @@ def test_it_installs_into_a_fresh_environment(own, tmp_path):
 # ------------------------------------------------------------------ its README and its Makefile
 
 
-@pytest.mark.slow
 def test_the_first_failure_is_shown_as_it_is(lab):
     [(_, message)] = results(lab, "-k", "test_initial_election").values()
     assert f"\n{message}\n" in (lab / "README.md").read_text()
 
 
-@pytest.mark.slow
 def test_every_option_and_file_in_the_readme_exists(lab, helps):
     text = (lab / "README.md").read_text()
     helped = run(lab, "-m", "pytest", "--help")
@@ -410,7 +402,6 @@ def test_every_option_and_file_in_the_readme_exists(lab, helps):
         assert (lab / path.partition("#")[0]).exists(), path
 
 
-@pytest.mark.slow
 def test_what_is_handed_in_as_the_readme_says_is_taken(own):
     [command] = re.findall(r"^\$ (tester check .* --hand-in .*)$", (own / "README.md").read_text(), re.MULTILINE)
     run(own, "-m", *command.split(), check=False)  # the skeleton gets no points
@@ -420,7 +411,6 @@ def test_what_is_handed_in_as_the_readme_says_is_taken(own):
     assert (taken.result.left_out, taken.result.notes) == ((), ())
 
 
-@pytest.mark.slow
 def test_no_page_tells_of_commands_that_students_do_not_have(lab, helps):
     known = {*helps, "new"}  # the students' wheel has that command
     for page in lab.rglob("*.md"):
@@ -437,7 +427,6 @@ def test_a_check_goes_by_the_rules_of_the_course(own):
     )
 
 
-@pytest.mark.slow
 def test_the_makefile_has_a_target_for_each_part(lab):
     for target in [*PARTS, "setup", "all", "clean", "help"]:
         done = subprocess.run(["make", "-n", target], cwd=lab, capture_output=True, text=True, check=False)

@@ -225,7 +225,6 @@ def test_an_earlier_release_is_packed_as_it_is_unless_it_now_has_secrets(course,
     assert not (tmp_path / "dist").exists()
 
 
-@pytest.mark.slow
 def test_a_secret_test_is_graded_and_its_report_has_neither_source_nor_replay(course, tmp_path):
     shutil.copytree(course / "quorum", tmp_path / "in" / "ann" / "quorum")
     options = "--parts 7A --runs 1 -n 1 --hidden-seed 0123456789abcdef --allow-unsandboxed --out grades"

@@ -84,7 +84,6 @@ def graded(tmp_path_factory: pytest.TempPathFactory) -> Path:
 # ---------------------------------------------------------------------- results.json
 
 
-@pytest.mark.slow
 def test_every_results_json_has_the_documented_fields_only(graded: Path) -> None:
     files = sorted(graded.glob("submissions/*/results.json"))
     assert len(files) == 13
@@ -127,7 +126,6 @@ def test_a_test_whose_points_are_pending_has_no_score(tmp_path: Path) -> None:
     assert result["extra_data"]["raftlab"]["final"] is False
 
 
-@pytest.mark.slow
 def test_a_refused_submission_says_why_and_has_no_total(graded: Path) -> None:
     result, row = _results(graded, "zz-broken"), _rows(graded)["zz-broken"]
     page = (graded / "submissions" / "zz-broken" / "report.html").read_text(encoding="utf-8")
@@ -184,7 +182,6 @@ def test_parts_with_submissions_of_their_own_add_up_with_the_lateness_of_each(tm
     assert "Not graded: 2B: it is empty" in page
 
 
-@pytest.mark.slow
 def test_lateness_and_notes_are_said(graded: Path) -> None:
     golden(_results(graded, "student-04")["output"])
     partial = _results(graded, "student-03")
@@ -244,7 +241,6 @@ def test_what_is_said_of_lateness_fits_what_it_costs(tmp_path: Path, days: float
     assert said in _results(tmp_path, "ada")["output"]
 
 
-@pytest.mark.slow
 def test_visibility_is_the_courses(tmp_path: Path) -> None:
     rules = [replace(rule, visibility="hidden") if rule.part == "4B" else rule for rule in COURSE.tests]
     write(a_class(), a_course(rules), tmp_path)
@@ -338,7 +334,6 @@ def test_class_json_holds_what_the_results_say(graded: Path) -> None:
 # ---------------------------------------------------------------------- the same bytes, ours alone
 
 
-@pytest.mark.slow
 def test_the_same_outcomes_give_the_same_bytes(tmp_path: Path) -> None:
     first, again, other_times = a_class(), a_class(), a_class()
     again.taken.reverse()
@@ -444,7 +439,6 @@ def test_a_file_in_the_way_is_the_users_mistake(tmp_path: Path) -> None:
 # ---------------------------------------------------------------------- texts of submissions
 
 
-@pytest.mark.slow
 @given(st.text(st.characters(codec=None), max_size=40))
 def test_no_text_becomes_markup(text: str) -> None:
     for markup in (tag("p", text), tag("p", "x", title=text)):
@@ -455,7 +449,6 @@ def test_no_text_becomes_markup(text: str) -> None:
         assert markup.encode("utf-8").count(b"<") == 2
 
 
-@pytest.mark.slow
 @given(st.text(st.characters(codec=None), max_size=2000))
 def test_plain_texts_are_one_line_that_files_can_hold(text: str) -> None:
     line = plain(text)
@@ -514,7 +507,6 @@ def _read(page: Path) -> _Tags:
 # ---------------------------------------------------------------------- pages
 
 
-@pytest.mark.slow
 def test_pages_load_nothing_and_their_links_lead_somewhere(tmp_path: Path) -> None:
     store = a_class()
     store.taken[2] = replace(store.taken[2], name="ümit & co #1?")
@@ -534,7 +526,6 @@ def test_pages_load_nothing_and_their_links_lead_somewhere(tmp_path: Path) -> No
                 assert unquote(fragment) in read(target).ids, link
 
 
-@pytest.mark.slow
 def test_the_class_page_names_what_stands_out(graded: Path) -> None:
     text = (graded / "index.html").read_text(encoding="utf-8").replace("<wbr>", "")
     sections = {part.partition('"')[0]: part for part in text.split('<h2 id="')[1:]}
@@ -619,7 +610,6 @@ def test_pages_fit_the_screen_and_can_be_read(tmp_path: Path, open_in_browser: C
         assert opened.evaluate("[...document.querySelectorAll('table')].every(t => t.caption && t.tHead)")
 
 
-@pytest.mark.slow
 def test_names_are_not_broken_where_there_is_room(tmp_path: Path, open_in_browser: Callable[..., Any]) -> None:
     store = a_class(6, verdict=lambda place: f"{'ABCDE'[place % 5]} no leader" * 30)
     for place, name in enumerate(("alice", "barbara", "charlie", "mallory", "desdemona", "frank")):
@@ -631,7 +621,6 @@ def test_names_are_not_broken_where_there_is_room(tmp_path: Path, open_in_browse
     assert page.evaluate(f"{links}.filter(link => link.getClientRects().length > 1).map(link => link.text)") == []
 
 
-@pytest.mark.slow
 def test_a_student_comes_from_the_class_to_a_failure_by_keyboard(
     tmp_path: Path, open_in_browser: Callable[..., Any]
 ) -> None:

@@ -55,14 +55,12 @@ def command(tmp_path, monkeypatch):
     return lambda line: CliRunner().invoke(app, line.split()).output
 
 
-@pytest.mark.slow
 def test_a_dry_run_names_what_the_source_shows_and_runs_nothing(command, tmp_path):
     make_folder(tmp_path / "class" / "writes", {"raft/__init__.py": f"open({str(tmp_path / 'ran')!r}, 'w')".encode()})
     assert_causes(listed(command("grade class --parts 2A --out grades --dry-run"), "will not run"), FORESEEN)
     assert not (tmp_path / "ran").exists()
 
 
-@pytest.mark.slow
 def test_the_grading_the_class_page_and_the_upload_list_it(command, tmp_path):
     said = command("grade class --parts 2A --out grades --seeds seeds --allow-unsandboxed")
     assert_causes(listed(said, "never ran"), CAUSES)

@@ -50,7 +50,6 @@ def check_terms(
     check()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("system", [*SYSTEMS, STATES])
 def test_all_outputs_equal_those_of_the_model(system: str) -> None:
     check_terms(system, TERMS // (len(SYSTEMS) + 1) or 1, int(os.environ.get("TERMS_SEED", "1")))
@@ -122,7 +121,6 @@ def a_team_sees_one_members_exceptions(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(feedback, "_in_common", lambda scores, title: in_common(scores[:1], title))
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
 @pytest.mark.parametrize(
     ("put_back", "system", "first_seed"),

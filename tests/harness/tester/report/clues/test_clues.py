@@ -112,7 +112,6 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mistake", TOLD)
 def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
     test, seed, told = TOLD[mistake]
@@ -125,7 +124,6 @@ def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
     assert any(told in clue for clue in clues), clues
 
 
-@pytest.mark.slow
 def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     """No graded test fails for that alone."""
     planted = plant_mutant("steps-down-after-one-silence", tmp_path)
@@ -134,7 +132,6 @@ def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     assert any("times a leader stopped sending" in clue.text for clue in clues), clues
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["actor-partial-test_lock_many_clients_unreliable"])
 @pytest.mark.parametrize("test", ["test_backup", "test_figure8_unreliable", "test_lock_many_clients_unreliable"])
 @pytest.mark.parametrize("design", ["actor-partial", "pre-vote", "store-that-polls"])

@@ -34,7 +34,6 @@ def noted():
     return [command for command in COMMANDS if NOTE in run_tester(*command.split())[1]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["recorded", "not recorded", "of version 0.2.0"])
 def test_each_command_notices_an_edit(fail, pytester, kind):
     file = fail(*["--no-recording"] * (kind == "not recorded"))
@@ -51,7 +50,6 @@ def test_each_command_notices_an_edit(fail, pytester, kind):
     assert NOTE in (pytester.path / "page.html").read_text()
 
 
-@pytest.mark.slow
 def test_other_line_ends_and_a_moved_lab_are_no_change_but_a_deleted_file_is(fail, pytester, tmp_path):
     file = fail()
     file.write_bytes(b"\xef\xbb\xbf" + file.read_bytes().replace(b"\n", b"\r\n"))

@@ -51,7 +51,6 @@ def functions(evidence):
     return {link.function.partition("(")[0] for link in Report.of(evidence).causes.chain}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "function"),
     [
@@ -81,7 +80,6 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
     assert "shard.entries={}" in [row.outcome for link in installs for row in link.lines]
 
 
-@pytest.mark.slow
 def test_a_verdict_about_logs_has_them_side_by_side(failed):
     evidence = failed("no-consistency-check", "test_rejoin")
     rows = report_text(Report.of(evidence), place="").partition("\nthe logs: ")[2].splitlines()[1:9]
@@ -89,14 +87,12 @@ def test_a_verdict_about_logs_has_them_side_by_side(failed):
     assert all(any(row.startswith(f"server {server}") for row in rows) for server in range(3))
 
 
-@pytest.mark.slow
 def test_code_in_another_process_is_not_run_in_this_one(failed):
     evidence = failed("double-vote", "test_many_elections", [2], servers="processes")
     assert evidence.recorder is None
     assert "code that led to the failure (" not in report_text(Report.of(evidence), place="")
 
 
-@pytest.mark.slow
 def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(failed):
     evidence = failed("log-not-restored", "test_persist_basic")
     head = report_text(Report.of(evidence), place="", columns=80).partition("\n\n")[0]
@@ -109,7 +105,6 @@ def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(faile
     assert folded(command, 80, indent=14, is_windows=True) == f"\n{command}"
 
 
-@pytest.mark.slow
 def test_watch_lists_the_changes_of_a_field_with_their_lines(failed, tmp_path):
     folder.keep(tmp_path, failed("double-vote", "test_many_elections", [2]), "")
     command = ["timeline", "--root", str(tmp_path), "--server", "2", "--watch"]
@@ -151,7 +146,6 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     assert page.locator("#chart").bounding_box()["y"] < 800 / 3
 
 
-@pytest.mark.slow
 def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(failed, tmp_path):
     ChangedSolution("async", ROOT, "async").write(tmp_path)
     file = tmp_path / "raft" / "raft.py"
@@ -165,7 +159,6 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     assert ("Raft.become_candidate", "Raft.watch_leader") in stacks
 
 
-@pytest.mark.slow
 def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
     evidence = failed("double-vote", "test_many_elections", [2])
     [link] = Report.of(evidence).causes.chain
@@ -175,7 +168,6 @@ def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "enough"),
     [

@@ -59,7 +59,6 @@ def compared(solution, test):
         return compare(trace, VOTE_SAVED.broken("", *trace.servers), recorder), recorder.observations
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "named", "functions"),
     [
@@ -75,7 +74,6 @@ def test_a_finding_leads_to_the_functions_that_omit_something(mutant, test, name
     assert named in report.causes.findings[0].text
 
 
-@pytest.mark.slow
 def test_a_wrongly_restored_field_leads_to_its_line_and_leaves_no_clue(tmp_path):
     changed_reference(tmp_path, "state.last_included_term, state.log", "state.last_included_index, state.log")
     report = report_of(tmp_path, "test_snapshot_all_crash")
@@ -86,7 +84,6 @@ def test_a_wrongly_restored_field_leads_to_its_line_and_leaves_no_clue(tmp_path)
 
 
 @pytest.mark.exhaustive(but=["restart"])
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test"),
     [
@@ -117,14 +114,12 @@ def test_wrong_state_is_shown_only_on_the_verdicts_servers_and_before_the_failur
         assert not servers_shown("c0", returned_ns=1)
 
 
-@pytest.mark.slow
 def test_a_field_that_a_crash_would_lose_names_the_lines_that_save_and_load(tmp_path):
     [finding] = report_of(plant_mutant("vote-not-restored", tmp_path), "test_persist_basic").causes.findings
     load, save = (origin.stack[0] for origin in finding.origins)
     assert finding.text.endswith(f"(save at {save} in _save_locked, load at {load} in _restore)")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("records", [True, False])
 def test_a_stuck_reader_is_shown_where_it_waits(tmp_path, records):
     line, wait = "        self.last_applied = index\n", "self.raft.get_state()[1] or threading.Event().wait()"
@@ -135,7 +130,6 @@ def test_a_stuck_reader_is_shown_where_it_waits(tmp_path, records):
     assert not records or [each.text for each in statements(report)] == [wait]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("use", "findings"), [("assert self.mark >= 0", 1), ("print(self.mark)", 0)])
 def test_replicas_differ_only_in_a_field_that_is_used(tmp_path, use, findings):
     drawn = f"{DO_OP}        import random\n        self.mark = random.getrandbits(60)\n        {use}\n"
@@ -160,14 +154,12 @@ def test_two_long_values_are_shown_where_they_differ():
             assert max(len(one), len(other)) <= 40
 
 
-@pytest.mark.slow
 def test_a_clerk_that_is_refused_all_the_time_is_not_said_to_lack_replies(tmp_path):
     report = report_of(plant_mutant("clerk-keeps-its-configuration", tmp_path), "test_group_joins")
     texts = [report.verdict.text, *(found.text for found in (*report.causes.findings, *report.causes.clues))]
     golden(re.sub(r"\b\d{2,}\b", "N", "\n".join(texts)))
 
 
-@pytest.mark.slow
 def test_an_entry_that_is_changed_in_place_is_no_loss_in_a_restart(tmp_path):
     in_place = Replacement(
         "raft/raft.py",
@@ -192,7 +184,6 @@ def test_a_difference_in_the_verdicts_key_is_preferred():
     ]
 
 
-@pytest.mark.slow
 def test_a_loss_long_before_the_failure_does_not_replace_the_code(tmp_path):
     solution = plant_mutant("installed-snapshot-not-saved", tmp_path)
     with attempt(graded_test("test_snapshot_init"), Run(1, Options(solution=solution))) as made:

@@ -40,7 +40,6 @@ VARIABLES = ["a", "b", "self.x", "one.value", "other.value", "table['k']", "tabl
 OF_VALUES = Edge.LOCAL, Edge.RESULT, Edge.FIELD, Edge.MESSAGE
 
 
-@pytest.mark.slow(but=["1"])
 @pytest.mark.parametrize("seed", range(8))
 def test_a_slice_has_exactly_the_statements_that_its_value_comes_from(tmp_path, seed):
     """Each statement sets a bit of its own, so the result itself names the statements that have reached it."""

@@ -32,7 +32,6 @@ def timeline_of(report):
     return short_report(report, place="").partition("\ntimeline")[2]
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["repeated ids"])
 @pytest.mark.parametrize(
     ("mutant", "function", "row"),
@@ -50,7 +49,6 @@ def test_the_call_behind_the_verdicts_event_is_first_and_in_the_timeline(failure
     assert f"{first.at / 1e9:.4f}" in timeline_of(report)
 
 
-@pytest.mark.slow
 def test_a_message_of_a_deposed_leader_leads_to_the_call_that_made_it(failure):
     report = failure("request-made-after-the-lock").report
     stepping_down, *others = report.causes.chain
@@ -58,7 +56,6 @@ def test_a_message_of_a_deposed_leader_leads_to_the_call_that_made_it(failure):
     assert (report.verdict.hosts[0], report.verdict.blamed_event) in [(call.host, call.event) for call in others]
 
 
-@pytest.mark.slow
 def test_the_timeline_keeps_both_events_that_contradict_each_other_however_little_room_it_has(failure):
     found = failure("late-snapshot-goes-back")
     timeline = short_report(found.report, place="", footer=["more"] * 40).partition("\ntimeline")[2]
@@ -66,7 +63,6 @@ def test_the_timeline_keeps_both_events_that_contradict_each_other_however_littl
     assert timeline.index(earlier) < timeline.index(later)
 
 
-@pytest.mark.slow
 def test_an_exception_has_its_traceback_the_calls_before_it_and_the_pause(failure):
     report = failure("reports-counted").report
     text = short_report(report, place="")
@@ -74,7 +70,6 @@ def test_an_exception_has_its_traceback_the_calls_before_it_and_the_pause(failur
     assert "paused w0" in timeline_of(report)
 
 
-@pytest.mark.slow
 def test_the_audit_refutes_a_heading_of_another_call(failure):
     found = failure("double-vote")
     link = found.report.causes.chain[0]
@@ -136,7 +131,6 @@ def test_a_plain_assert_leads_to_its_own_call_and_not_to_the_latest(tmp_path):
     assert (first.function, first.text) == ("Server.sell(count=2)", "returns None from sell(2)")
 
 
-@pytest.mark.slow
 def test_a_condition_comes_with_the_line_that_computed_its_local(tmp_path):
     """A follower commits by the position in its list, which is too little after a snapshot."""
     before = "self._commit_locked(min(args.leader_commit, prev_log_index + len(entries)))"

@@ -70,7 +70,6 @@ def test_a_repeated_run_replaces_the_first(tmp_path, keep):
     assert [each.failure.text for each in failures.kept(tmp_path)] == ["second"]
 
 
-@pytest.mark.slow
 def test_only_the_latest_failures_stay(tmp_path, keep, monkeypatch):
     monkeypatch.setattr(failures, "MOST_KEPT", 2)
     for seed in (1, 2, 3):
@@ -141,7 +140,6 @@ def test_the_command_groups_the_failures_that_are_alike(tmp_path, keep):
     ]
 
 
-@pytest.mark.slow
 def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_path):
     pytester.makepyfile(
         """
@@ -166,7 +164,6 @@ def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_pat
     assert len(failures.kept(pytester.path)) == 1
 
 
-@pytest.mark.slow
 def test_very_long_output_does_not_fill_the_terminal_and_all_of_it_is_kept(pytester, monkeypatch, tmp_path):
     standing = "        self.role = Role.CANDIDATE\n"
     printing = "        print('y' * 400_000)\n        for number in range(3_000): print('number', number)\n"
@@ -190,7 +187,6 @@ def test_very_long_output_does_not_fill_the_terminal_and_all_of_it_is_kept(pytes
     assert "number 2999" in logs.stdout
 
 
-@pytest.mark.slow
 def test_pytest_names_the_history_of_clients(pytester):
     pytester.makepyfile(
         """

@@ -31,7 +31,6 @@ def rows(link):
     return [line.text.strip() for line in link.lines]
 
 
-@pytest.mark.slow
 def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
     line = "        self._become_follower_locked(term)\n        self._reset_election_timer_locked()\n"
     found = report(change=(line, f"{line}        self.voted_for = None\n"), run=("test_many_elections", 2))
@@ -41,14 +40,12 @@ def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
     assert "! voted_for changed" in short_report(found, place="")
 
 
-@pytest.mark.slow
 def test_the_commit_that_allowed_an_apply_is_the_first_call(report):
     first = report("older-term-committed").causes.brief_chain[0]
     assert first.function == "Raft._handle_reply_locked(peer=0)"
     assert {"if index > self.commit_index:", "self.commit_index = index"} <= set(rows(first))
 
 
-@pytest.mark.slow
 def test_an_unsaved_own_vote_leads_to_the_election_and_not_to_the_first_start(report):
     found = report(change=("        self.voted_for = self.me\n", ""), run=("test_persist_more", 1))
     assert "self.current_term += 1" in rows(found.causes.brief_chain[0])
@@ -62,7 +59,6 @@ def test_a_refusal_that_a_finding_names_leads_to_the_leaders_handling_of_it(repo
     assert mistake in rows(report(change=(line, mistake), run=("test_fail_agree", 1)).causes.brief_chain[0])
 
 
-@pytest.mark.slow
 def test_the_timeline_of_a_late_command_has_the_change_of_leader_after_its_submission(report):
     found = report("leader-without-progress-steps-down")
     roles = {span.order: span.role for span in found.trace.roles}
@@ -70,7 +66,6 @@ def test_the_timeline_of_a_late_command_has_the_change_of_leader_after_its_submi
     assert "leads term 2" in short_report(found, place="")
 
 
-@pytest.mark.slow
 def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):
     before = "            for message in batch:\n                self.apply_ch.put(message)\n"
     after = """\
@@ -86,7 +81,6 @@ def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):
     assert "self.apply_ch.put(copy)" not in rows(first)
 
 
-@pytest.mark.slow
 def test_a_row_that_starts_a_thread_stays_although_no_dependence_leads_to_it(report):
     chain = report("applies-on-many-threads").causes.brief_chain
     assert any(row.startswith("threading.Thread(target=self._put_all") for link in chain for row in rows(link))
@@ -183,7 +177,6 @@ def test_the_heading_of_a_long_call_says_when_its_message_arrived(tmp_path):
     assert (waiting.at > 1e9, f"(arrived {reply.arrivals[0] / 1e9:.4f})" in waiting.text) == (True, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "code"),
     [

@@ -186,7 +186,6 @@ def test_the_run_that_is_shown_is_named(tmp_path):
     assert "standing for election" in done.stdout
 
 
-@pytest.mark.slow
 def test_a_terminal_gets_a_bounded_part_of_very_much(show):
     printed = [Printed(n, "0", "main", f"line {n}") for n in range(50_000)]
     much = [*EVENTS[:5], Printed(0, "0", "main", "x" * 1_000_000), *printed]

@@ -162,7 +162,6 @@ def test_a_finding_that_is_the_cause_replaces_the_clues(report, is_cause):
     assert "a guess" in whole
 
 
-@pytest.mark.slow
 def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it():
     report = report_of("test_service_storm", 1)
     trace = report.trace

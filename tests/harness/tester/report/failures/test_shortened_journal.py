@@ -144,7 +144,6 @@ def stopped(lab, monkeypatch, tmp_path):
     return found, folder.keep(tmp_path, found, "")
 
 
-@pytest.mark.slow
 def test_the_verdict_says_what_the_run_did(stopped):
     _, kept = stopped
     said = re.fullmatch(
@@ -156,7 +155,6 @@ def test_the_verdict_says_what_the_run_did(stopped):
     assert int(said[2].replace(",", "")) > 5000 * float(said[1])
 
 
-@pytest.mark.slow
 def test_a_grading_says_it_of_servers_that_took_the_time(stopped):
     found, _ = stopped
     fault = CodeFault("server 0: the run's servers took more than 300 s of wall time", is_of_the_machine=True)
@@ -173,7 +171,6 @@ def test_the_events_of_a_verdict_are_numbered_as_in_what_is_kept(stopped, monkey
     assert [list(late.journal)[order - 1] for order in late.verdict.events] == [whole[-6]]
 
 
-@pytest.mark.slow
 def test_what_is_kept_is_small_and_opens(stopped, tmp_path):
     found, kept = stopped
     whole = found.run.clusters[-1].journal
@@ -185,7 +182,6 @@ def test_what_is_kept_is_small_and_opens(stopped, tmp_path):
     assert "`tester replay --until T` shows any moment" in done.stderr
 
 
-@pytest.mark.slow
 def test_the_page_shows_where_events_are_left_out(open_in_browser, tmp_path):
     trace = read(shortened(long_run(), BYTES))
     write_page(trace, tmp_path / "page.html", title="a run", facts={"note": trace.what_is_left_out})

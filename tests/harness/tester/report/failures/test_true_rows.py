@@ -169,7 +169,6 @@ def traced(mutant, test, seed, folder):
     return links, evidence.recording.sources, trace
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["any-log-wins", "acquire-waits-for-itself", "empty-reduce-writes-nothing"])
 @pytest.mark.parametrize(("mutant", "test", "seed"), CASES, ids=[case[0] for case in CASES])
 def test_each_row_ran_in_that_call_in_that_order_with_those_values(mutant, test, seed, tmp_path):
@@ -179,7 +178,6 @@ def test_each_row_ran_in_that_call_in_that_order_with_those_values(mutant, test,
         assert is_seen(link.lines, trace, link, sources), link
 
 
-@pytest.mark.slow
 def test_the_trace_refutes_a_wrong_order_a_wrong_decision_and_a_wrong_value(tmp_path):
     [link, *_], sources, trace = traced("double-vote", "test_many_elections", 2, tmp_path)
     [row] = [row for row in link.lines if row.outcome == "false: voted_for=1"]

@@ -151,7 +151,6 @@ print(*(row.phrase for row in rows_of(read(events))), start, sep="\\n")
 """
 
 
-@pytest.mark.slow
 def test_the_fault_of_the_worked_example_reaches_the_timeline_and_the_story(tmp_path):
     for name in ("labrpc/simulation/network.py", "tester/judge/trace/faults.py"):
         (tmp_path / name).parent.mkdir(parents=True)

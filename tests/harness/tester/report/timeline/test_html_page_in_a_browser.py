@@ -83,7 +83,6 @@ def picture(page: Any) -> bytes:
     return page.locator("#chart").screenshot()
 
 
-@pytest.mark.slow
 @IN_LIGHT_AND_DARK
 def test_a_browser_shows_the_verdict_and_opens_before_it(show):
     page = show(read(journal()), verdict=ASSERTION.broken("server 2 lost an entry"), facts={"seed": "7"})
@@ -109,7 +108,6 @@ def test_pointing_at_a_message_shows_its_fields_and_its_reply(show):
     assert "✗ lost" in lost
 
 
-@pytest.mark.slow
 def test_what_arrives_twice_is_shown_twice_and_so_are_its_replies(show):
     refusal = sent(163, 90, "0", "2", "Raft.append_entries", 6, term=1, success=False)
     twice = [*journal(), Delivered(162 * MS, 6), refusal, Delivered(169 * MS, 90)]
@@ -125,7 +123,6 @@ def test_what_arrives_twice_is_shown_twice_and_so_are_its_replies(show):
     assert "its reply: refused, term 1" in shown
 
 
-@pytest.mark.slow
 def test_pointing_at_an_operation_a_role_and_a_fault_shows_them(show):
     info = check_operations_verbose(kv_model(), OPERATIONS)[1]
     page = show(read(journal()), operations_verdict=(kv_model(), info))
@@ -138,7 +135,6 @@ def test_pointing_at_an_operation_a_role_and_a_fault_shows_them(show):
     assert "reaches nobody" in hover(page, "server 1: disconnected")
 
 
-@pytest.mark.slow
 def test_the_state_at_the_cursor_is_that_of_its_time(show):
     page = show(read(journal()), "#t=0.115")
     assert states(page) == {
@@ -159,7 +155,6 @@ def test_the_state_at_the_cursor_is_that_of_its_time(show):
     ]
 
 
-@pytest.mark.slow
 def test_where_nobody_sends_a_message_of_raft_no_role_is_shown(show):
     without = [event for event in journal() if not getattr(event, "method", "").startswith("Raft.")]
     page = show(read(without), link="#t=0.1")
@@ -169,7 +164,6 @@ def test_where_nobody_sends_a_message_of_raft_no_role_is_shown(show):
     assert "follower" not in page.locator("#events").inner_text()
 
 
-@pytest.mark.slow
 def test_a_link_opens_at_its_time_and_lane_and_the_cursor_writes_it(show):
     page = show(read([*journal(), Stopped(1001 * MS, "2", 1, "crash")]), "#t=0.12&server=2&from=0.1&to=0.2")
     assert page.locator("#cursor-time").inner_text() == "0.120000000 s"
@@ -188,7 +182,6 @@ def test_a_link_opens_at_its_time_and_lane_and_the_cursor_writes_it(show):
     assert states(page)["2"][0] == "-"
 
 
-@pytest.mark.slow
 def test_search_finds_texts_fields_and_operations(show):
     page = show(read(journal()))
     page.keyboard.press("/")
@@ -243,7 +236,6 @@ def test_intervals_are_bars_that_say_how_long_they_were(show):
     assert rows[0] < rows[1]  # they overlap in time: one below the other
 
 
-@pytest.mark.slow
 @IN_LIGHT_AND_DARK
 def test_who_holds_a_lock_is_a_bar_that_says_when_another_does_too(show):
     hosts = [Booted(0, host, 1, 0, 0) for host in ("0", "c0", "c1")]
@@ -264,7 +256,6 @@ def test_who_holds_a_lock_is_a_bar_that_says_when_another_does_too(show):
     assert "to\nthe end of the run, 30 ms" in hover(page, "clerk 1 holds 'l'").replace("\t", "\n")
 
 
-@pytest.mark.slow
 def test_the_page_opens_on_the_last_moments_that_can_be_read(show):
     end = Stopped(5000 * MS, "0", 1, "crash")
     page = show(read([*journal(), end]), verdict=ASSERTION.broken("wrong"))
@@ -303,7 +294,6 @@ def test_intervals_are_found_filtered_stepped_to_and_listed(show):
     assert page.evaluate(HOVER, "¶ index") is None
 
 
-@pytest.mark.slow
 def test_more_intervals_at_once_than_rows_are_still_reached(show):
     events = [Annotated(n * MS, "0", "many", f"number {n}", n + 1, True) for n in range(10)]
     page = show(read([Booted(0, "0", 1, 0, 0), *events, Stopped(90 * MS, "0", 1, "crash")]))
@@ -311,7 +301,6 @@ def test_more_intervals_at_once_than_rows_are_still_reached(show):
         assert "to the crash" in hover(page, f"¶ number {n}")
 
 
-@pytest.mark.slow
 def test_keys_step_through_the_events_of_the_chosen_lane(show):
     page = show(read(journal()), "#t=0")
     page.keyboard.press("ArrowDown")
@@ -335,7 +324,6 @@ def test_keys_step_through_the_events_of_the_chosen_lane(show):
     assert page.locator("#tip").is_hidden()
 
 
-@pytest.mark.slow
 def test_what_happens_at_one_instant_is_listed_as_the_journal_has_it(show):
     events = [
         Booted(0, "0", 1, 0, 0),
@@ -370,7 +358,6 @@ def test_what_happens_at_one_instant_is_listed_as_the_journal_has_it(show):
     assert page.locator("#events .here span").inner_text() == "▿ saves 80 bytes"  # of another lane
 
 
-@pytest.mark.slow
 def test_keys_zoom_choose_the_theme_and_help(show):
     page = show(read(journal()))
     whole = picture(page)
@@ -390,7 +377,6 @@ def test_keys_zoom_choose_the_theme_and_help(show):
     assert page.locator("#help").is_hidden()
 
 
-@pytest.mark.slow
 def test_the_pointer_moves_and_boxes(show):
     page = show(read(journal()))
     box = page.locator("#chart").bounding_box()
@@ -424,7 +410,6 @@ def test_the_pointer_moves_and_boxes(show):
     assert float(page.locator("#in-view").inner_text().split()[0]) > 200
 
 
-@pytest.mark.slow
 def test_an_illegal_history_has_its_culprit(show):
     unwritten = Operation("c0", KvInput("get", "x"), 240 * MS, KvOutput("OK", "7", 3), 250 * MS)
     info = check_operations_verbose(kv_model(), [OPERATIONS[0], unwritten])[1]
@@ -439,7 +424,6 @@ def test_an_illegal_history_has_its_culprit(show):
     assert page.locator("#history").is_hidden()
 
 
-@pytest.mark.slow
 def test_a_browser_shows_hostile_texts_as_they_are(show):
     value = "".join(HOSTILE.values())
     page = show(read(journal(value)), verdict=ASSERTION.broken(value))
@@ -447,7 +431,6 @@ def test_a_browser_shows_hostile_texts_as_they_are(show):
     assert shown == value
 
 
-@pytest.mark.slow
 def test_a_run_of_nothing_is_shown(show):
     page = show(RunTrace())
     page.keyboard.press("n")
@@ -479,7 +462,6 @@ def drawn(page: Any, method: str) -> list[list[Any]]:
     return [where for name, *where in calls if name == method]
 
 
-@pytest.mark.slow
 def test_every_operation_has_its_dot_whatever_its_key(show):
     events: list[Any] = [Booted(0, "c0", 1, 0, 0)]
     history = []
@@ -492,7 +474,6 @@ def test_every_operation_has_its_dot_whatever_its_key(show):
     assert len(drawn(page, "arc")) == 5
 
 
-@pytest.mark.slow
 def test_a_report_on_a_phone_begins_beside_the_names(show):
     page = show(read([Booted(0, "0", 1, 0, 0), Reported(250 * MS, "0", "died", "what died " * 9, "raft.py:3", "")]))
     page.set_viewport_size({"width": 390, "height": 800})
@@ -501,7 +482,6 @@ def test_a_report_on_a_phone_begins_beside_the_names(show):
     assert left >= 114
 
 
-@pytest.mark.slow
 def test_a_long_verdict_is_not_cut_off_on_a_phone(show):
     page = show(read([Booted(0, "0", 1, 0, 0)]))
     page.set_viewport_size({"width": 390, "height": 800})
@@ -509,7 +489,6 @@ def test_a_long_verdict_is_not_cut_off_on_a_phone(show):
     assert page.locator("#verdict").evaluate(hidden) == 0
 
 
-@pytest.mark.slow
 def test_a_run_of_a_hundred_thousand_events_pans(show):
     """A frame never takes too long, however much is in view: dense events are drawn as one."""
     page = show(synthetic(100_000))

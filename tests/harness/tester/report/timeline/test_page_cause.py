@@ -31,8 +31,6 @@ from tests.harness.pages import HOSTILE, chart_texts, data_of, overlaps, settle
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.timeline.runs_for_pages import journal, lasting
 
-pytestmark = pytest.mark.slow
-
 WIDTHS = 1300, 420
 SOURCE = """\
 class Raft:

@@ -47,7 +47,6 @@ def traced(request) -> Journal:
     return TRACED[request.param]()
 
 
-@pytest.mark.slow
 def test_the_trace_keeps_the_rules_of_the_format(traced):
     events = trace_events(read(traced), verdict=ASSERTION.broken("it broke"))
     named = set()

@@ -23,7 +23,6 @@ def drawn(report):
     return "\n".join(line.plain.rstrip() for line in report.picture.lines)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "mutant",
     ["older-term-committed", "cut-by-every-append", "back-by-one", "heartbeats-do-not-count", "vote-not-saved",
@@ -47,7 +46,6 @@ def test_a_time_is_not_separated_from_its_unit():
     assert [line.plain for line in wrapped(f"{'x' * 76} 0.7 s")] == ["x" * 76, "0.7 s"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mutant", ["double-vote", "get-from-own-state"])
 def test_the_first_view_on_a_laptop_has_the_chart_and_the_whole_picture(mutant, open_in_browser, tmp_path):
     with failed(mutant, tmp_path) as evidence:

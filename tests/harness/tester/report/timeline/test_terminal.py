@@ -396,7 +396,6 @@ def test_a_row_is_named_by_the_verdicts_fields_and_not_by_its_words(hosts, field
     assert names(ASSERTION.broken("server 2.1 in term 3 at index 5", *hosts, **fields), row) is is_named
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [40, 80, 120])
 def test_it_fits_the_terminal_and_needs_no_colour(width):
     run = Run(3)
@@ -412,7 +411,6 @@ def test_it_fits_the_terminal_and_needs_no_colour(width):
     assert any("leads term" in line for line in near_the_end)
 
 
-@pytest.mark.slow
 def test_a_service_under_faults_is_drawn_whole_and_in_part():
     run = Run(5)
     cluster = ReplicatedKVCluster(run, 3, reliable=False, max_raft_state=1000)

@@ -34,7 +34,6 @@ def changed(solution, before: str, after: str):
     return solution
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rule", BREAKS)
 def test_a_mutant_breaks_its_rule_of_advice_and_the_line_is_named(rule, tmp_path):
     mutant, part, seed = BREAKS[rule]
@@ -44,7 +43,6 @@ def test_a_mutant_breaks_its_rule_of_advice_and_the_line_is_named(rule, tmp_path
     assert (finding.verdict.rule, bool(finding.code)) == (rule, True)
 
 
-@pytest.mark.slow
 def test_a_dialogue_continues_after_advice(tmp_path):
     """The candidate offers less than its log. As a leader, it then commits an entry that no peer has."""
     solution = changed(RAFT.write([], tmp_path), "self.me, self.last_index(), self.log[-1].term)", "self.me, 0, 0)")
@@ -59,7 +57,6 @@ def test_a_dialogue_continues_after_advice(tmp_path):
     assert search.play(1, script).verdict.rule == "on-a-majority"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("mutant", "seed"), [("cut-by-every-append", 23), ("started-entry-not-saved", 28)])
 def test_a_short_log_in_a_vote_request_leads_to_evidence_of_lost_entries(mutant, seed, tmp_path):
     search = Search(Options(solution=plant_mutant(mutant, tmp_path)), "2C")
@@ -84,7 +81,6 @@ def test_each_broken_rule_of_advice_is_explained_if_nothing_worse_is_found(tmp_p
     assert " 20 dialogues " in printed
 
 
-@pytest.mark.slow
 def test_a_hunt_continues_after_advice(tmp_path):
     solution = RAFT.write([ECHOES], tmp_path)
     code, printed = run_tester("hunt", "2A", "--seed=1", "--seconds=0.01", "--no-shrink", f"--solution={solution}")

@@ -44,7 +44,6 @@ def script(*steps: Step) -> Script:
     return Script(steps, first_term=300)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=SAMPLE)
 @pytest.mark.parametrize("changes", [*RAFT.changes, *PAIRS])
 def test_a_raft_that_is_safe_by_construction_breaks_no_safety_rule(changes, tmp_path):
@@ -54,7 +53,6 @@ def test_a_raft_that_is_safe_by_construction_breaks_no_safety_rule(changes, tmp_
     assert search.exchanges > 100
 
 
-@pytest.mark.slow
 def test_a_server_may_refuse_a_fitting_request_for_more_than_a_second(tmp_path):
     refuses = "self.refusals += args.term == 300\nif 0 < self.refusals < 15:\n    return again"
     search = search_with(tmp_path, init="self.refusals = 0", fits=refuses)
@@ -62,7 +60,6 @@ def test_a_server_may_refuse_a_fitting_request_for_more_than_a_second(tmp_path):
     assert search.exchanges == 15
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", ["refuses-known-entries", "refuses-below-its-commit"])
 def test_a_server_may_always_refuse_entries_that_it_has(change, tmp_path):
     search = search_with(tmp_path, change)
@@ -70,7 +67,6 @@ def test_a_server_may_always_refuse_entries_that_it_has(change, tmp_path):
     assert search.exchanges == 3  # the refusal is followed by a request that the server accepts
 
 
-@pytest.mark.slow
 def test_a_server_that_keeps_refusing_breaks_a_rule_of_progress(tmp_path):
     search = search_with(tmp_path, fits="if prev and args.term == 300:\n    return again")
     finding = search.play(1, script(WRITE, FROM_THE_START, WRITE, AFTER_THE_LAST))
@@ -78,7 +74,6 @@ def test_a_server_that_keeps_refusing_breaks_a_rule_of_progress(tmp_path):
     golden(re.search(r"(?s)seconds\)\n\n(.*?)\n\n +line", report(search, finding, shrinks=False))[1])
 
 
-@pytest.mark.slow
 def test_a_refusal_leads_to_a_vote_that_shows_the_loss_of_an_entry(tmp_path):
     search = search_with(tmp_path, fits="if args.term == 300:\n    del self.log[prev + 1 :]")
     late_heartbeat = Step("repeat", who=1, how=1)
@@ -87,7 +82,6 @@ def test_a_refusal_leads_to_a_vote_that_shows_the_loss_of_an_entry(tmp_path):
     assert finding.transcript.judged.content.fields["vote_granted"]
 
 
-@pytest.mark.slow
 def test_accepting_entries_that_do_not_fit_is_a_violation_of_safety(tmp_path):
     accepts = "if args.term == 300:\n    return AppendEntriesReply(300, True)"
     entries_after_index_1 = Step("append", much=7)
@@ -95,7 +89,6 @@ def test_accepting_entries_that_do_not_fit_is_a_violation_of_safety(tmp_path):
     assert finding.verdict.rule == "consistency-check"
 
 
-@pytest.mark.slow
 def test_a_snapshot_may_be_ignored_at_first_but_not_for_ever(tmp_path):
     steps = script(WRITE, Step("replicate"), Step("install"))
     assert search_with(tmp_path / "once", "ignores-a-snapshot-while-applying").play(1, steps) is None

@@ -94,7 +94,6 @@ def test_each_set_of_placements_is_tried_once_and_smaller_sets_first():
 # ------------------------------------------------------------------ graded tests
 
 
-@pytest.mark.slow
 def test_the_same_seed_finds_the_same_run(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
     first, second = (hunt_graded(["2A"], options, seconds=60, seed=1) for _ in range(2))
@@ -103,7 +102,6 @@ def test_the_same_seed_finds_the_same_run(tmp_path):
     assert replace(first.finding[1], cpu_s=0) == replace(second.finding[1], cpu_s=0)
 
 
-@pytest.mark.slow
 def test_one_placed_fault_shows_a_double_vote(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
     hunt = hunt_graded(["2A"], options, seconds=60, seed=1, strategy=lambda *given: Placements(*given, 1))
@@ -111,7 +109,6 @@ def test_one_placed_fault_shows_a_double_vote(tmp_path):
     assert (faults_of(trial), outcome.verdict.rule) == (1, "one-vote")
 
 
-@pytest.mark.slow
 def test_without_parts_only_those_are_hunted_that_are_written(tmp_path, monkeypatch):
     start = "        with self.mu:\n"
     source = (ROOT / "raft" / "raft.py").read_text()
@@ -219,7 +216,6 @@ def assert_replays(pytester, printed):
     assert f"hash {digest}" in result.stdout.str()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", "--no-shrink", "-n 2"])
 def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester, more):
     project(tries=1, faults=("disconnect",))
@@ -230,7 +226,6 @@ def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester,
     assert_replays(pytester, printed)
 
 
-@pytest.mark.slow
 def test_without_a_finding_the_lines_that_never_ran_are_listed(project):
     project(tries=1000)
     code, printed = run_tester("hunt", "test_shelves.py", "--seed", "1", "--seconds", "0.5")
@@ -239,7 +234,6 @@ def test_without_a_finding_the_lines_that_never_ran_are_listed(project):
     assert re.findall(r"^    (\S+) +in (\S+)$", printed, re.MULTILINE) == [(f"shelves.py:{line}", "Shelf.put")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", "--no-shrink"])
 @pytest.mark.parametrize("needed", [1, 2])
 def test_a_mistake_is_found_with_as_many_faults_as_it_needs(project, pytester, needed, more):
@@ -253,7 +247,6 @@ def test_a_mistake_is_found_with_as_many_faults_as_it_needs(project, pytester, n
         assert printed.count("put to server 0, is lost") == needed
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("faults", "most", "more", "counts"),
     [
@@ -272,7 +265,6 @@ def test_the_number_of_runs_is_that_of_the_placements(project, faults, most, mor
     assert "\nsearch complete" in printed
 
 
-@pytest.mark.slow
 def test_a_search_that_the_budget_ends_says_so(project):
     project(tries=1000)
     code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", "30", "--seconds", "0.3")
@@ -304,7 +296,6 @@ def listed_warnings(printed):
     return [(text, shlex.split(command)) for text, command in found]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", ["test_initial_election", "2A --exhaustive 0"])
 def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytester, more):
     code, printed = run_tester("hunt", *more.split(), "--solution", falling_index, "--seed", "1", "--seconds", "0.5")
@@ -313,7 +304,6 @@ def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytes
     assert text in run_in_process(pytester, *command).stdout.str()
 
 
-@pytest.mark.slow
 def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pytester, monkeypatch):
     learn = Hunt._learn  # each run is charged one second, so the budget buys two runs on any machine
     monkeypatch.setattr(Hunt, "_learn", lambda hunt, trial, result: learn(hunt, trial, replace(result, cpu_s=1)))
@@ -325,14 +315,12 @@ def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pyteste
     assert "tried to turn this warning into a failure" in printed
 
 
-@pytest.mark.slow
 def test_a_hunt_can_ignore_breaches(falling_index):
     arguments = "--solution", falling_index, "--seed", "1", "--seconds", "0.3", "--no-watch"
     code, printed = run_tester("hunt", "test_initial_election", *arguments)
     assert (code, listed_warnings(printed)) == (0, [])
 
 
-@pytest.mark.slow
 def test_a_shrunk_run_can_end_at_a_breach(falling_index, run_pytest, tmp_path):
     ShrunkRun("test_initial_election", 1, {}, breaches_fail=True).save(file := tmp_path / "run.json")
     result = run_pytest("-k", "test_initial_election", "--shrunk", str(file), "--solution", falling_index)
@@ -383,7 +371,6 @@ def test_counter(own_cluster, lab_run):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", "--no-shrink"])
 def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
     pytester.makepyfile(briefly_wrong=BRIEFLY_WRONG, test_counter=TEST_OF_BRIEFLY_WRONG)
@@ -393,7 +380,6 @@ def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
     assert_replays(pytester, printed)
 
 
-@pytest.mark.slow
 def test_pytest_warns_once_of_a_line_that_breaches_in_many_runs(falling_index, run_pytest):
     result = run_pytest("-k", "test_initial_election", "--runs", "3", "--solution", falling_index)
     result.assert_outcomes(passed=3, warnings=1)
@@ -411,7 +397,6 @@ def test_an_error_of_the_harness_is_no_finding(project, pytester):
     assert "found after" not in printed
 
 
-@pytest.mark.slow
 def test_busy_workers_end_when_the_hunt_is_killed(tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(120)

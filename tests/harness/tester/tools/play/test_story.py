@@ -97,7 +97,6 @@ def test_a_wrong_step_is_refused_and_the_story_goes_on(play, wrong):
     assert [each.name for _, each in session.steps] == ["wait"]
 
 
-@pytest.mark.slow
 def test_going_back_and_running_on_repeats_the_run_and_a_step_begins_a_branch(play):
     session = play()
     for each in (step("elect", 2), step("submit", 2, "a"), step("wait", 0.0123), step("crash", 1)):
@@ -123,7 +122,6 @@ def test_a_store_takes_puts_and_gets(play):
     assert session.story.cluster.clerks.history[-1].output.value == "v"
 
 
-@pytest.mark.slow
 def test_after_an_edit_the_same_steps_are_taken_on_the_new_code(play, tmp_path):
     solution = plant_mutant("older-term-committed", tmp_path)
     session = play(solution)
@@ -147,7 +145,6 @@ WARNED = "async-that-blocks", "waits-for-the-heartbeat"
 """Designs that show what is only a warning."""
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["reference"])
 @pytest.mark.parametrize("design", RAFTS)
 def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, monkeypatch, design):
@@ -168,7 +165,6 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
     assert [note.host for note in snapshots] == ["2"]
 
 
-@pytest.mark.slow
 def test_a_test_goes_on_to_its_verdict_unless_a_step_takes_over(tmp_path):
     run, test = Run(2, Options(solution=plant_mutant("double-vote", tmp_path))), graded_test("test_many_elections")
     with contextlib.closing(

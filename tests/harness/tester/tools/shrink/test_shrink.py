@@ -203,7 +203,6 @@ def values(decisions: list[Decision]) -> dict[tuple[str, int], int]:
     return {(decision.stream, decision.number): decision.value for decision in decisions}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_a_run_is_its_recorded_decisions_and_all_else_calm(seed):
     plain, none = lived(seed, Plan())
@@ -217,7 +216,6 @@ def test_a_run_is_its_recorded_decisions_and_all_else_calm(seed):
     assert values(same) == values(decisions)
 
 
-@pytest.mark.slow
 def test_a_stall_is_found_again_though_steps_of_its_thread_were_not_booked_when_it_blocked(tmp_path):
     """Steps that are counted after a thread has blocked do not belong to what it does next."""
     options = Options(solution=planted("applies-on-many-threads", tmp_path))
@@ -235,7 +233,6 @@ def test_a_stall_is_found_again_though_steps_of_its_thread_were_not_booked_when_
     assert attempt(Plan(values(decisions), calm=True))[:2] == (verdict, journal_hash)
 
 
-@pytest.mark.slow
 def test_a_part_of_a_run_is_the_same_run_in_both_worlds():
     _, decisions = lived(2, Plan(recorded=True))
     part = Plan(values(decisions[::3]), calm=True)
@@ -407,7 +404,6 @@ def planted(name: str, folder: Path) -> Path:
     return plant_mutant(name, folder / name)
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive(but=["append-not-saved"])
 @pytest.mark.parametrize(
     ("mutant", "test", "seed", "schedule", "most", "times"),
@@ -451,7 +447,6 @@ def test_a_failing_run_gets_small_and_replays(
     assert verdict in again
 
 
-@pytest.mark.slow
 def test_a_test_s_own_claim_is_not_shrunk_into_one_that_a_correct_raft_breaks(run_pytest, tmp_path):
     """Without the cuts, commands are rightly applied, and the assertion would accuse every Raft."""
     (tmp_path / "test_claim.py").write_text(
@@ -484,7 +479,6 @@ def test_bad_options_are_refused_in_one_line(run_pytest, pytester, arguments, ex
     assert expected in result.stderr.str()
 
 
-@pytest.mark.slow
 def test_a_shrunk_run_says_that_its_test_has_changed(run_pytest, pytester):
     old, new = pytester.path / "old.json", pytester.path / "new.json"
     old.write_text(json.dumps({**GOOD, "test": "test_fast_backup", "decisions": []}))
