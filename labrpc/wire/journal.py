@@ -90,13 +90,10 @@ class Delivered(_Event):
 
 
 class Dropped(_Event):
-    """Message `message` is lost.
-
-    `reason` says why. It is part of the journal's hash, so never reword it; reports translate it for display.
-    """
+    """Message `message` is lost. `reason` says why, in words."""
 
     message: int
-    reason: str
+    reason: str  # part of the journal's hash, so never reword a reason; reports translate it for display
 
 
 class Saving(_Event):

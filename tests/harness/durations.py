@@ -16,7 +16,7 @@ from time import perf_counter  # imported by name, because some tests replace th
 import pytest
 
 FILE = "tests/harness/durations.json"
-MOST_QUICK_S = 0.1
+MOST_QUICK_S = 0.05
 
 
 def stored(config: pytest.Config) -> dict[str, dict[str, float]]:

@@ -53,6 +53,7 @@ def failure(request, tmp_path_factory):
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.slow  # the first case to run fills the cache
 def test_debugging_code_changes_neither_the_run_nor_the_code_in_its_report(failure, seed):
     assert failure(tuple(SNIPPETS)[seed::4], seed) == failure()
 

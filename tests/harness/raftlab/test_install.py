@@ -106,6 +106,7 @@ def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, 
 
 
 @pytest.mark.parametrize("kind", [*KINDS, "clone"])
+@pytest.mark.slow
 def test_with_only_python_3_9_two_lines_say_what_to_install(release, kind, old, tmp_path):
     if sys.platform != "linux":
         pytest.skip("the set-up would find this Mac's newer Python in one of the usual folders")
@@ -121,6 +122,7 @@ def test_with_only_python_3_9_two_lines_say_what_to_install(release, kind, old, 
     assert not (lab / ".venv").exists()
 
 
+@pytest.mark.slow
 def test_make_uses_the_python_that_it_is_told_to(release, old, old_then_new, tmp_path):
     lab = make_lab(release, "course", tmp_path)
     assert "3.11 or newer" in run(lab, "make", "2A", f"PYTHON={old / 'python3'}", expected=2, PATH=old_then_new)
