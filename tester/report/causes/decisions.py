@@ -156,17 +156,21 @@ def _changes_before(step: Step, name: re.Pattern[str], fits: Callable[[Change], 
 
 
 def _guards_a_log_write(step: Step) -> bool:
-    if not isinstance(step.code.node, ast.If):
+    """Whether `step` is an `if` around a write to the log, or one that can skip such a write in its loop."""
+    code = step.code
+    if not isinstance(code.node, ast.If):
         return False
-    for node in ast.walk(step.code.node):
-        match node:
-            case (
-                ast.Attribute(attr=name, ctx=ast.Store())
-                | ast.Subscript(value=ast.Attribute(attr=name), ctx=ast.Store() | ast.Del())
-                | ast.Attribute(value=ast.Attribute(attr=name), attr="append" | "extend")
-            ) if _LOG.search(name):
-                return True
-    return False
+    blocks = [code, *code.loops] if code.may_leave else [code]
+    return any(_LOG.search(_written_by(node)) for block in blocks for node in ast.walk(block.node))
+
+
+def _written_by(node: ast.AST) -> str:
+    match node:
+        case ast.Attribute(ctx=ast.Store()):
+            return node.attr
+        case ast.Subscript(ctx=ast.Store() | ast.Del()) | ast.Attribute(attr="append" | "extend"):
+            return ast.unparse(node.value)
+    return ""
 
 
 def _is_a_number(change: Change) -> bool:

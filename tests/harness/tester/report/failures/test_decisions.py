@@ -72,6 +72,12 @@ def test_the_first_call_has_the_faulty_line_and_the_guards(report, go_shaped, be
     assert [line for line in (after, *others) if line not in first] == []
 
 
+def test_the_condition_with_which_a_loop_skips_an_entry_is_shown(report, go_shaped):
+    loop = "for at, entry in enumerate(entries, place):", "if at < len(self.log):", " continue", "self.log += [entry]"
+    solution = go_shaped("self.log = self.log[:place] + entries", f"\n{' ' * 24}".join(loop))
+    assert loop[1] in rows(report(solution, "test_rejoin").causes.brief_chain[0])
+
+
 def test_a_role_that_is_assigned_to_a_local_variable_is_shown(report, go_shaped):
     found = report(go_shaped("self.state = LEADER", "state = LEADER"), "test_initial_election")
     assert "\nstate = LEADER" in rows(*found.causes.brief_chain)
