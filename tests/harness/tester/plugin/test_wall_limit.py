@@ -72,7 +72,9 @@ def test_a_run_that_was_stopped_is_not_shrunk(run):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize(("body", "fewest_runs", "text"), [(FAILS, 6, "found after"), ("hang()", 1, "left out")])
+@pytest.mark.parametrize(
+    ("body", "fewest_runs", "text"), [(FAILS, 6, "found after"), ("hang()", 1, "skipped, because a run exceeded")]
+)
 def test_each_run_of_a_hunt_has_the_limit(tmp_path, body, fewest_runs, text):
     (tmp_path / "test_it.py").write_text(TEST % body + MARK)
     command = [sys.executable, "-m", "tester", "hunt", "test_it.py", "--seed=1", "--seconds=5", f"--solution={ROOT}"]
