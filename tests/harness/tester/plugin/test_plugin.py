@@ -219,7 +219,7 @@ def test_the_exit_of_one_script_does_not_hide_that_of_another(run_pytest, tmp_pa
         (["--schedule", "maybe"], "--schedule maybe is not one of mix, uniform, swarm, pct, none"),
         (["--schedule", "pct", "--clock", "real"], "--schedule pct needs --clock virtual"),
     ],
-    ids=lambda value: "-".join(value) if isinstance(value, list) else "",
+    ids=lambda value: "-".join(value).replace(str(ROOT), "") if isinstance(value, list) else "",
 )
 def test_bad_options_are_refused_in_one_line(run_pytest, arguments, expected):
     result = run_pytest(*arguments)
