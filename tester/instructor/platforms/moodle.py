@@ -257,7 +257,7 @@ def steps(
         ),
         has_grades
         and (
-            "choose 'Upload grading worksheet' in Moodle. Before you correct any grades later, download the worksheet "
+            "choose 'Upload grading worksheet'. Before you correct any grades later, download the worksheet "
             "again, so that `tester gradebook` sees which grades Moodle has"
         ),
         has_reports and f"{'only then ' * has_grades}choose 'Upload multiple feedback files in a zip'",
