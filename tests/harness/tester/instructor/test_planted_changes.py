@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
+from tester.clusters.options import Options
 from tester.instructor.planted_changes import CORRECT, ChangedSolution, Replacement
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
@@ -143,3 +144,9 @@ def test_the_command_plants_a_correct_design_with_its_shared_files(tmp_path):
     assert run_tester("plant", "batching", str(tmp_path))[0] == 0
     for source in ROOT / "raft/messages.py", ROOT / CORRECT / "batching/raft/raft.py":
         assert (tmp_path / "raft" / source.name).read_bytes() == source.read_bytes()
+
+
+def test_only_a_design_with_shared_files_must_be_planted_before_it_runs():
+    assert Options(solution=ROOT / CORRECT / "a-thread-a-call").bundle().sources
+    with pytest.raises(UsageError, match=r"lacks raft/messages\.py.*tester plant batching FOLDER"):
+        Options(solution=ROOT / CORRECT / "batching")
