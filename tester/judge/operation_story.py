@@ -20,9 +20,9 @@ from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message, RunTrace
 from tester.porcupine import KvOutput, Operation
 
-__all__ = ["Answerer", "OperationStory"]
+__all__ = ["FINAL_ERRS", "Answerer", "OperationStory"]
 
-_FINAL = "OK", "VERSION", "NO_KEY"
+FINAL_ERRS = "OK", "VERSION", "NO_KEY"
 """A clerk that gets one of these answers has no reason to try again."""
 
 
@@ -127,7 +127,7 @@ class OperationStory:
                 )
             case [request, reply, _]:
                 answer = err_of(reply.body)
-                if answer in _FINAL:  # the journal does not show whether the call was still waiting for this reply
+                if answer in FINAL_ERRS:  # the journal does not show whether the call still waited for this reply
                     took = seconds(reply.arrivals[0] - request.sent)
                     late = (
                         f"the reply from server {request.target} took {took}, so the first attempt may have timed out"
@@ -139,7 +139,7 @@ class OperationStory:
     def retry_of(self, operation: Operation) -> list[Message]:
         """Returns the messages of `why_sent_again`: a request, its reply if that came in time, and the retry."""
         pairs = list(pairwise(self._sent_for(operation)))
-        pairs.sort(key=lambda pair: pair[0].error not in _FINAL)  # such an attempt may have taken effect
+        pairs.sort(key=lambda pair: pair[0].error not in FINAL_ERRS)  # such an attempt may have taken effect
         for exchange, following in pairs:
             if exchange.reply is None or exchange.reply.arrivals[0] > following.request.sent:
                 return [exchange.request, following.request]

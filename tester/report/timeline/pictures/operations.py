@@ -18,6 +18,7 @@ from rich.text import Text
 from labrpc.base.host_names import host_title, is_clerk
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
+from tester.judge.operation_story import FINAL_ERRS
 from tester.judge.trace.message_text import call_text, request_text, result_text, words
 from tester.judge.trace.packet_text import SOCKET
 from tester.judge.trace.run_elements import Call, Message
@@ -140,7 +141,7 @@ def _settles(call: Call, reply: Message | None, end: int) -> bool:
     """Whether `reply` has arrived before the event `end`, and would let a clerk return from its `put`."""
     if call.name != "put" or reply is None or not reply.method.endswith(".put"):
         return False
-    return _answer(reply) in ("OK", "VERSION", "NO_KEY") and any(order < end for order in reply.arrival_orders)
+    return _answer(reply) in FINAL_ERRS and any(order < end for order in reply.arrival_orders)
 
 
 def _of_all(fate: str, requests: Sequence[Message]) -> str:
