@@ -10,6 +10,8 @@ them. HTML pages were then removed to save room, also from the gradings' table o
     0.4.0           a recording and a cause with values, a grading with scales
     0.5.0           a kept failure with its blamed event and the times of a race; a grading with a draft from Moodle
     0.6.0           a grading that records the version of its tests and the grades that were written for an upload
+    0.7.0           a grading with risks and the hash of an upload; a release.json with hashes of contents; a shrunk run
+                    and an inbox with the new timing, and the Raft that they belong to
 """
 
 from __future__ import annotations

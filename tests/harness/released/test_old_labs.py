@@ -130,9 +130,17 @@ def test_the_marker_of_a_small_lab_has_its_fields(tmp_path):
     assert_contains(json.loads(marker_in(folder).text()), json.loads((folder / "release.json").read_bytes()))
 
 
+def test_a_marker_with_hashes_of_contents_tells_a_comment_from_an_edit(tmp_path):
+    lab, path = unpack("0.7.0", tmp_path) / "lab", "tests/labs/test_2a_election.py"
+    marker, tests = marker_in(lab), (lab / path).read_bytes()
+    assert_contains(json.loads(marker.text()), json.loads((lab / "release.json").read_bytes()))
+    assert marker.matches(path, tests + b"# a comment")
+    assert not marker.matches(path, tests + b"LIMIT = 1")
+
+
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["0.3.0"])
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0"])
 def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
     source, lab = check_out(release, tmp_path / "source"), tmp_path / "lab"
     environment = {**outside_of_pytest(), "PYTHONPATH": str(source)}

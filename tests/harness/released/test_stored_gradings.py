@@ -20,7 +20,7 @@ from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import PartScore, SubmissionScore
 from tester.course.submission.submission import Submission
 from tester.instructor.results.results_folder import is_edited
-from tester.instructor.results.written_grades import Cell, Held, WrittenGrades
+from tester.instructor.results.written_grades import Cell, Held, WrittenGrades, is_written_file
 from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.todays_rules import CourseFile
@@ -37,6 +37,7 @@ POINTS = {
     "0.4.0/term": {"ann": "48", "bo": "45"},
     "0.5.0/term": {"ann": "48", "bo": "45"},
     "0.6.0/term": {"ann": "48", "bo": "45"},
+    "0.7.0/term": {"ann": "48", "bo": "47.5"},
 }
 """Each stored grading, with the points that its release gave."""
 
@@ -83,8 +84,8 @@ def gradebook(*students: str) -> dict[str, str]:
 @pytest.mark.parametrize("course", POINTS)
 def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     grades = enter(course)
-    # The two facts about uploads have their own tests below.
-    stored = dict(rows_of(grades, "SELECT name, value FROM facts WHERE name NOT IN ('tests', 'written grades')"))
+    # The facts about uploads have their own tests below.
+    stored = dict(rows_of(grades, "SELECT name, value FROM facts WHERE name != 'tests' AND name NOT LIKE 'written %'"))
     with Store(grades) as store:
         read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
@@ -220,6 +221,30 @@ def test_a_term_remembers_its_upload_and_does_not_undo_a_grade_that_was_edited_s
 def test_a_term_remembers_the_version_of_its_tests(enter, monkeypatch, version, warnings):
     monkeypatch.setattr("tester.instructor.term.changed_tests.file_of_tests", lambda path: version)
     with Store(enter("0.6.0/term")) as store:
+        scores = [SubmissionScore((PartScore("2A", (), work, LateRule()),)) for work in store.submissions()]
+        assert len(outdated_results(store, ["2A"], scores)) == warnings
+
+
+def test_a_term_keeps_the_cost_of_its_risks(enter):
+    """Bo has failed three tests of 5 points. Only one of these runs was harmless, and it costs half."""
+    enter("0.7.0/term")
+    Path("2A/upload.csv").unlink()
+    succeed("gradebook --parts 2A")
+    assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "79.17"}
+
+
+def test_a_term_tells_its_upload_from_an_export(enter):
+    with Store(enter("0.7.0/term")) as store:
+        assert is_written_file(store, Path("2A/upload.csv").read_bytes())
+        assert not is_written_file(store, Path("2A/worksheet.csv").read_bytes())
+
+
+@pytest.mark.parametrize(("added", "warnings"), [("# a comment", 0), ("LIMIT = 1", 1)])
+def test_a_term_remembers_the_content_of_its_tests(enter, monkeypatch, added, warnings):
+    grades, tests = enter("0.7.0/term"), Path("../lab/tests/labs/test_2a_election.py").resolve()
+    tests.write_bytes(tests.read_bytes() + added.encode())
+    monkeypatch.setattr("tester.instructor.term.changed_tests._test_files", lambda part: {tests})
+    with Store(grades) as store:
         scores = [SubmissionScore((PartScore("2A", (), work, LateRule()),)) for work in store.submissions()]
         assert len(outdated_results(store, ["2A"], scores)) == warnings
 
