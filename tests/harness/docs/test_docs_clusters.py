@@ -58,6 +58,12 @@ def nodes(tmp_path_factory) -> Iterator[str]:
     cluster.close()
 
 
+@pytest.fixture
+def quick_disks(monkeypatch) -> None:
+    """Makes the nodes skip their fsyncs. A put that waits for a busy disk is sent again, and then ends with MAYBE."""
+    monkeypatch.setattr(os, "fsync", lambda handle: None)
+
+
 @pytest.mark.exhaustive
 def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
@@ -80,14 +86,14 @@ def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("block", of_kind("console", "cluster"), ids=str)
-def test_a_client_prints_what_a_page_says(block, nodes, tmp_path):
+def test_a_client_prints_what_a_page_says(block, nodes, quick_disks, tmp_path):
     assert block.said == "3"
     check(ROOT, block, folder=tmp_path, added={"KVRAFT_NODES": nodes})
 
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("block", of_kind("python", "cluster"), ids=str)
-def test_a_client_in_python_does_what_a_page_says(block, nodes, monkeypatch):
+def test_a_client_in_python_does_what_a_page_says(block, nodes, quick_disks, monkeypatch):
     monkeypatch.setenv("KVRAFT_NODES", nodes)
     with contextlib.redirect_stdout(io.StringIO()) as printed:
         exec(compile(block.text, str(block), "exec"), ModuleType("page").__dict__)

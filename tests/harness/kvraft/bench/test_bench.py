@@ -181,7 +181,7 @@ def test_a_cluster_that_is_not_there_is_told_in_one_line(unused_address):
     assert len(done.stderr.splitlines()) == 1
 
 
-def test_a_bad_token(local, tmp_path):
+def test_a_bad_token(quick_disks, local, tmp_path):
     cluster = local(token="s3cret")
     cluster.leader()
     (tmp_path / "token").write_text("other")

@@ -18,10 +18,10 @@ STALL_SECONDS = 0.5
 
 
 class SlowConnection:
-    """Stalls for `STALL_SECONDS`, beginning `STALL_AFTER` seconds after its first get."""
+    """Stalls for `STALL_SECONDS`, beginning with the first get that comes `STALL_AFTER` seconds into the load."""
 
     def __init__(self, addresses: Sequence[str], *, timeout: float) -> None:
-        self._first = 0.0
+        self._first = self._stall_ends = 0.0
 
     async def put(self, key: str, value: str, version: int, **_: Any) -> Err:
         return Err.OK
@@ -29,8 +29,9 @@ class SlowConnection:
     async def get(self, key: str, **_: Any) -> tuple[str, int, Err]:
         now = time.monotonic()
         self._first = self._first or now
-        stalls = self._first + STALL_AFTER
-        await asyncio.sleep(max(stalls + STALL_SECONDS - now, 0.001) if stalls <= now else 0.001)
+        if not self._stall_ends and now >= self._first + STALL_AFTER:
+            self._stall_ends = now + STALL_SECONDS
+        await asyncio.sleep(max(self._stall_ends - now, 0.001))
         return "value", 1, Err.OK
 
     async def close(self) -> None:
@@ -38,13 +39,14 @@ class SlowConnection:
 
 
 class LosingConnection(SlowConnection):
-    """Fails where the other connection would stall."""
+    """Answers its first get at once. Each later get fails after a long wait."""
 
     async def get(self, key: str, **_: Any) -> tuple[str, int, Err]:
-        answer = await super().get(key)
-        if time.monotonic() > self._first + STALL_AFTER + STALL_SECONDS / 2:
-            raise Unavailable("no answer in time")
-        return answer
+        if not self._first:
+            self._first = time.monotonic()
+            return "value", 1, Err.OK
+        await asyncio.sleep(STALL_AFTER + STALL_SECONDS)
+        raise Unavailable("no answer in time")
 
 
 class RefusingConnection(SlowConnection):

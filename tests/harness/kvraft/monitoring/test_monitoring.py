@@ -314,7 +314,7 @@ def ways_of(metrics: ClientMetrics) -> set[str]:
 
 @pytest.mark.exhaustive
 @needs_prometheus
-def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_port, unused_address):
+def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_port, unused_address, patient_clients):
     registry = CollectorRegistry()
     metrics, endpoint = ClientMetrics(registry), MetricsEndpoint(registry)
     ports = [unused_port() for _ in range(3)]

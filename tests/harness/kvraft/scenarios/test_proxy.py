@@ -125,6 +125,8 @@ def test_a_black_hole_in_one_direction_holds_bytes_back_until_it_is_gone():
         await echo(connection, b"1")
         proxy.set("b", "a", Conditions(hold=True))
         connection[1].write(b"2")
+        while far.received == b"1":
+            await asyncio.sleep(0.01)
         assert await is_silent(connection[0])
         assert far.received == b"12", "the other direction is open"
         late = await dial(port)

@@ -23,9 +23,10 @@ from tests.harness.waiting import eventually
 def test_a_skewed_clock_runs_at_its_rate_and_never_goes_back():
     clock = SkewedClock()
     clock.run_at(3.0)
-    began, real = clock.monotonic(), time.monotonic()
+    earliest_start, began, latest_start = time.monotonic(), clock.monotonic(), time.monotonic()
     time.sleep(0.1)
-    assert clock.monotonic() - began == pytest.approx(3 * (time.monotonic() - real), rel=0.05)
+    earliest_end, ended, latest_end = time.monotonic(), clock.monotonic(), time.monotonic()
+    assert 2.99 * (earliest_end - latest_start) < ended - began < 3.01 * (latest_end - earliest_start)
     before, wall = clock.monotonic(), clock.wall()
     clock.jump(-3600)
     assert clock.monotonic() >= before

@@ -210,13 +210,14 @@ def test_times_count_from_when_an_operation_was_due(tmp_path):
     assert recording.next_answer(100.5 - 100) == pytest.approx(0.51), "nobody was asked before"
 
 
-def test_what_is_shown_of_a_silent_cluster_is_silence(tmp_path):
+def test_what_is_shown_of_a_silent_cluster_is_silence(tmp_path, monkeypatch):
     run = Run(SCENARIOS["leader-churn"], Options(seconds=60), tmp_path)
     run.recording = recorded(tmp_path, *((at / 10, at / 10 + 0.01) for at in range(50)))
     run.nodes, run.network = mock.Mock(seen=[]), mock.Mock(faults={})
     run.progress.phase = "running"
     for elapsed, rate in ((4.9, 10), (6.8, 5), (9.0, 0)):
         run.progress.began_at = time.monotonic() - elapsed
+        monkeypatch.setattr(driver.Progress, "elapsed", elapsed)
         console = Console(file=io.StringIO(), width=140)
         View(console, run)()
         assert f" {rate} op/s" in console.file.getvalue()

@@ -6,6 +6,7 @@ import os
 import queue
 import shutil
 import textwrap
+import threading
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -271,7 +272,7 @@ def test_a_save_that_is_durable_at_once_is_reported_by_who_saved(tmp_path, monke
     assert [type(effect) for effect in told.effects] == [frames.Save, frames.Saved] * 2
 
 
-def test_a_callback_of_a_save_may_hand_over_another_but_not_wait_for_it(tmp_path):
+def test_a_callback_of_a_save_may_hand_over_another_but_not_wait_for_it(tmp_path, monkeypatch):
     disk = MirroredDisk(str(tmp_path), cast(Any, Told()))
     errors: queue.Queue[BaseException | None] = queue.Queue()
 
@@ -281,7 +282,11 @@ def test_a_callback_of_a_save_may_hand_over_another_but_not_wait_for_it(tmp_path
         except UsageError as error:
             errors.put(error)
 
+    # If the save were durable before the callback is added, the callback would run on this thread.
+    is_added, commit = threading.Event(), disk._disk._store.commit
+    monkeypatch.setattr(disk._disk._store, "commit", lambda *contents: is_added.wait(60) and commit(*contents))
     disk.save_async(b"a").add_done_callback(again)
+    is_added.set()
     assert "would wait for itself" in str(errors.get(timeout=10))
     disk.save(b"c")
 
@@ -337,15 +342,26 @@ def test_what_a_child_wrote_to_standard_error_is_shown(boot):
     assert "the last words" in server.next(frames.Diagnosis).detail
 
 
-STUCK = "def go(self): real('ctypes').PyDLL(None).sleep(600)\n"
-"""A method that stays inside C code and keeps the interpreter's lock."""
+STUCK = """
+def go(self, marker):
+    libc = real('ctypes').PyDLL(None)
+    real('sys').setswitchinterval(600)
+    libc.mkdir(marker, 0o700)
+    libc.sleep(600)
+"""
+"""A method that creates `marker` and stays inside C code. It keeps the interpreter's lock during both."""
+
+
+def get_stuck(server: Lone) -> None:
+    marker = server.machines.folder / "stuck"
+    server.call("found")
+    server.ask("go", bytes(marker))
+    eventually(marker.exists)
 
 
 def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(boot):
     server = boot(STUCK, longest_unread_s=5.0)
-    server.call("found")
-    server.ask("go")
-    time.sleep(0.1)
+    get_stuck(server)
     began = time.monotonic()
     for _ in range(40):
         server.ask("save", bytes(100_000))
@@ -357,13 +373,11 @@ def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(b
 
 
 def test_a_child_for_which_too_much_waits_is_reported(boot, monkeypatch):
-    monkeypatch.setattr(processes, "MOST_UNREAD", 1 << 20)
     server = boot(STUCK)
-    server.call("found")
-    server.ask("go")
-    time.sleep(0.1)
+    get_stuck(server)
     for _ in range(40):
         server.ask("save", bytes(100_000))
+    monkeypatch.setattr(processes, "MOST_UNREAD", 1 << 20)  # only now, or a check during the loop would report less
     assert "and 3 MB wait for it" in server.next(frames.Diagnosis).text
 
 

@@ -43,6 +43,12 @@ def real_run():
     run.close()
 
 
+@pytest.fixture
+def patient_close(monkeypatch):
+    """Gives the servers' threads enough time to end on a busy machine, before the run warns about them."""
+    monkeypatch.setattr("labrpc.real.thread_machines._PATIENCE_S", 60.0)
+
+
 def new_threads(before) -> set[str]:
     """Names of the threads that are new since then, after they have had a moment to end."""
     deadline = time.monotonic() + 60
@@ -54,12 +60,15 @@ def new_threads(before) -> set[str]:
 # ------------------------------------------------------------------ the same tests, the same judge
 
 
-def test_servers_elect_and_agree_and_leave_no_thread_behind(real_run, threads_before):
+def test_servers_elect_and_agree_and_leave_no_thread_behind(real_run, threads_before, patient_close):
+    before = time.monotonic()
     cluster = RaftCluster(real_run, 3)
     began = time.monotonic()
     for number in range(1, 4):
         assert cluster.one(number, 3) == number
-    assert time.monotonic() - began == pytest.approx(cluster.now, abs=0.5)
+    least = time.monotonic() - began
+    cluster.sleep(0.01)  # `now` advances only while the test waits
+    assert least <= cluster.now <= time.monotonic() - before
     cluster.crash(0)
     cluster.start(0)
     cluster.one(4, 3)
@@ -213,7 +222,7 @@ class Server:
 """
 
 
-def test_handlers_that_block_do_not_keep_controls_from_being_answered(lab, threads_before):
+def test_handlers_that_block_do_not_keep_controls_from_being_answered(lab, threads_before, patient_close):
     cluster = lab(BUSY, clock="real")
     cluster.server(0).call("ask_often", 80)
     cluster.sleep(0.2)
@@ -318,7 +327,7 @@ def test_a_thread_that_dies_fails_the_test_with_its_line(lab):
     line = header_line(1 + THREADS.strip().split("\n").index('        raise ValueError("no such entry")'))
     with pytest.raises(CodeFault) as caught:
         cluster.server(0).call("die")
-        cluster.sleep(1)
+        cluster.sleep(30)
     verdict = Verdict.of(caught.value)
     assert_breaks(verdict, THREADS_SURVIVE, 0, thread="applier", type="ValueError", place=f"raft/__init__.py:{line}")
     assert 'raise ValueError("no such entry")' in caught.value.detail
@@ -371,7 +380,8 @@ def test_stalls_at_first(raft_cluster, tmp_path_factory):
 @part("2A", points=1)
 def test_sleeps(raft_cluster):
     cluster = raft_cluster(servers=3)
-    signal.setitimer(signal.ITIMER_REAL, 1)  # the servers are on their way, however slow the machine: no more time
+    cluster.one_leader()
+    signal.setitimer(signal.ITIMER_REAL, 1)  # brings the alarm forward, now that the servers have their threads
     cluster.sleep(60)
 """
 

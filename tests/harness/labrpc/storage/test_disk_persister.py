@@ -116,6 +116,7 @@ def test_callbacks_run_in_order_with_all_earlier_saves_done() -> None:
             saves = [persister.save_async(b"%d" % n) for n in range(10)]
             for n, save in enumerate(saves):
                 save.add_done_callback(partial(note, n))
+        saves[-1].result(PATIENCE)  # so the next save gets its own commit, which follows these callbacks
         persister.save(b"last")
         saves[0].add_done_callback(lambda done: called.append((-1, done.done())))
     assert called == [*[(n, True) for n in range(10)], (-1, True)]

@@ -84,11 +84,11 @@ def nothing_is_left(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     temporary.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(temporary))
     fork_server = shared_fork_server(sandboxed=True)
-    processes = sorted(processes_below(fork_server.pid))
+    processes = set(processes_below(fork_server.pid))  # may include children of an earlier test that are about to end
     yield
     assert honest_run(lab) == 7
     assert shared_fork_server(sandboxed=True) is fork_server
-    eventually(lambda: sorted(processes_below(fork_server.pid)) == processes, 10)  # the kernel has to reap them
+    eventually(lambda: set(processes_below(fork_server.pid)) <= processes)  # the kernel has to reap them
     assert list(temporary.iterdir()) == []
 
 

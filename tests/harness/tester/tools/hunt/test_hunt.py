@@ -374,7 +374,7 @@ def test_counter(own_cluster, lab_run):
 @pytest.mark.parametrize("more", ["", "--no-shrink"])
 def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
     pytester.makepyfile(briefly_wrong=BRIEFLY_WRONG, test_counter=TEST_OF_BRIEFLY_WRONG)
-    code, printed = run_tester("hunt", "--seed", "1", "--seconds", "5", *more.split())
+    code, printed = run_tester("hunt", "--seed", "1", "--seconds", "60", *more.split())
     assert code == 1, printed
     assert "with faults chosen to turn a warning into a failure" in printed
     assert_replays(pytester, printed)

@@ -6,6 +6,7 @@ import re
 import shlex
 
 import pytest
+from msgspec.structs import replace
 
 from tester.tools.hunt.placements import Placements
 from tester.tools.hunt.search import Hunt
@@ -95,7 +96,9 @@ def test_a_failure_is_found_after_an_undecided_run(hunt_in, processes):
     assert re.search(r"undecided: [12] runs? of test_counter", printed)
 
 
-def test_the_result_counts_undecided_runs_and_says_how_to_decide_them(hunt_in, pytester):
+def test_the_result_counts_undecided_runs_and_says_how_to_decide_them(hunt_in, pytester, monkeypatch):
+    learn = Hunt._learn  # each run is charged the same, so the hunt gets past the two hard runs on any machine
+    monkeypatch.setattr(Hunt, "_learn", lambda hunt, trial, result: learn(hunt, trial, replace(result, cpu_s=0.25)))
     code, printed = hunt_in("lab_run.seed in (1, 2)", "--seconds", "1.5", timeout=0.2)
     assert code == 0, printed
     assert re.search(r"nothing found in \d+ runs \(\d+ undecided\)", printed), printed
