@@ -11,12 +11,15 @@ from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test, graded_tests
 from tester.instructor import mutants
 from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.judge.control_results import RESULT_TYPES
+from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON
 from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, ExpectedOutput
 from tester.judge.trace.journal_reader import read
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
+from tests.harness.verdicts import breaks
 
 
 def first_failure(solution, tests) -> str:
@@ -107,3 +110,28 @@ def test_each_task_is_a_bar_on_its_workers_lane():
         cluster.finish()
     bars = [(bar.lane, bar.topic, round((bar.end - bar.start) / 1e9)) for bar in read(cluster.journal).intervals]
     assert bars == [("w0", "map()", 2), ("w0", "reduce()", 1)]
+
+
+@pytest.mark.parametrize("calls", [7, [("map",)]], ids=["no list", "no pair"])
+def test_a_damaged_record_of_calls_is_the_workers_fault(monkeypatch, calls):
+    with MapReduceCluster(Run(1), {"in": "a"}) as cluster:
+        worker = cluster.worker()
+        cluster.wait_for_job()
+        monkeypatch.setattr(cluster, "control", lambda *_: calls)
+        with breaks(RESULT_TYPES, worker, call="calls"):
+            cluster.calls_of(worker)
+
+
+@pytest.mark.parametrize("inputs", [{}, {"in": "a"}], ids=["the job ends", "the wait times out"])
+def test_a_worker_must_make_the_call_that_the_test_waits_for(inputs):
+    with MapReduceCluster(Run(1), inputs) as cluster:
+        worker = cluster.worker(map_takes=100)
+        with breaks(TASKS_GO_ON, worker):
+            cluster.wait_for_call(worker, "reduce")
+
+
+def test_a_job_must_stay_done(monkeypatch):
+    with MapReduceCluster(Run(1), {}) as cluster:
+        monkeypatch.setattr(cluster, "is_done", iter([True, False]).__next__)
+        with breaks(JOB_ENDS):
+            cluster.finish()

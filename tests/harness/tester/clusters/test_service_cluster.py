@@ -1,11 +1,13 @@
-"""The time limit of a submit or of a clerk's operation runs only while the test allows an answer."""
+"""A service must count correctly and answer in time. A time limit runs only while the test allows an answer."""
 
 import pytest
 
 from labrpc.errors import CodeFault
 from tester.clusters.run import Options, Run
-from tester.clusters.service_cluster import KVCluster, RSMCluster
+from tester.clusters.service_cluster import KVCluster, RSMCluster, RSMServer
+from tester.judge.graded_rules import RIGHT_COUNT, SUBMIT_SUCCEEDS
 from tests.harness.solutions import changed_reference
+from tests.harness.verdicts import breaks
 
 CUTS = {
     "disconnected": lambda network, leader, others: network.disconnect(leader),
@@ -67,3 +69,20 @@ def test_a_clerks_limit_starts_anew_when_the_test_removes_an_obstacle(obstacle):
         with pytest.raises(CodeFault, match=r"did not answer acquire\(\) within 30 s"):
             waiting.join()
         assert cluster.now == pytest.approx(ended + 30, abs=0.01)
+
+
+def test_a_submit_that_is_always_refused_fails_after_ten_seconds(monkeypatch):
+    monkeypatch.setattr(RSMServer, "submit_surely", lambda *_: ("WRONG_LEADER", None))
+    with RSMCluster(Run(1), 3) as cluster:
+        with breaks(SUBMIT_SUCCEEDS):
+            cluster.submit("inc")
+        assert cluster.now == pytest.approx(10, abs=0.1)
+
+
+@pytest.mark.parametrize(("unsure", "right", "wrong"), [(0, 3, 4), (2, 3, 2), (2, 5, 6)])
+def test_a_count_includes_all_certain_increments_and_may_include_uncertain_ones(unsure, right, wrong):
+    with RSMCluster(Run(1), 3) as cluster:
+        cluster.unsure = unsure
+        cluster.assert_count(right, done=3)
+        with breaks(RIGHT_COUNT):
+            cluster.assert_count(wrong, done=3)

@@ -7,14 +7,21 @@ import re
 
 import pytest
 
+from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import Verdict
-from tester.clusters.run import Options, Run
+from labrpc.wire.journal import Faulted
+from tester.clusters.run import Options, Plan, Run
 from tester.clusters.situations import commits, logs, races, snapshots, votes
 from tester.clusters.situations.situation import situation
+from tester.clusters.situations.stage import _MOST_HELD, COPY, HOLD, requests
+from tester.clusters.storm.small_scenario import SMALL
+from tester.clusters.subjects.subject import Topics
 from tester.instructor.correct_designs import load_all
 from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.judge import following
 from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.scope import Scope
+from tester.judge.trace.raft_exchanges import APPEND
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, plant
 
@@ -165,3 +172,60 @@ def test_a_step_that_is_not_reached_costs_nothing():
 @pytest.mark.parametrize("name", ["old_snapshot", "delayed_leader"])
 def test_processes_give_the_same_run_as_threads(name):
     assert play(SITUATIONS[name], servers="processes") == play(SITUATIONS[name])
+
+
+def test_a_server_that_refuses_a_command_costs_nothing():
+    script = situation("gives a command to a follower")(lambda stage: stage.start())
+    assert play(script)[:2] == ("server 0 is still the leader", [])
+
+
+def test_a_server_that_starts_no_election_costs_nothing(tmp_path):
+    @situation("asks the leader to become a candidate")
+    def script(stage):
+        stage.lead(0, [1, 2])
+        stage.campaign(0, [1, 2])
+
+    assert play(script, solution=go_shaped(tmp_path))[:2] == ("server 0 asks for votes", [])
+
+
+@pytest.mark.parametrize("rule", [CALLS_RETURN, following.FOLLOWS], ids=lambda rule: rule.name)
+def test_a_delay_that_the_script_may_have_caused_costs_nothing(rule):
+    @situation("delays a server")
+    def script(stage):
+        raise rule.failed("too late")
+
+    assert play(script)[:2] == ("too late", [])
+
+
+def test_no_thread_is_held_on_the_real_clock():
+    assert play(races.delayed_leader, clock="real")[0] == "a real thread cannot be held"
+
+
+@pytest.mark.parametrize(
+    ("plan", "is_played"),
+    [(Plan(), True), (Plan(calm=True), False), (Plan({SMALL: 1}), False)],
+    ids=["ordinary", "shrunk", "small"],
+)
+def test_only_a_shrunk_or_small_run_omits_a_script(plan, is_played):
+    stages = []
+    with contextlib.closing(Run(1, plan=plan)) as run:
+        Topics(situations=(situation("does nothing")(stages.append),)).demand_subjects(run)
+    assert bool(stages) == is_played
+
+
+@pytest.mark.parametrize(("treatment", "arrives"), [(HOLD, False), (COPY, True)], ids=["hold", "copy"])
+def test_beyond_the_limit_on_held_messages_only_a_copied_request_arrives(tmp_path, treatment, arrives):
+    @situation("holds many requests")
+    def script(stage):
+        stage.lead(0, [1, 2])
+        stage.turn(0, [1], requests(treatment, APPEND))
+        stage.cluster.sleep(2)
+        index = stage.start()
+        stage.cluster.sleep(1)
+        assert stage.has_applied(1, index) == arrives
+        faults = []
+        stage.cluster.journal.subscribe(faults.append, [Faulted])
+        stage.release(0)
+        assert [fault.kind for fault in faults] == ["released message"] * _MOST_HELD
+
+    assert play(script, solution=go_shaped(tmp_path))[0] == ""

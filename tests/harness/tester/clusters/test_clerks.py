@@ -1,0 +1,67 @@
+"""A clerk's wrong result fails the run, and the verdict says where the result came from."""
+
+from __future__ import annotations
+
+from tester.clusters.clerks import RIGHT_RESULT
+from tester.clusters.run import Run
+from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
+from tester.clusters.txn_cluster import TxnCluster
+from tester.judge.control_results import RESULT_TYPES
+from tester.judge.linearizability import LINEARIZABLE
+from tester.porcupine import KvOutput, Operation
+from tests.harness.verdicts import breaks
+
+
+def test_a_refused_put_names_the_server_that_gave_its_version():
+    with ReplicatedKVCluster(Run(1), 3) as cluster:
+        leader, clerk, rival = cluster.one_leader(), cluster.clerk(), cluster.clerk()
+        rival.put("k", "a", 0)
+        _, version, _ = clerk.get("k")
+        rival.put("k", "b", version)
+        with breaks(RIGHT_RESULT, clerk.name, leader, call="put", is_refused=True):
+            clerk.demand(clerk.put("k", "c", version) == "OK", "expected OK")
+
+
+def test_a_maybe_that_hides_no_key_is_judged_as_no_key(monkeypatch):
+    with KVCluster(Run(1)) as cluster:
+        clerk = cluster.clerk()
+        call = clerk.call
+
+        def send_twice(*args):
+            assert [call(*args), call(*args)] == ["NO_KEY", "NO_KEY"]
+            return "MAYBE"
+
+        monkeypatch.setattr(clerk, "call", send_twice)
+        assert clerk.put("k", "a", 1) == "NO_KEY"
+        with breaks(RIGHT_RESULT, clerk.name, call="put", is_refused=False):
+            clerk.demand(False, "expected OK")
+
+
+def test_an_operation_that_has_not_returned_can_be_blamed():
+    with KVCluster(Run(1)) as cluster:
+        clerk = cluster.clerk()
+        cluster.crash(0)
+        waiting = cluster.spawn(clerk.get, "k")
+        cluster.sleep(1)
+        with breaks(RIGHT_RESULT, clerk.name, call="get"):
+            clerk.demand(waiting.done, "expected an answer")
+
+
+def test_two_conflicting_puts_of_one_clerk_are_told_apart():
+    with ReplicatedKVCluster(Run(1), 3) as cluster:
+        clerk = cluster.clerk()
+        clerk.put("k", "a", 0)
+        clerk.put("k", "b", 0)
+        put = clerk.latest
+        cluster.clerks.history[-1] = Operation(clerk.name, put.input, put.call_time, KvOutput("OK"), put.return_time)
+        with breaks(LINEARIZABLE, call="put", key="k"):
+            cluster.assert_linearizable()
+
+
+def test_a_commit_must_not_return_the_result_of_a_put(monkeypatch):
+    with TxnCluster(Run(1)) as cluster:
+        clerk = cluster.clerk()
+        clerk.get("k")
+        monkeypatch.setattr(clerk, "call", lambda *_: "OK")
+        with breaks(RESULT_TYPES, clerk.name, call="commit"):
+            clerk.commit({}, {"k": "a"})
