@@ -6,10 +6,12 @@ import asyncio
 import concurrent.futures
 import contextlib
 import faulthandler
+import functools
 import os
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -22,6 +24,7 @@ from kvraft.cli import make_app
 from kvraft.service import Client, Listener, Node, Server, Settings
 from kvraft.service.client.background_loop import background_loop
 from kvraft.service.client.route import MOST_PATIENCE_SECONDS
+from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.links import Links
 from kvraft.service.process.cluster import node_ports
@@ -57,8 +60,28 @@ def processes_of(folder: Path) -> list[int]:
     return [process.pid for process in processes if str(folder) in " ".join(process.info["cmdline"] or ())]
 
 
+class Stalls:
+    """Notices when the event loop stands still for so long that nodes on it may miss their leader's heartbeats."""
+
+    def __init__(self) -> None:
+        self._ticked_at, self._recovered_at = time.monotonic(), 0.0
+
+    def is_recent(self) -> bool:
+        """Returns whether the nodes have had too little time since the last stall to hear from each other."""
+        now = time.monotonic()
+        if now - self._ticked_at > PATIENT.election[0] / 2:
+            self._recovered_at = now + PATIENT.election[0]
+        self._ticked_at = now
+        return now < self._recovered_at
+
+    async def watch(self) -> None:
+        while True:
+            self.is_recent()
+            await asyncio.sleep(PATIENT.heartbeat)
+
+
 class LocalCluster:
-    """A cluster whose nodes run in this process."""
+    """A cluster whose nodes run in this process. A stall of the process does not depose a leader that is running."""
 
     def __init__(
         self, folder: Path, nodes: int = 3, *, places: Mapping[int, Path] | None = None, **options: Any
@@ -69,8 +92,10 @@ class LocalCluster:
         self.peers = [f"127.0.0.1:{port}" for port in self._ports.enter_context(node_ports(nodes))]
         self.options = {"timing": PATIENT, **options}
         self.running: dict[int, tuple[Node, Server]] = {}
+        self._stalls = Stalls()
         for number in range(nodes):
             self.start(number)
+        self._watching = background_loop().later(self._stalls.watch())
 
     def settings(self, number: int, **options: Any) -> Settings:
         data = self.places.get(number, self.folder / str(number))
@@ -96,8 +121,16 @@ class LocalCluster:
                 del self.running[number]
                 await server.stop(0)
                 raise
+            node.raft.election_timer._on_timeout = functools.partial(self._on_election_timeout, node.raft)
 
         on_loop(start())
+
+    def _on_election_timeout(self, raft: EventRaft) -> None:
+        if raft.leader_id in self.running and self._stalls.is_recent():
+            with raft.mu:
+                raft._reset_election_timer_locked()
+        else:
+            raft._on_election_timeout()
 
     def spare_address(self) -> str:
         return f"127.0.0.1:{self._ports.enter_context(node_ports(1))[0]}"
@@ -125,19 +158,38 @@ class LocalCluster:
         return self.running[number][0]
 
     def leader(self) -> int:
-        def look() -> list[int]:
-            return [number for number, (node, _) in self.running.items() if node.raft.get_state()[1]]
+        """Waits for a leader that has committed an entry of its term and is not handing over."""
 
-        return int(eventually(lambda: [each + 1 for each in look()][-1:])[0]) - 1
+        def leads(raft: EventRaft) -> bool:
+            with raft.mu:
+                return raft._may_read_locked()
+
+        return int(eventually(lambda: [number for number in self.running if leads(self.node(number).raft)])[-1])
 
     def followers(self) -> list[int]:
+        """Waits until all running nodes have heard from the leader, who needed only a majority to be elected."""
+        eventually(lambda: {node.raft.leader_id for node, _ in self.running.values()} == {self.leader()})
         leader = self.leader()
         return [number for number in self.running if number != leader]
+
+    def finish_snapshots(self) -> None:
+        """Waits until the leader has taken every snapshot that is due.
+
+        A snapshot that becomes due while another is being written begins only when the next entry is applied.
+        """
+
+        async def is_finished(node: Node) -> bool:
+            if node.snapshots.is_due and node.store.index == node.raft.log.last_index:
+                node.raft.propose(None)
+            return not (node.snapshots.is_due or node.snapshots.is_taking)
+
+        eventually(lambda: on_loop(is_finished(self.node(self.leader()))))
 
     def client(self, **options: Any) -> Client:
         return Client(self.peers, **options)
 
     def close(self) -> None:
+        self._watching.cancel()
         for number in tuple(self.running):
             self.stop(number, graceful=False)
         self._ports.close()

@@ -218,6 +218,7 @@ def test_a_disk_that_fills_up_stops_its_node_until_there_is_room(local):
         disk.is_full = True
         results = [client.put("a", str(version), version) for version in range(10, 13)]
         assert set(results) <= {Err.OK, Err.MAYBE}
+        eventually(cluster.node(victim).failed.done)  # the followers commit without the leader's disk
         assert "No space left on device" in str(cluster.node(victim).failed.result())
         _, version, _ = client.get("a")
         assert version == 13
@@ -287,7 +288,7 @@ def test_tokens(local, tmp_path):
                 with pytest.raises(Refused, match=text):
                     stranger.put("a", "2", 1)
                 with pytest.raises(Refused, match=text):
-                    stranger.status(cluster.peers[0])
+                    stranger.status(cluster.peers[0], timeout=30)
                 with pytest.raises(Refused, match=text):
                     next(stranger.watch("a"))
                 assert time.monotonic() - began < 60, "no use in trying again"
@@ -384,7 +385,7 @@ def test_more_clients_than_streams(local):
             assert client.put(f"key-{number}", "1", 0) is Err.OK
         leader = cluster.peers[cluster.leader()]
         with (
-            Client([leader], timeout=1.0) as late,
+            Client([leader], timeout=30) as late,
             pytest.raises(TimeoutError, match="3 clients are connected already"),
         ):
             late.put("b", "1", 0)

@@ -17,6 +17,7 @@ from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.backup_file import read_backup, writing_backup
 from kvraft.service.consensus.entry_kinds import RESTORE
 from kvraft.service.consensus.log_store import LogStore
+from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.authentication import Admission
 from kvraft.service.node.service_store import ServiceStore, piece_of
 from labrpc import encode
@@ -140,7 +141,7 @@ def test_a_directory_that_lacks_any_of_its_files_is_refused_or_has_everything(lo
             (data / file).unlink()
         before = contents(data)
         if {file.name for file in missing} <= {"seen.json", "owner", "format"}:
-            cluster.start(0, data=data)
+            cluster.start(0, data=data, timing=Timing(election=(1000, 2000)))  # an election would add an entry
             assert (len(cluster.node(0).store), cluster.node(0).raft.log.last_index) == (2, 4), missing
             cluster.stop(0)
         else:

@@ -52,6 +52,7 @@ def test_watches_leave_a_node_that_is_not_up_to_date(local, monkeypatch, fault):
     cluster = local()
     number = cluster.followers()[0]
     address = cluster.peers[number]
+    eventually(lambda: on_loop(health(address)) == "SERVING")  # or the watch would begin on another node
     with cluster.client() as client, Client([address, *cluster.peers]) as watcher:
         client.put("k", "old", 0)
         watch = watcher.watch("k", timeout=60)

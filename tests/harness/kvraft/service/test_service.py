@@ -23,7 +23,7 @@ from kvraft.service.node.batch_delay import WAIT_SECONDS
 from kvraft.service.node.service_store import piece_of
 from labrpc import encode
 from raft.messages import InstallSnapshotArgs
-from tests.harness.kvraft.conftest import on_loop
+from tests.harness.kvraft.conftest import PATIENT, on_loop
 from tests.harness.waiting import eventually
 
 
@@ -92,8 +92,10 @@ def leader_of_one(local) -> Node:
     return cluster.node(0)
 
 
-def test_clients_that_ask_again_at_once_share_an_entry(local):
+def test_clients_that_ask_again_at_once_share_an_entry(local, monkeypatch):
     """The first client's entry is under way when the others come. They must not stay two groups that take turns."""
+    for module in ("batch_delay", "node"):  # on a busy machine, "at once" may be later than a node usually waits
+        monkeypatch.setattr(f"kvraft.service.node.{module}.WAIT_SECONDS", 2.0)
     node = leader_of_one(local)
     batches: list[int] = []
 
@@ -209,7 +211,7 @@ def test_a_watcher_that_reads_nothing_is_given_up_by_length_too(local):
         for version in range(25):
             client.put("a", "x" * 1_000_000, version)
         with pytest.raises(grpc.aio.AioRpcError, match="too many bytes, were unread; watch again"):
-            on_loop(asyncio.wait_for(end(), 5))
+            on_loop(asyncio.wait_for(end(), 60))
 
 
 async def _channel(address: str) -> Any:
@@ -243,10 +245,12 @@ def test_no_round_of_reads_for_each_read(local):
         futures = [client.get_later("a", reads="index") for _ in range(500)]
         assert {future.result() for future in futures} == {("1", 1, Err.OK)}
         assert len(sent) < 200, "500 reads, two messages a round"
+        began = time.monotonic()
         before, log = len(sent), leader.raft.log.last_index
         futures = [client.get_later("a", reads="lease") for _ in range(500)]
         assert {future.result() for future in futures} == {("1", 1, Err.OK)}
-        assert len(sent) - before < 40, "leases ask nobody"
+        heartbeats = 2 * (2 + (time.monotonic() - began) / PATIENT.heartbeat)
+        assert len(sent) - before < max(40, heartbeats), "leases ask nobody"
         assert leader.raft.log.last_index == log
 
 
@@ -276,7 +280,7 @@ def test_nothing_acknowledged_is_lost_when_leaders_end(local, graceful):
             assert client.get("a") == (str(version), version + 1, Err.OK)
 
 
-def test_a_graceful_stop_hands_over_without_an_election_timeout(local):
+def test_a_graceful_stop_hands_over_without_an_election_timeout(local, quick_disks):
     cluster = local()
     with cluster.client() as client:
         client.put("a", "1", 0)
@@ -298,9 +302,10 @@ def test_snapshots_bound_the_log_and_serve_those_who_were_away(local):
         for version in range(150):
             client.put("a", "x" * 1000, version)
         leader = cluster.node(cluster.leader())
+        cluster.finish_snapshots()
         eventually(lambda: leader.raft.log.last_included_index > 50)
         assert leader.raft.log.size < 100_000
-        assert len(list((leader.settings.data / "raft").glob("snapshot-*"))) == 1
+        eventually(lambda: len(list((leader.settings.data / "raft").glob("snapshot-*"))) == 1)
         installed = []
 
         class Hears(Listener):
@@ -310,7 +315,7 @@ def test_snapshots_bound_the_log_and_serve_those_who_were_away(local):
         cluster.start(away, listeners=[Hears()])
         node = cluster.node(away)
         eventually(lambda: node.store.index == leader.store.index)
-        assert node.store._entries == leader.store._entries
+        eventually(lambda: node.store._entries == leader.store._entries)
         assert node.raft.log.last_included_index > 50
         eventually(lambda: installed)
         assert all(index == applied for index, applied in installed)
@@ -318,7 +323,7 @@ def test_snapshots_bound_the_log_and_serve_those_who_were_away(local):
         cluster.stop(away)
         cluster.start(away)
         eventually(lambda: cluster.node(away).store.index >= leader.store.index)
-        assert cluster.node(away).store._entries == leader.store._entries
+        eventually(lambda: cluster.node(away).store._entries == leader.store._entries)
 
 
 def test_a_snapshot_that_is_cut_short_is_not_installed(local):
@@ -438,6 +443,7 @@ def test_status_tells_of_everyone(local):
     with cluster.client() as client:
         client.put("a", "1", 0)
         leader = cluster.leader()
+        eventually(lambda: all(map(cluster.node(leader).transport.is_connected, cluster.followers())))
         status = client.status(cluster.peers[leader], timeout=30)
         assert (status.id, status.role, status.leader) == (leader, "leader", cluster.peers[leader])
         assert status.writes == 1

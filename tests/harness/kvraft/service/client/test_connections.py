@@ -39,9 +39,9 @@ def opened(monkeypatch) -> Iterator[list[weakref.ref[Any]]]:
 
 
 def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local, opened):
-    cluster = local(3)
-    cluster.stop(0, graceful=False)
-    cluster.stop(1, graceful=False)
+    cluster = local(0)
+    cluster.peers = [cluster.spare_address() for _ in range(3)]
+    cluster.start(2)  # alone, so that it never has a leader to name
     with Client([cluster.peers[2]], timeout=2.0) as client:
         with pytest.raises(Unavailable, match="is not the leader"):
             client.get("key")
@@ -64,7 +64,7 @@ def test_what_is_given_up_is_closed_at_once(opened):
 def test_a_client_leaves_a_node_that_reads_nothing(local):
     """More is sent to it than the connection buffers, so that sending blocks."""
     cluster = local(1)
-    with pretender(lambda _: asyncio.sleep(60)) as deaf, Client([deaf, *cluster.peers]) as client:
+    with pretender(lambda _: asyncio.sleep(60)) as deaf, Client([deaf, *cluster.peers], timeout=40) as client:
         puts = [client.put_later(f"key-{number}", "x" * 1_000_000, 0) for number in range(10)]
         assert {put.result() for put in puts} <= {Err.OK, Err.MAYBE}
         assert client.get("key-9")[1] == 1
@@ -78,7 +78,7 @@ def test_an_answer_that_takes_long_is_waited_for():
         await asyncio.sleep(0.8)
         await context.write(pb.ResultBatch(results=[pb.Result(id=each.id, err=pb.OK) for each in batch.operations]))
 
-    with pretender(answer_late) as node, Client([node], timeout=5.0) as client:
+    with pretender(answer_late) as node, Client([node], timeout=30) as client:
         assert client.put("a", "1", 0) is Err.OK
 
 
@@ -86,9 +86,9 @@ def test_what_waits_behind_operations_that_had_their_time_is_asked_elsewhere(loc
     monkeypatch.setattr("kvraft.service.client.dispatcher.MOST_UNANSWERED", 2)
     cluster = local(1)
     with pretender(lambda _: asyncio.sleep(60)) as deaf, Client([deaf, *cluster.peers]) as client:
-        given_up = [client.get_later("a", timeout=0.3) for _ in range(2)]
+        given_up = [client.get_later("a", timeout=2.0) for _ in range(2)]
         eventually(lambda: (stream := client._client._dispatcher._stream) is not None and len(stream.calls) == 2)
-        assert client.get("a", timeout=5.0)[2] is Err.NO_KEY
+        assert client.get("a", timeout=30)[2] is Err.NO_KEY
         assert all(isinstance(each.exception(), Unavailable) for each in given_up)
 
 

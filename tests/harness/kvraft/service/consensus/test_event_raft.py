@@ -6,6 +6,7 @@ import asyncio
 import functools
 import time
 from collections.abc import Callable, Coroutine
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -287,12 +288,14 @@ async def test_what_was_in_flight_is_sent_again_on_a_new_stream():
 
 
 @on_a_loop
-async def test_an_entry_that_takes_long_on_a_slow_link_arrives():
+async def test_an_entry_that_takes_long_on_a_slow_link_arrives(monkeypatch):
     """Its stream is closed because the peer is silent. The next one is kept long enough for the entry to arrive."""
     raft, _, world = await leader()
+    now = time.monotonic()
+    monkeypatch.setattr("kvraft.service.consensus.event_raft.time", SimpleNamespace(monotonic=lambda: now))
 
     async def is_given_up_after(seconds: float) -> bool:
-        raft.progress_of[1].answered_at = time.monotonic() - seconds
+        raft.progress_of[1].answered_at = now - seconds
         raft._flush()
         await settle()
         resets, world.resets = world.resets, []

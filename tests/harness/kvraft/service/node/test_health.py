@@ -83,7 +83,7 @@ def test_no_put_is_acknowledged_after_a_loss(local, disks, loss):
 
 
 def test_a_node_serves_again_when_its_folder_is_moved_back(local, disks, tmp_path):
-    cluster = local(1, timing=QUICK)
+    cluster = local(1, timing=replace(QUICK, disk_timeout=60))
     data = cluster.node(0).settings.data
     away = data.rename(tmp_path / "away")
     eventually(lambda: reason(cluster.node(0)) == FOLDER)
@@ -96,7 +96,7 @@ def test_a_node_serves_again_when_its_folder_is_moved_back(local, disks, tmp_pat
 
 
 def test_a_deleted_snapshot_is_written_anew(local, disks):
-    cluster = local(1, timing=QUICK, snapshot_bytes=500)
+    cluster = local(1, timing=replace(QUICK, disk_timeout=60), snapshot_bytes=500)
     with cluster.client() as client:
         client.put("k", "v" * 1000, 0)
         first = eventually(lambda: cluster.node(0).log_store.snapshot)

@@ -115,12 +115,12 @@ def test_a_follower_refuses_each(local):
 
 def test_a_get_that_is_wrong_is_told_so_by_a_follower_too(local):
     cluster = local(limits=Limits(key_bytes=10))
-    cluster.leader()
-    found = ask(cluster.peers[cluster.followers()[0]], gets([7, 8], ["", "far too long"]), answers=2)
+    follower = cluster.peers[cluster.followers()[0]]
+    found = ask(follower, gets([7, 8], ["", "far too long"]), answers=2)
     assert found == {7: ("INVALID", "", 0), 8: ("INVALID", "", 0)}
 
     async def alone():
-        async with grpc.aio.insecure_channel(cluster.peers[cluster.followers()[0]]) as channel:
+        async with grpc.aio.insecure_channel(follower) as channel:
             return await rpc.KVStub(channel).Get(pb.GetRequest(key="far too long"), timeout=60)
 
     assert on_loop(alone()).err == pb.INVALID

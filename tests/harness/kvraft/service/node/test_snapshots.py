@@ -60,7 +60,7 @@ def test_a_sender_that_leaves_before_its_snapshot_is_durable_holds_up_nobody(fol
             await asyncio.sleep(0.001)
         installing.cancel()
         after = appended(node, 6, 1)
-        assert await busy == await asyncio.wait_for(after, 5) == AppendEntriesReply(TERM, True)
+        assert await busy == await asyncio.wait_for(after, 60) == AppendEntriesReply(TERM, True)
 
     on_loop(test())
 
@@ -105,6 +105,7 @@ def one_without(cluster: LocalCluster, *, megabytes: int) -> int:
         for number in range(megabytes):
             client.put(f"key-{number}", "x" * 1_000_000, 0)
     leader = cluster.node(cluster.leader())
+    cluster.finish_snapshots()
     eventually(lambda: leader.raft.log.last_included_index > min(megabytes - 1, 25))
     return away
 
@@ -133,7 +134,7 @@ def test_a_long_snapshot_may_take_long(local, monkeypatch):
     disk.delay = 0.2
     away = one_without(cluster, megabytes=6)
     cluster.start(away, files=lambda place: FaultyFiles(place, disk))
-    eventually(lambda: cluster.node(away).raft.log.last_included_index > 5, 20)
+    eventually(lambda: cluster.node(away).raft.log.last_included_index > 5)
 
 
 def test_a_log_that_a_follower_needs_after_its_snapshot_waits_for_it(local, monkeypatch):

@@ -92,11 +92,11 @@ def test_commands_and_their_exit_codes(local):
     assert json.loads(done.stdout) == {"key": "nowhere", "value": "", "version": 0, "err": "NO_KEY"}
     done = kvraft("watch", "a", "--count", "1", "--json", *nodes)
     assert json.loads(done.stdout) == {"key": "a", "value": "1", "version": 1, "is_change": False}
+    successor = cluster.followers()[0]
     done = kvraft("status", *nodes)
     assert done.returncode == 0
     assert done.stdout.count("follower") == 2
     assert "\x1b" not in done.stdout
-    successor = cluster.followers()[0]
     nodes = (
         "--nodes",
         ",".join([cluster.peers[successor], *cluster.peers[:successor], *cluster.peers[successor + 1 :]]),
@@ -190,7 +190,7 @@ def test_sigterm_ends_a_node_in_order(processes):
 
 @pytest.mark.smoke("kvraft cluster", "kvraft serve")
 @pytest.mark.skipif(os.name != "posix", reason="signals")
-def test_a_cluster_in_one_command(tmp_path):
+def test_a_cluster_in_one_command(tmp_path, patient_clients):
     command = [sys.executable, "-m", "kvraft", "cluster", "--nodes", "3", "--data", str(tmp_path / "data")]
     process = subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment(), cwd=ROOT
