@@ -59,6 +59,13 @@ def test_a_test_that_runs_out_of_time_keeps_its_partial_credit():
     assert scored((rule, found[:2])).settled().total == 8
 
 
+@pytest.mark.parametrize(("runs", "keeps_points"), [("r.", True), ("rH", False)])
+def test_a_risky_run_promises_partial_credit_only_if_the_test_gets_it(runs, keeps_points):
+    rule, found = made_up(runs)
+    [test] = scored((rule, found)).tests
+    assert bool(test.points) == bool(test.cost_of(found[0])) == keeps_points
+
+
 def test_lost_points_are_grouped_by_rule():
     [loss] = losses(scored(made_up("r", "test_a"), made_up("H", "test_b"), made_up(".", "test_c")).tests)
     assert (loss.rule, loss.points, [test.rule.test for test in loss.tests]) == ("one-vote", 12, ["test_b", "test_a"])

@@ -222,3 +222,15 @@ def test_percents_keep_0_and_100_for_the_ends(share: float, text: str) -> None:
 def test_a_settled_test_is_scored_by_its_finished_runs(policy, statuses, points):
     rule = TestRule("2A", "test_x", points=12, runs=20, policy=policy, threshold=0.5)
     assert score_test(rule, outcomes("d", rule, statuses)).settled().points == points
+
+
+def test_a_test_without_points_is_pending_with_a_single_number() -> None:
+    score = score_test(a_rule("2A", "test_x", points=0), [])
+    assert score.points is None
+    assert "points pending: 0," in score.sentence
+
+
+def test_a_test_that_is_not_run_after_an_import_error_gets_a_final_0() -> None:
+    score = score_test(a_rule("2A", "test_x"), [], never_starts=True)
+    assert (score.points, score.highest) == (0, 0)
+    assert "cannot be imported" in score.sentence

@@ -84,6 +84,13 @@ def test_a_repository_that_points_elsewhere_is_refused(repository, tmp_path):
     assert "points elsewhere" in reason(tmp_path / "linked")
 
 
+@pytest.mark.parametrize("name", ["objects", "refs"])
+def test_a_link_in_the_git_folder_is_refused(repository, tmp_path, name):
+    folder = repository / ".git" / name
+    folder.symlink_to(folder.rename(tmp_path / name))
+    assert "is a symbolic link" in reason(repository)
+
+
 def test_links_in_a_repository_are_refused(repository):
     (repository / "raft" / "x.py").symlink_to("/etc/passwd")
     commit(repository, "link")

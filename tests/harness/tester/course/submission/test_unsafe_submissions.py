@@ -17,7 +17,7 @@ import pytest
 from tester.course.submission import folders_and_archives
 from tester.course.submission.given_files import as_run
 from tester.course.submission.limited_process import Overrun, apart
-from tester.course.submission.read_submission import read_files
+from tester.course.submission.read_submission import read_files, take_folder
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import is_name
 from tester.instructor.intake.read_download import take_all
@@ -193,6 +193,13 @@ def test_too_many_members_are_refused(tmp_path, monkeypatch):
     many = {**GOOD, **{f"junk/{n}": b"" for n in range(60)}}
     assert "more than 50 files and folders" in reason(make_zip(tmp_path / "s.zip", many))
     assert "more than 50 files and folders" in reason(make_tar(tmp_path / "s.tar", many))
+
+
+@pytest.mark.parametrize("folders", [1, 2])
+def test_an_untidy_folder_with_too_many_files_is_refused(tmp_path, monkeypatch, folders):
+    monkeypatch.setattr(folders_and_archives, "MOST_MEMBERS", 50)
+    many = {f"Desktop/lab/raft/junk{n % folders}/x{n}.py": b"" for n in range(60)}
+    assert "more than 50 files and folders" in take_folder(make_folder(tmp_path / "s", many)).reason
 
 
 def test_an_archive_beside_the_code_is_not_opened(tmp_path):

@@ -81,6 +81,7 @@ TWO_READINGS = {
     "two archives": ({"new.zip": zipped(WORK), "old.zip": zipped(OLD)}, "new.zip", "old.zip"),
     "two downloads": ({"raft.py": CODE, "raft (1).py": b""}, "raft.py", "raft (1).py"),
     "two packages": ({"server.py": b""}, "kvraft/server.py", "shardkv/server.py"),
+    "files of different packages": ({"raft.py": CODE, "server.py": b""}, "raft.py", "server.py"),
 }
 
 

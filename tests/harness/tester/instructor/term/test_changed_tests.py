@@ -1,8 +1,16 @@
-"""`tester gradebook` warns of points that come from an earlier version of the part's tests."""
+"""What `tester grade` and `tester gradebook` do if the tests or the rules change after a part was graded."""
 
+import json
 from types import SimpleNamespace
 
+import pytest
+
+from tester.clusters.subjects import Topics
+from tester.course.rules import course_rules
+from tester.course.runs.grades_database import Store
 from tester.instructor.term import changed_tests
+from tester.instructor.term.facts import stored_course
+from tester.judge.scope import Scope
 from tests.harness.tester.instructor.term.quick_commands import File
 
 
@@ -27,3 +35,45 @@ def test_a_changed_test_is_named_for_its_part_until_everybody_is_graded_again(co
         assert outdated("2B") == []
         patch.setattr(changed_tests, "data_of_tests", lambda: [("cases.txt", course.write("cases.txt", "1"))])
         assert outdated("2B") == ["Ann", "Bo"]
+
+
+def test_a_test_that_is_added_to_a_graded_part_is_left_out_with_a_warning(course):
+    course.grade("2A", [File("Ann")])
+    tests = course_rules.graded_here("2A")
+    added = SimpleNamespace(**vars(tests[0]) | {"name": "test_added"})
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(course_rules, "graded_here", lambda part: [*tests, added])
+        said = course.grade("2A", [File("Bo", version=1)])
+
+    assert course.totals() == {"Ann": 100, "Bo": 100}
+    assert any("left out: test_added" in line for line in said)
+
+
+@pytest.mark.parametrize(("rules", "cost", "warns"), [("", 1, True), ("risk_cost = 0.2", 0.2, False)])
+def test_an_older_results_folder_keeps_the_full_cost_of_a_risk_by_default(course, monkeypatch, rules, cost, warns):
+    for test in course_rules.graded_here("2A"):
+        monkeypatch.setattr(test, "topics", Topics(Scope(gives_partial_credit=True)))
+    course.grade("2A", [File("Ann")])
+    with Store(course.folder / "grades") as store:
+        stored = json.loads(store.fact("course"))
+        del stored["predates_risk_cost"]
+        store.set_fact("course", json.dumps(stored))
+    course.write("course.toml", f"runs = 1\n{rules}")
+
+    said = course.grade("2A", [File("Ann")])
+
+    with Store(course.folder / "grades") as store:
+        assert {rule.risk_cost for rule in stored_course(store).tests} == {cost}
+    assert any("risk_cost" in line for line in said) == warns
+
+
+def test_the_last_rules_and_exceptions_apply_if_the_courses_file_is_gone(course):
+    course.write("exceptions.csv", "name,part,adjustment,reason\nAnn,2A,5,a talk")
+    course.grade("2A", [File("Ann")], submitted="name,days_late\nAnn,2")
+    (course.folder / "course.toml").unlink()
+
+    filled = course.upload("2A", "name,2A\nAnn,")
+
+    assert filled.lines[1:] == (("Ann", "85"),)
+    assert any("course.toml is gone" in note for note in filled.notes)

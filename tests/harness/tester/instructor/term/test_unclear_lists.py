@@ -1,0 +1,140 @@
+"""Lists that contradict each other are refused, and a gap in a list is filled with a warning."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from labrpc.errors import UsageError
+from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File
+
+RED = "name,team\nAnn,red\nBo,red"
+
+
+def canvas_list(*days: int) -> str:
+    """Returns a list in which students 1, 2 and so on submit at the same time, but are late by these `days`."""
+    entries = [
+        {"user_id": number, "seconds_late": late * 86_400, "submitted_at": "2025-05-04T18:00:00Z"}
+        for number, late in enumerate(days, 1)
+    ]
+    return json.dumps(entries)
+
+
+CONTRADICTIONS = {
+    "a team's late days": (["red"], {"teams": RED, "submitted": "name,days_late\nAnn,1\nBo,2"}, "different lateness"),
+    "a student in two teams": (["red", "blue"], {"teams": f"{RED}\nAnn,blue"}, "Ann is in two teams"),
+    "alone and in a team": (["red", "Ann"], {"teams": RED}, "Ann would have 2 submissions"),
+    "teams that Canvas spells alike": (
+        ["teamred_1_91_lab.zip"],
+        {"teams": "name,team\nAnn,Team Red\nBo,Team-Red!"},
+        "Team Red or of the team Team-Red!",
+    ),
+    "an account of two students": (
+        ["xk42"],
+        {"names_file": "username,first_name,last_name,email,section,github_id\nxk42,Ann,Ames,,,\nxk42,Bo,Li,,,"},
+        "assigns the account xk42 to Bo Li",
+    ),
+}
+
+
+@pytest.mark.parametrize(("files", "lists", "message"), CONTRADICTIONS.values(), ids=CONTRADICTIONS)
+def test_a_contradiction_is_refused_and_changes_no_points(course, files, lists, message):
+    course.grade("2A", [File("Cid")])
+    before = course.stored()
+    with pytest.raises(UsageError, match=message):
+        course.grade("2A", [File(name) for name in files], **lists)
+    assert course.stored() == before
+
+
+def test_two_lists_of_exceptions_are_refused(course):
+    for name in ("exceptions.csv", "exceptions.xlsx"):
+        course.write(name, "")
+    with pytest.raises(UsageError, match="two lists of exceptions"):
+        course.grade("2A", [File("Ann")])
+
+
+def test_an_upload_cannot_move_a_student_out_of_a_graded_team(course):
+    course.grade("2A", [File("red"), File("blue", PARTIAL)], teams=f"{RED}\nCid,blue")
+    with pytest.raises(UsageError, match="Ann is listed in blue, but was in red"):
+        course.upload("2A", "name,2A\nAnn,\nBo,\nCid,", teams="name,team\nAnn,blue")
+
+
+def test_a_known_student_with_another_canvas_id_is_refused(course):
+    book = 'Student,ID,SIS User ID,Section,2A\n"Ames, Ann",{},s1,A,'
+    course.grade("2A", [File("amesann_1_91_lab.zip")])
+    course.upload("2A", book.format(1))
+    with pytest.raises(UsageError, match="a different Canvas ID"):
+        course.upload("2A", book.format(2))
+
+
+def test_two_students_with_the_name_of_one_team_member_are_refused(course):
+    late = canvas_list(0, 0)
+    course.grade("2A", [File("red_1_91_lab.zip")], submitted=late, teams="name,team\nAnn Ames,red")
+    with pytest.raises(UsageError, match="both match the known student"):
+        course.upload("2A", 'Student,ID,Section,2A\n"Ames, Ann",1,A,\n"Ames, Ann",2,A,')
+
+
+def test_a_part_without_a_list_of_teams_uses_the_teams_of_the_part_before(course):
+    course.grade("2A", [File("red")], teams=RED)
+    course.grade("2B", [File("red")], teams="name,team\nAnn,red\nCid,red")
+
+    said = course.grade("2C", [File("red")])
+
+    assert course.totals() == {"Ann": 300, "Bo": 100, "Cid": 200}
+    assert any("2C uses the teams of 2B" in line for line in said)
+
+
+def test_the_work_of_a_team_whose_members_have_all_left_counts_for_nobody(course):
+    files = [File("red"), File("blue", PARTIAL)]
+    course.grade("2A", files, teams="name,team\nAnn,red\nBo,blue")
+
+    said = course.grade("2A", files, teams="name,team\nAnn,blue\nBo,blue")
+
+    assert course.upload("2A", "name,2A\nAnn,\nBo,").lines[1:] == (("Ann", "33.35"), ("Bo", "33.35"))
+    assert any("red counts for nobody" in line for line in said)
+
+
+@pytest.mark.parametrize(("sender", "warns"), [(1, False), (2, True)], ids=["a member", "another student"])
+def test_a_teams_work_counts_for_its_members_whoever_has_sent_it(course, sender, warns):
+    said = course.grade("2A", [File(f"red_{sender}_91_lab.zip")], teams="name,canvas_user_id,team\nAnn,1,red")
+    assert course.totals() == {"Ann": 100}
+    assert any("belongs to no member" in line for line in said) == warns
+
+
+@pytest.mark.parametrize("days", [(1, 3), (3, 1)], ids=["least first", "least last"])
+def test_a_team_gets_the_least_lateness_that_the_course_system_lists_for_a_member(course, days):
+    late = canvas_list(*days)
+    teams = "name,canvas_user_id,team\nAnn,1,red\nBo,2,red"
+
+    said = course.grade("2A", [File("red_LATE_1_91_lab.zip")], teams=teams, submitted=late)
+
+    assert course.totals() == {"Ann": 90, "Bo": 90}
+    assert any("different lateness" in line for line in said)
+
+
+def test_work_with_an_empty_cell_for_its_late_days_is_on_time(course):
+    said = course.grade("2A", [File("Ann"), File("Bo")], submitted="name,days_late\nAnn,\nBo,1")
+    assert course.totals() == {"Ann": 100, "Bo": 90}
+    assert any("does not say when Ann submitted" in line for line in said)
+
+
+def test_work_that_moodle_reopened_before_it_was_graded_is_on_time(course):
+    sheet = "Identifier,Full name,Status,Grade,Last modified (submission),Last modified (grade)\n"
+    sheet += "Participant 11,Ann Ames,Reopened,,-,-"
+    said = course.grade("2A", [File("Ann Ames_11_assignsubmission_file")], submitted=sheet)
+    assert course.totals() == {"Ann Ames": 100}
+    assert any("reopened the attempt of Ann Ames" in line for line in said)
+
+
+def test_a_line_without_a_student_renames_nobody(course):
+    said = course.grade("2A", [File("xk42"), File("quokka", PARTIAL)], names_file="name,student\nxk42,\nquokka,Liz")
+    assert course.totals() == {"xk42": 100, "Liz": 33.35}
+    assert any("is empty for xk42" in line for line in said)
+
+
+def test_a_0_for_missing_work_comes_with_a_warning_if_a_submission_matches_nobody(course):
+    course.grade("2A", [File("Ann"), File("xk42")])
+    filled = course.upload("2A", "name,2A\nAnn,\nKim,", missing_as_zero=True)
+    assert filled.lines[1:] == (("Ann", "100"), ("Kim", "0"))
+    assert any("match no line" in note for note in filled.notes)
