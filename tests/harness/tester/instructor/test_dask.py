@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import signal
 import threading
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -124,11 +126,15 @@ def test_a_worker_with_another_judge_is_refused(cluster, submissions, tmp_path, 
 
 
 def test_no_scheduler_and_no_workers_are_told(cluster, monkeypatch):
-    monkeypatch.setattr(dask_pool, "_PATIENCE_S", 1)
+    earlier_threads = {*threading.enumerate()} - {threading.current_thread()}
+    # The first connection must succeed, so it keeps its timeout, and only the wait for workers is shortened.
+    clock = SimpleNamespace(monotonic=itertools.count(0, 10).__next__, sleep=lambda seconds: None)
+    monkeypatch.setattr(dask_pool, "time", clock)
     with pytest.raises(UsageError, match="has no workers"):
         DaskPool(cluster.address)
+    monkeypatch.setattr(dask_pool, "_PATIENCE_S", 1)
     for how in (signal.SIGSTOP, signal.SIGKILL):
         cluster.scheduler.send_signal(how)
         with pytest.raises(UsageError, match=f"there is no Dask scheduler at {cluster.address}"):
             DaskPool(cluster.address)
-    assert threading.active_count() < 50
+    assert len({*threading.enumerate()} - earlier_threads) < 50

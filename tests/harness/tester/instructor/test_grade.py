@@ -475,15 +475,32 @@ def test_what_fails_can_be_had_again_with_the_command_that_is_printed(folder, st
     assert lines[place - 1].strip() in again.stdout, "the same verdict, with servers as threads"
 
 
+ANNOUNCES_2B = f"""
+import os
+from tester.course.runs.worker_pool import Worker
+
+do = Worker.do
+
+def announce(self, task):
+    if task.job.part == "2B":
+        os.write(1, b"a run of 2B begins\\n")
+    return do(self, task)
+
+Worker.do = announce
+{short_parts.main(short_parts.ONE)}
+"""
+
+
 @pytest.mark.exhaustive
 def test_a_check_tells_part_by_part_and_stopped_what_it_knows(students):
-    command = [sys.executable, "-u", "-c", short_parts.main(short_parts.ONE), "check", str(students[0].path)]
+    command = [sys.executable, "-u", "-c", ANNOUNCES_2B, "check", str(students[0].path)]
     command += ["--parts", "2A,2B", "--runs", "3", "-n", "1"]
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as running:
         assert running.stdout is not None
         assert running.stdout.readline().startswith("part 2A, leader election: 10 of 10 points")
         assert running.stdout.readline().split()[1] == "3"
-        time.sleep(0.5)  # it is at part 2B by now
+        assert "a run of 2B begins\n" in running.stdout
+        time.sleep(0.1)  # so that the signal usually interrupts the middle of a run
         running.send_signal(signal.SIGINT)
         rest = running.stdout.read()
     assert running.returncode == CODE_OF_STOPPED

@@ -55,7 +55,10 @@ def task(files: dict[str, bytes], test: str = "test_initial_election", *, seed: 
 def graded(folder: Path, files: dict[str, bytes], jobs: list[Job], limits: Limits) -> tuple[list[Outcome], list[Job]]:
     """What `do_jobs` makes of them with two workers, and what it tried again."""
     doubted: list[Job] = []
-    with Store(folder) as store, LocalPool(2, folder / "work", limits=limits) as pool:
+    with Store(folder) as store, LocalPool(2, folder / "work") as pool:
+        list(pool.run([task(REFERENCE)] * 2))  # a first run starts the fork server, which could use up a short limit
+        for worker in pool._workers:
+            worker._limits = limits
         store.begin([submission(files)], jobs, parts=["2A"], suite="s", seeds="public 1")
         do_jobs(store, store.missing(), pool, lambda outcome: None, doubted.append)
         return store.outcomes(digest_of(files)), doubted
@@ -237,6 +240,7 @@ def test_no_process_outlives_its_pool(tmp_path):
     with LocalPool(2, tmp_path / "work", limits=Limits()) as pool:
         running = pool.run(task(REFERENCE, seed=seed) for seed in range(10))
         next(running)
+        eventually(lambda: sum(bool(psutil.Process(pid).children()) for pid in pool.pids) == 2)  # one may start later
         pids = pool.pids
         pids += [child.pid for pid in pids for child in psutil.Process(pid).children(recursive=True)]
         running.close()

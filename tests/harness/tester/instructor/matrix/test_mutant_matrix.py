@@ -260,7 +260,7 @@ def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
             time.sleep(0.01)
         process.send_signal(signal.SIGKILL)
     killed = kept()
-    assert 5 <= len(killed) < 36
+    assert 5 <= len(killed) < 12 * len(graded_tests("2A"))
     with RUNS.open("a") as file:
         file.write('{"solution": "double-vote", "key"')  # as a kill may leave it
     answer_with(monkeypatch, lambda task: Result(verdict=NO))
