@@ -44,7 +44,7 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
             clash = plain(f"{taken.among} has two students called {identity.name}: {twin.where} and {identity.where}")
             how = (
                 "with --names FILE, a list with the columns name,student and, for each submission, a line such as "
-                "`{plain(identity.where)},Ann Lee`"
+                f"`{plain(identity.where)},Ann Lee`"
             )
             raise UsageError(f"{clash}; tell them apart {how}")
         if author.key not in before and identity.ids and not (team or author.is_named) and alike(author.name) in known:

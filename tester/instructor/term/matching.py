@@ -324,7 +324,7 @@ class Matcher:
                 )
                 how = (
                     "with --names FILE, a list with the columns name,student and, for each file, a line such as "
-                    "`{min(files)},Ann Lee`"
+                    f"`{min(files)},Ann Lee`"
                 )
                 raise UsageError(plain(f"{row.where}: {clash}; say who submitted each file {how}"))
 
