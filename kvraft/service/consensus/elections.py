@@ -27,7 +27,7 @@ class ElectionTimer:
 
     def set(self, deadline: float) -> None:
         """Moves the deadline. Postponing it, as each heartbeat does, schedules nothing new on the event loop."""
-        self._deadline = deadline
+        self._deadline, self._was_late = deadline, False
         if self._handle is None or deadline < self._handle.when():
             if self._handle is not None:
                 self._handle.cancel()
@@ -41,10 +41,10 @@ class ElectionTimer:
             return
         self._handle, late = None, time.monotonic() - self._deadline
         if late > self._grace and not self._was_late:
-            self._deadline += late + self._grace
+            self.set(self._deadline + late + self._grace)
             self._was_late = True
-        elif late >= 0:  # else the deadline has moved since the call was scheduled
-            self._was_late = False
+            return
+        if late >= 0:  # else the deadline has moved since the call was scheduled
             self._on_timeout()
         self.set(self._deadline)
 
