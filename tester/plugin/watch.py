@@ -45,7 +45,7 @@ class Watch:
 
     def __init__(self, config: pytest.Config) -> None:
         self._config = config
-        self._folders: set[Path] = set()
+        self._seen: dict[Path, object] = {}
         self._is_saved, self._is_over = threading.Event(), threading.Event()
         self._failed: tuple[pytest.Item, int] | None = None
         self._seeds = itertools.count(config.stash[SETTINGS].seed)
@@ -102,18 +102,19 @@ class Watch:
     def _watch_folders(self, options: Any) -> None:
         """Starts watching the folders of the code under test. With `own_cluster`, they are known only after a run."""
         try:
-            self._folders = self._folders | {Path(file).parent for file in options.bundle().files}
+            folders = {Path(file).parent for file in options.bundle().files}
         except (UsageError, OSError):  # a file is being saved
             return
+        for folder in folders - self._seen.keys():  # now, because a file may be saved before the next poll
+            self._seen[folder] = _state_of(folder)
 
     def _poll(self) -> None:
-        seen: dict[Path, object] = {}
         while not self._is_over.wait(_POLL_INTERVAL_S):
-            now = {folder: _state_of(folder) for folder in self._folders}
-            if any(seen.get(folder, state) != state for folder, state in now.items()):
+            now = {folder: _state_of(folder) for folder in list(self._seen)}
+            if any(self._seen[folder] != state for folder, state in now.items()):
                 self._is_saved.set()
                 interrupts.interrupt(_Saved())
-            seen = now
+            self._seen.update(now)
 
     @property
     def _reporter(self) -> Any:
