@@ -148,7 +148,7 @@ def steps(gradebook: Table, assignment: int, *, has_grades: bool, has_reports: b
     is_posted_by_hand = any(row.written[assignment].strip() and not any(row.written[:2]) for row in gradebook.rows[:2])
     found = [
         has_deductions and f"{LATE_POLICY}; otherwise late work is penalised twice",
-        has_grades and "to upload the grades to Canvas, choose Import in the gradebook",
+        has_grades and "to upload the grades, choose Import in the gradebook",
         has_reports and "to upload the reports, choose 'Re-Upload Submissions' on the assignment's page",
         is_posted_by_hand
         and "choose 'Post grades' in the assignment's column; until then, students cannot see their grades",
