@@ -1,4 +1,4 @@
-"""Reads which files a design in tests/correct shares with other solutions.
+"""Reads which files one of the correct designs shares with other solutions.
 
 They are listed in the table `shared` of its variant.toml, because Git for Windows does not create symbolic links.
 """
