@@ -49,20 +49,20 @@ class Part:
 _TRANSACTIONS = ("raft", "kvraft", "shardkv", "txnkv")
 
 LAB_PARTS = (
-    Part("1A", "MapReduce", ("mapreduce",), elective=True, seed_s=9),
-    Part("2A", "leader election", ("raft",), seed_s=11, polling_s=20),
-    Part("2B", "log", ("raft",), seed_s=20, polling_s=37),
-    Part("2C", "persistence", ("raft",), seed_s=24, polling_s=38),
-    Part("2D", "log compaction", ("raft",), seed_s=15, polling_s=28),
-    Part("3A", "one key/value server", ("kvraft",), seed_s=10),
-    Part("3B", "replicated state machine", ("raft", "kvraft"), seed_s=14, polling_s=20),
-    Part("4A", "fault-tolerant key/value service", ("raft", "kvraft"), seed_s=43, polling_s=60),
-    Part("4B", "key/value service with snapshots", ("raft", "kvraft"), seed_s=33, polling_s=50),
-    Part("5A", "moving shards", ("raft", "kvraft", "shardkv"), elective=True, seed_s=32, polling_s=39),
-    Part("5B", "a controller fails", ("raft", "kvraft", "shardkv"), elective=True, seed_s=11, polling_s=19),
-    Part("5C", "controllers at once", ("raft", "kvraft", "shardkv"), elective=True, seed_s=18, polling_s=27),
-    Part("6A", "two-phase commit", _TRANSACTIONS, elective=True, seed_s=29, polling_s=43),
-    Part("6B", "transactions under failures", _TRANSACTIONS, elective=True, seed_s=47, polling_s=80),
+    Part("1A", "MapReduce", ("mapreduce",), elective=True, seed_s=6),
+    Part("2A", "leader election", ("raft",), seed_s=7, polling_s=13),
+    Part("2B", "log", ("raft",), seed_s=12, polling_s=22),
+    Part("2C", "persistence", ("raft",), seed_s=15, polling_s=22),
+    Part("2D", "log compaction", ("raft",), seed_s=12, polling_s=19),
+    Part("3A", "one key/value server", ("kvraft",), seed_s=7),
+    Part("3B", "replicated state machine", ("raft", "kvraft"), seed_s=9, polling_s=12),
+    Part("4A", "fault-tolerant key/value service", ("raft", "kvraft"), seed_s=26, polling_s=35),
+    Part("4B", "key/value service with snapshots", ("raft", "kvraft"), seed_s=20, polling_s=28),
+    Part("5A", "moving shards", ("raft", "kvraft", "shardkv"), elective=True, seed_s=18, polling_s=26),
+    Part("5B", "a controller fails", ("raft", "kvraft", "shardkv"), elective=True, seed_s=8, polling_s=12),
+    Part("5C", "controllers at once", ("raft", "kvraft", "shardkv"), elective=True, seed_s=11, polling_s=16),
+    Part("6A", "two-phase commit", _TRANSACTIONS, elective=True, seed_s=18, polling_s=25),
+    Part("6B", "transactions under failures", _TRANSACTIONS, elective=True, seed_s=27, polling_s=47),
 )
 
 LAB_PACKAGES = tuple(

@@ -27,6 +27,9 @@ from tester.instructor.platforms.gradescope import DEFAULT_BYTES, DEFAULT_CPUS, 
 
 __all__ = ["register"]
 
+_MARGIN = 1.7
+"""How many times longer than `cpu_seconds` the tests have taken on a slower VM; see docs/about/speed.md."""
+
 
 def register(app: typer.Typer) -> None:
     epilog = "Exit codes: 0 if the zip file was written, 2 for a usage error, and 3 for an internal error of raftlab."
@@ -153,4 +156,4 @@ def _say_time_needed(console: Console, course: Course, minutes: int) -> None:
 
 
 def _minutes_for(course: Course, cpus: float) -> int:
-    return max(LEAST_MINUTES, math.ceil((cpu_seconds(course, polls=True) / cpus + RESERVE_S) / 60))
+    return max(LEAST_MINUTES, math.ceil((_MARGIN * cpu_seconds(course, polls=True) / cpus + RESERVE_S) / 60))
