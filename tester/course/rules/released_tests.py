@@ -24,5 +24,8 @@ RELEASED_TESTS = frozenset({
     # 0.6.0
     "84f385d9aee5", "60a40b168911", "009ee7559614", "336995bd99dd", "8a01cba31085", "e64eae1d3dac", "df6f275379fb",
     "f407523723f9", "97ba3652fe0b", "d5342c75e4df", "3f73e41c5228", "8971c794d8e3", "62f3f2eca7cb",
+    # 0.7.0
+    "de467c207ffa", "f46e9a4ca81c", "bc4d1be884cb", "249e65920431", "e66e26b782a2", "896f7fc56123", "b17e8a62cd4d",
+    "4b48d0ce8ded", "361670978484", "df57a848a06c", "6a64265552bd", "1cc770b8a05b", "d48cbb3a9e0f",
 })  # fmt: skip
 """The `code_hash` of each file in tests/labs, under the release that first had it."""
