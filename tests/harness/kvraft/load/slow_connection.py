@@ -39,11 +39,12 @@ class SlowConnection:
 
 
 class LosingConnection(SlowConnection):
-    """Answers its first get at once. Each later get fails after a long wait."""
+    """Answers its first get. Each later get fails after a long wait."""
 
     async def get(self, key: str, **_: Any) -> tuple[str, int, Err]:
         if not self._first:
             self._first = time.monotonic()
+            await asyncio.sleep(0.01)  # a timer may start the load early, and a get that begins then is not counted
             return "value", 1, Err.OK
         await asyncio.sleep(STALL_AFTER + STALL_SECONDS)
         raise Unavailable("no answer in time")
