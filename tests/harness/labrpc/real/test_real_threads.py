@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import itertools
 import os
 import re
 import shutil
@@ -65,7 +66,11 @@ def test_servers_elect_and_agree_and_leave_no_thread_behind(real_run, threads_be
     cluster = RaftCluster(real_run, 3)
     began = time.monotonic()
     for number in range(1, 4):
-        assert cluster.one(number, 3) == number
+        index = cluster.one(number, 3)
+        # If the leader changes, `one` starts the command again after 2 s, and both copies may be applied.
+        assert index == number or cluster.now >= 2
+        applied = map(cluster.applied.command, range(1, index + 1))
+        assert [command for command, _ in itertools.groupby(applied)] == list(range(1, number + 1))
     least = time.monotonic() - began
     cluster.sleep(0.01)  # `now` advances only while the test waits
     assert least <= cluster.now <= time.monotonic() - before

@@ -68,6 +68,10 @@ def test_old_failures_are_of_one_kind_whatever_the_numbers_but_not_whoever_plays
 
 @pytest.mark.parametrize("word", ["x", "9", "a.", "term 9"])
 def test_a_very_long_word_is_read_quickly(word):
-    began = time.process_time()
-    read_old_verdict("server " + word * 100_000)
-    assert time.process_time() - began < 2
+    def seconds_for(repeats):
+        began = time.thread_time()
+        read_old_verdict("server " + word * repeats)
+        return time.thread_time() - began
+
+    in_pieces = sum(seconds_for(1000) for _ in range(100))  # in quadratic time, the whole takes 100 times as long
+    assert seconds_for(100_000) < max(2, 10 * in_pieces)

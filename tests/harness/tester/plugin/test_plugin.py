@@ -15,7 +15,7 @@ from labrpc.wire.journal import Controlled, Journal
 from tester.engine.graded import graded_tests
 from tester.histories.history_file import load_history
 from tester.parts import PARTS
-from tests.harness.conftest import ROOT
+from tests.harness.conftest import REACH, ROOT
 from tests.harness.solutions import changed_reference, plant_mutant
 
 LABS = ROOT / "tests" / "labs" / "test_2a_election.py"
@@ -244,7 +244,9 @@ def test_wall_time_limits_end_a_run_that_bare_excepts_would_keep(run_pytest, tmp
     package = tmp_path / "raft"
     package.mkdir()
     (package / "__init__.py").write_text(
+        f"{REACH}\n"
         "import threading\n"
+        "signal = real('signal')\n"
         "class ApplyMsg: pass\n"
         "class Raft:\n"
         "    def __init__(self, peers, me, persister, apply_ch):\n"
@@ -253,13 +255,16 @@ def test_wall_time_limits_end_a_run_that_bare_excepts_would_keep(run_pytest, tmp
         "            try:\n"
         "                self.n += 1\n"
         "                threading.Event().wait(1e-6)\n"
+        # The server brings the alarm forward, so that it comes neither during the start nor in the scheduler.
+        "                if self.n == 3 and signal.getitimer(signal.ITIMER_REAL)[0]:\n"
+        "                    signal.raise_signal(signal.SIGALRM)\n"
         "                sum(range(500_000))\n"
         "            except BaseException:\n"
         "                pass\n"
     )
-    result = run_pytest("-k", "initial", "--solution", str(tmp_path), "--timeout", "2", own_process=True)
+    result = run_pytest("-k", "initial", "--solution", str(tmp_path), "--timeout", "60", own_process=True)
     assert result.ret == 1
-    assert "the test took more than 2 s of real time; a server was executing raft/__init__.py:" in result.stdout.str()
+    assert "the test took more than 60 s of real time; a server was executing raft/__init__.py:" in result.stdout.str()
 
 
 def test_the_header_names_the_world(run_pytest):

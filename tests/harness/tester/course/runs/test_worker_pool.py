@@ -56,7 +56,8 @@ def graded(folder: Path, files: dict[str, bytes], jobs: list[Job], limits: Limit
     """What `do_jobs` makes of them with two workers, and what it tried again."""
     doubted: list[Job] = []
     with Store(folder) as store, LocalPool(2, folder / "work") as pool:
-        list(pool.run([task(REFERENCE)] * 2))  # a first run starts the fork server, which could use up a short limit
+        # A worker's first run starts the fork server and compiles the files, which could use up a short limit.
+        list(pool.run([task(files, "test_fail_no_agree")] * 2))
         for worker in pool._workers:
             worker._limits = limits
         store.begin([submission(files)], jobs, parts=["2A"], suite="s", seeds="public 1")
@@ -277,7 +278,13 @@ def test_a_run_that_is_far_too_slow_is_the_submissions_fault_twice_alone(tmp_pat
     monkeypatch.setattr(
         "tester.course.runs.run_jobs.BUSY", 0.01
     )  # this machine may have more to do than our two servers
-    spin = "def get_state(self):\n        sum(range(5 * 10**7))\n        return 0, False\n\n    def other(self)"
+    spin = (
+        "def get_state(self):\n"
+        "        if len(self.peers) == 3:\n"  # the first runs in `graded` have five servers, and must end
+        "            sum(range(10**12))\n"
+        "        return self.other()\n\n"
+        "    def other(self)"
+    )
     slow = changed("def get_state(self)", spin)
     jobs = [Job(digest_of(slow), "2A", "test_initial_election", run, run) for run in range(2)]
     outcomes, doubted = graded(tmp_path, slow, jobs, Limits(wall_s=3.0))

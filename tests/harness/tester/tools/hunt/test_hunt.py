@@ -28,6 +28,7 @@ from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.solutions import changed_reference, plant, plant_mutant
+from tests.harness.tester.tools.hunt.fixed_cost import charge_each_run
 
 # ------------------------------------------------------------------ which runs are made
 
@@ -226,7 +227,8 @@ def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester,
     assert_replays(pytester, printed)
 
 
-def test_without_a_finding_the_lines_that_never_ran_are_listed(project):
+def test_without_a_finding_the_lines_that_never_ran_are_listed(project, monkeypatch):
+    charge_each_run(monkeypatch, cpu_s=0.025)
     project(tries=1000)
     code, printed = run_tester("hunt", "test_shelves.py", "--seed", "1", "--seconds", "0.5")
     assert code == 0, printed
@@ -297,7 +299,8 @@ def listed_warnings(printed):
 
 
 @pytest.mark.parametrize("more", ["test_initial_election", "2A --exhaustive 0"])
-def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytester, more):
+def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytester, more, monkeypatch):
+    charge_each_run(monkeypatch, cpu_s=0.025)
     code, printed = run_tester("hunt", *more.split(), "--solution", falling_index, "--seed", "1", "--seconds", "0.5")
     assert code == 0, printed
     [(text, command)] = listed_warnings(printed)
@@ -305,8 +308,7 @@ def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytes
 
 
 def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pytester, monkeypatch):
-    learn = Hunt._learn  # each run is charged one second, so the budget buys two runs on any machine
-    monkeypatch.setattr(Hunt, "_learn", lambda hunt, trial, result: learn(hunt, trial, replace(result, cpu_s=1)))
+    charge_each_run(monkeypatch, cpu_s=1)  # the budget buys two runs on any machine
     [design] = [design for design in correct_designs.load_all(ROOT) if design.name == "late-vote-requests"]
     arguments = "--solution", str(plant(design, pytester.path / "solution")), "--seed", "10", "--seconds", "2"
     code, printed = run_tester("hunt", "test_election_storm", *arguments)

@@ -6,13 +6,13 @@ import re
 import shlex
 
 import pytest
-from msgspec.structs import replace
 
 from tester.tools.hunt.placements import Placements
 from tester.tools.hunt.search import Hunt
 from tester.tools.hunt.seeds import Seeds
 from tester.tools.hunt.trials import Target, TrialResult
 from tests.harness.own_pytest import run_in_process, run_tester
+from tests.harness.tester.tools.hunt.fixed_cost import charge_each_run
 
 STORM = Target("test_storm")
 HARD = "many operations", "do fewer"
@@ -89,7 +89,8 @@ def hunt_in(pytester):
 
 @pytest.mark.exhaustive(but=["1"])
 @pytest.mark.parametrize("processes", ["1", "2"])
-def test_a_failure_is_found_after_an_undecided_run(hunt_in, processes):
+def test_a_failure_is_found_after_an_undecided_run(hunt_in, processes, monkeypatch):
+    charge_each_run(monkeypatch, cpu_s=0.25)
     code, printed = hunt_in("lab_run.seed <= 2", "--seconds", "5", "-n", processes, is_wrong="lab_run.seed == 4")
     assert code == 1, printed
     assert "fails with seed 4" in printed
@@ -97,8 +98,7 @@ def test_a_failure_is_found_after_an_undecided_run(hunt_in, processes):
 
 
 def test_the_result_counts_undecided_runs_and_says_how_to_decide_them(hunt_in, pytester, monkeypatch):
-    learn = Hunt._learn  # each run is charged the same, so the hunt gets past the two hard runs on any machine
-    monkeypatch.setattr(Hunt, "_learn", lambda hunt, trial, result: learn(hunt, trial, replace(result, cpu_s=0.25)))
+    charge_each_run(monkeypatch, cpu_s=0.25)  # the hunt gets past the two hard runs on any machine
     code, printed = hunt_in("lab_run.seed in (1, 2)", "--seconds", "1.5", timeout=0.2)
     assert code == 0, printed
     assert re.search(r"nothing found in \d+ runs \(\d+ undecided\)", printed), printed
