@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import math
 import threading
 import time
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import grpc.aio
 import pytest
@@ -94,8 +96,8 @@ def leader_of_one(local) -> Node:
 
 def test_clients_that_ask_again_at_once_share_an_entry(local, monkeypatch):
     """The first client's entry is under way when the others come. They must not stay two groups that take turns."""
-    for module in ("batch_delay", "node"):  # on a busy machine, "at once" may be later than a node usually waits
-        monkeypatch.setattr(f"kvraft.service.node.{module}.WAIT_SECONDS", 2.0)
+    for module in ("batch_delay", "node"):  # no machine is too slow for this delay, and a delay of 0 stays 0
+        monkeypatch.setattr(f"kvraft.service.node.{module}.WAIT_SECONDS", 10_000 * WAIT_SECONDS)
     node = leader_of_one(local)
     batches: list[int] = []
 
@@ -104,27 +106,26 @@ def test_clients_that_ask_again_at_once_share_an_entry(local, monkeypatch):
             batches.append(operations)
 
     async def ask() -> None:
-        loop = asyncio.get_running_loop()
-        enough = loop.create_future()
+        answered: asyncio.Queue[str] = asyncio.Queue()
 
-        def put(key: str, version: int) -> None:
-            def finish(_: Any) -> None:
-                if len(batches) < 40:
-                    loop.call_later(0.001, put, key, version + 1)
-                elif not enough.done():
-                    enough.set_result(None)
+        def put(key: str) -> None:
+            version = node.store.entry(key)[1]
+            node.submit(Operation(lambda _: answered.put_nowait(key), key, "", version, client=key))
 
-            node.submit(Operation(finish, key, "", version, client=key))
-
-        put("first", 0)
-        await asyncio.sleep(0)
-        for number in range(5):
-            put(f"other-{number}", 0)
-        await enough
+        for key in "abcdef":
+            answered.put_nowait(key)
+        while len(batches) < 40:
+            keys = [await answered.get()]
+            keys += [answered.get_nowait() for _ in range(answered.qsize())]
+            with node.log_store._work:  # the disk saves nothing until all of these clients have asked
+                for key in keys:
+                    await asyncio.sleep(0)  # the node may begin an entry before each client asks
+                    put(key)
+                await asyncio.sleep(0)
 
     node.listeners.append(Counts())
     on_loop(ask())
-    assert batches[0] == 1
+    assert batches[:2] == [1, 5]
     assert batches[-10:] == [6] * 10
 
 
@@ -230,9 +231,11 @@ def test_a_watch_goes_on_when_its_node_is_gone(local):
         events.close()
 
 
-def test_no_round_of_reads_for_each_read(local):
+def test_no_round_of_reads_for_each_read(local, monkeypatch):
+    # A stall between the readings of two clocks looks like a suspension of the machine, which ends a lease.
+    monkeypatch.setattr("kvraft.service.consensus.read_rounds.SHORTEST_SLEEP", math.inf)
     cluster = local()
-    with cluster.client() as client:
+    with cluster.client(timeout=30) as client:
         client.put("a", "1", 0)
         sent = []
 
@@ -240,17 +243,24 @@ def test_no_round_of_reads_for_each_read(local):
             def request_sent(self, peer: int, request: Any, size: int) -> None:
                 sent.append(request)
 
+        async def get_together(reads: str) -> set[Any]:
+            futures = [client.get_later("a", reads=reads) for _ in range(500)]
+            return set(await asyncio.gather(*map(asyncio.wrap_future, futures)))
+
         leader = cluster.node(cluster.leader())
+        leader.raft.election_timeout = (1000.0, 2000.0)  # its lease lasts longer than the test
+        began, log = time.monotonic(), leader.raft.log.last_index
         leader.listeners.append(Counts())
-        futures = [client.get_later("a", reads="index") for _ in range(500)]
-        assert {future.result() for future in futures} == {("1", 1, Err.OK)}
-        assert len(sent) < 200, "500 reads, two messages a round"
-        began = time.monotonic()
-        before, log = len(sent), leader.raft.log.last_index
-        futures = [client.get_later("a", reads="lease") for _ in range(500)]
-        assert {future.result() for future in futures} == {("1", 1, Err.OK)}
+        assert on_loop(get_together("index")) == {("1", 1, Err.OK)}
+        messages = len(sent)
         heartbeats = 2 * (2 + (time.monotonic() - began) / PATIENT.heartbeat)
-        assert len(sent) - before < max(40, heartbeats), "leases ask nobody"
+        assert messages - heartbeats < 20, "500 reads, two messages a round"
+        with mock.patch.object(leader.raft, "read", wraps=leader.raft.read) as ask_for_round:
+            assert on_loop(get_together("lease")) == {("1", 1, Err.OK)}
+        assert not ask_for_round.called, "leases ask nobody"
+        for follower in cluster.followers():
+            cluster.stop(follower, graceful=False)
+        assert client.get("a", reads="lease") == ("1", 1, Err.OK)
         assert leader.raft.log.last_index == log
 
 
