@@ -142,7 +142,7 @@ class Node:
         # While the timer runs, the next entry waits for the clients that are expected to ask again at once.
         self._delay = BatchDelay()
         self._delay_timer: asyncio.TimerHandle | None = None
-        # Set when there is something to apply.
+        # Set when there is something to apply, or a snapshot may have become due.
         self._work = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
         self._last_role = ("follower", 0, None)
@@ -188,7 +188,9 @@ class Node:
             self.raft.bytes_in_flight,
         )
         self.gets = Reads(self.raft, self.store, self.intake)
-        self.snapshots = Snapshots(self.raft, self.store, self.log_store, self.listeners, settings.snapshot_bytes)
+        self.snapshots = Snapshots(
+            self.raft, self.store, self.log_store, self.listeners, settings.snapshot_bytes, self._work.set
+        )
         self.transport.start(self)
         self._run(self._applier())
 
@@ -419,6 +421,7 @@ class Node:
                         since_pause = 0
                         await asyncio.sleep(0)
                 self._applied()
+            self._take_snapshot_if_due()
 
     def _apply(self, index: int, command: bytes | None) -> int:
         """Applies one entry, answers the clients that wait for it, and returns how many operations it held."""
@@ -465,15 +468,18 @@ class Node:
 
     def _applied(self) -> None:
         """Answers waiting gets, schedules the next batch, and takes a snapshot if due. Call it after applying."""
-        index = self.store.index
-        self.gets.applied(index)
+        self.gets.applied(self.store.index)
         if self.raft.role is Role.LEADER:
             if self._delay_timer is not None:
                 self._delay_timer.cancel()
             self._delay_timer = self.raft.loop.call_later(WAIT_SECONDS, self._end_delay)
             self._begin_batches_soon()
+        self._take_snapshot_if_due()
+
+    def _take_snapshot_if_due(self) -> None:
+        """Begins a snapshot if due. Only the applier may call it, so that the store is not partly applied or loaded."""
         if self.snapshots.is_due:
-            self._run(self.snapshots.take(index))
+            self._run(self.snapshots.take(self.store.index))
 
     # -------------------------------------------------------------- called by EventRaft and LogStore
 

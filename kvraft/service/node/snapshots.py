@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import queue
 import time
-from collections.abc import Coroutine, Iterable, Iterator
+from collections.abc import Callable, Coroutine, Iterable, Iterator
 from typing import Any
 
 from kvraft.service.consensus.event_raft import EventRaft
@@ -42,6 +42,7 @@ class Snapshots:
 
     Args:
         snapshot_bytes: the size of the log at which a snapshot is due.
+        on_end: called when taking or receiving a snapshot has ended, because the next one may already be due.
 
     Attributes:
         is_taking: whether a snapshot is being written, or is written and waits for a follower to catch up.
@@ -50,17 +51,26 @@ class Snapshots:
     """
 
     def __init__(
-        self, raft: EventRaft, store: ServiceStore, log_store: LogStore, listeners: Listeners, snapshot_bytes: int
+        self,
+        raft: EventRaft,
+        store: ServiceStore,
+        log_store: LogStore,
+        listeners: Listeners,
+        snapshot_bytes: int,
+        on_end: Callable[[], object],
     ) -> None:
         self._raft, self._store, self._log_store, self._listeners = raft, store, log_store, listeners
-        self._snapshot_bytes = snapshot_bytes
+        self._snapshot_bytes, self._on_end = snapshot_bytes, on_end
         self.is_taking = self.is_repairing = False
         # The number of snapshots that are being received from peers.
         self._incoming = 0
 
     @property
     def is_due(self) -> bool:
-        return not self.is_taking and self._fullness() > 1
+        """Whether the log is too long, and a snapshot that begins now could shorten it."""
+        if self.is_taking or self._incoming or self._raft.killed:
+            return False
+        return self._store.index > self._raft.log.last_included_index and self._fullness() > 1
 
     def _fullness(self) -> float:
         log, most = self._raft.log, self._snapshot_bytes
@@ -99,6 +109,7 @@ class Snapshots:
                 await asyncio.to_thread(file.check)
         except _Abandoned:
             self.is_taking = False
+            self._on_end()
             return
         finally:
             self._listeners.tell("snapshot_ended", "take", None, size, time.monotonic() - began)
@@ -112,6 +123,7 @@ class Snapshots:
         if not self._raft.killed and not self._incoming:
             self._raft.replace_snapshot(index, file)
             self._listeners.tell("snapshot_taken", index, size, seconds)
+        self._on_end()
 
     async def _write(self, head: bytes, view: View) -> SnapshotFile:
         """Writes the file on a thread, which asks the event loop for one piece at a time. Raises: _Abandoned."""
@@ -157,6 +169,7 @@ class Snapshots:
             return await done
         finally:
             self._incoming -= 1
+            self._on_end()
             self._listeners.tell("snapshot_ended", "install", peer, size, time.monotonic() - began)
 
     async def install(self, message: ApplyMsg, calls: DiskCalls) -> None:

@@ -172,18 +172,10 @@ class LocalCluster:
         leader = self.leader()
         return [number for number in self.running if number != leader]
 
-    def finish_snapshots(self) -> None:
-        """Waits until the leader has taken every snapshot that is due.
-
-        A snapshot that becomes due while another is being written begins only when the next entry is applied.
-        """
-
-        async def is_finished(node: Node) -> bool:
-            if node.snapshots.is_due and node.store.index == node.raft.log.last_index:
-                node.raft.propose(None)
-            return not (node.snapshots.is_due or node.snapshots.is_taking)
-
-        eventually(lambda: on_loop(is_finished(self.node(self.leader()))))
+    def wait_for_short_log(self) -> None:
+        """Waits until snapshots have brought the leader's log within its limit."""
+        leader = self.node(self.leader())
+        eventually(lambda: leader.raft.log.size <= leader.settings.snapshot_bytes)
 
     def client(self, **options: Any) -> Client:
         return Client(self.peers, **options)

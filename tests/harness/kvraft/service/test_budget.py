@@ -138,7 +138,7 @@ def test_snapshots_to_several_peers_stay_within_a_small_budget(local):
     with cluster.client(timeout=60) as client:
         for number in range(60):
             client.put(str(number), "x" * 50_000, 0)
-    cluster.finish_snapshots()
+    cluster.wait_for_short_log()
     eventually(lambda: cluster.node(leader).raft.log.last_included_index > 40)
     held = []
 

@@ -312,7 +312,7 @@ def test_snapshots_bound_the_log_and_serve_those_who_were_away(local):
         for version in range(150):
             client.put("a", "x" * 1000, version)
         leader = cluster.node(cluster.leader())
-        cluster.finish_snapshots()
+        cluster.wait_for_short_log()
         eventually(lambda: leader.raft.log.last_included_index > 50)
         assert leader.raft.log.size < 100_000
         eventually(lambda: len(list((leader.settings.data / "raft").glob("snapshot-*"))) == 1)

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import threading
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -27,20 +29,23 @@ TERM = 1000
 def follower(local: Callable[..., LocalCluster]) -> Callable[..., Node]:
     """A function that starts node 0 of 3. The test plays the other two."""
 
-    def start(files: Callable[[Path], Files] = RealFiles) -> Node:
+    def start(files: Callable[[Path], Files] = RealFiles, **options: Any) -> Node:
         cluster = local(0)
         cluster.peers = [cluster.spare_address() for _ in range(3)]
-        cluster.start(0, files=files)
+        cluster.start(0, files=files, **options)
         return cluster.node(0)
 
     return start
 
 
-def appended(node: Node, first: int, count: int) -> asyncio.Future[Any]:
-    """Appends `count` empty entries from index `first` on, all committed. Returns the future of the reply."""
+def appended(node: Node, first: int, count: int, *, uncommitted: int = 0) -> asyncio.Future[Any]:
+    """Appends `count` empty entries from index `first` on, and commits them. Returns the future of the reply.
+
+    The last `uncommitted` of the entries are not committed.
+    """
     reply = asyncio.get_running_loop().create_future()
     entries = [LogEntry(TERM, None)] * count
-    args = AppendEntriesArgs(TERM, 1, first - 1, TERM if first > 1 else 0, entries, first + count - 1)
+    args = AppendEntriesArgs(TERM, 1, first - 1, TERM if first > 1 else 0, entries, first + count - 1 - uncommitted)
     node.raft.receive(args, lambda payload: reply.set_result(decode(payload)))
     return reply
 
@@ -96,6 +101,69 @@ def test_the_nodes_own_snapshot_does_not_remove_the_one_that_comes_in(follower, 
     assert Path(node.raft.snapshot_data.path).exists()
 
 
+async def finish_work(node: Node) -> None:
+    """Waits until the node has applied what is committed, and is not taking a snapshot."""
+    async with asyncio.timeout(60):
+        while node._work.is_set() or node.snapshots.is_taking:
+            await asyncio.sleep(0.001)
+
+
+@pytest.mark.parametrize(
+    ("uncommitted", "is_killed", "expected"),
+    [(0, False, [3, 6]), (1, False, [3, 5]), (3, False, [3]), (0, True, [3])],
+    ids=["all committed", "log stays too long", "nothing to compact", "killed"],
+)
+def test_an_overdue_snapshot_needs_no_further_entry(follower, monkeypatch, uncommitted, is_killed, expected):
+    """Entries 4 to 6 arrive while the snapshot at index 3 is held back. Any entry makes the log too long."""
+    node = follower(snapshot_bytes=1)
+    monkeypatch.setattr("kvraft.service.node.snapshots.MOST_LOGS", math.inf)
+    begun = []
+
+    class Counts(Listener):
+        def snapshot_began(self, kind: str, peer: int | None) -> None:
+            begun.append(node.store.index)
+
+    async def test() -> None:
+        with mock.patch.object(node.raft, "is_needed", return_value=True):
+            await appended(node, 1, 3)
+            while not begun:
+                await asyncio.sleep(0.001)
+            await appended(node, 4, 3, uncommitted=uncommitted)
+            assert node.store.index == 6 - uncommitted
+        if is_killed:
+            node.raft.kill()
+        await finish_work(node)
+
+    node.listeners.append(Counts())
+    on_loop(test())
+    assert begun == expected
+    assert node.raft.log.last_included_index == (0 if is_killed else expected[-1])
+
+
+def test_an_overdue_snapshot_is_taken_once_an_incoming_one_has_failed(follower):
+    node = follower(snapshot_bytes=1)
+    may_go_on = threading.Event()
+
+    def pieces() -> Iterable[bytes]:
+        yield b""
+        may_go_on.wait(120)
+        raise ConnectionError
+
+    async def test() -> None:
+        args = InstallSnapshotArgs(TERM, 1, 9, TERM, b"")
+        installing = asyncio.ensure_future(node.receive_snapshot(1, args, pieces()))
+        await appended(node, 1, 3)
+        await finish_work(node)
+        may_go_on.set()
+        assert node.raft.log.last_included_index == 0
+        with pytest.raises(ConnectionError):
+            await installing
+        await finish_work(node)
+
+    on_loop(test())
+    assert node.raft.log.last_included_index == 3
+
+
 def one_without(cluster: LocalCluster, *, megabytes: int) -> int:
     """Stops a node, and has the others write so much that it needs a snapshot. Returns its number."""
     with cluster.client() as client:
@@ -105,7 +173,7 @@ def one_without(cluster: LocalCluster, *, megabytes: int) -> int:
         for number in range(megabytes):
             client.put(f"key-{number}", "x" * 1_000_000, 0)
     leader = cluster.node(cluster.leader())
-    cluster.finish_snapshots()
+    cluster.wait_for_short_log()
     eventually(lambda: leader.raft.log.last_included_index > min(megabytes - 1, 25))
     return away
 
