@@ -29,6 +29,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.links import Links
 from kvraft.service.process.cluster import node_ports
 from kvraft.service.process.joining import join
+from labrpc.base.child_processes import start_python
 from labrpc.storage.files import Files, RealFiles
 from tests.harness.conftest import ROOT
 from tests.harness.waiting import eventually
@@ -172,6 +173,16 @@ class LocalCluster:
         leader = self.leader()
         return [number for number in self.running if number != leader]
 
+    def make_leader(self, number: int) -> None:
+        """Transfers leadership to node `number`. Asks again if a slow disk or a stall makes the transfer time out."""
+
+        async def ask(raft: EventRaft) -> bool:
+            if raft.me != number and raft.catch_up is None:
+                raft.transfer_leadership(number)
+            return raft.me == number
+
+        eventually(lambda: on_loop(ask(self.node(self.leader()).raft)))
+
     def wait_for_short_log(self) -> None:
         """Waits until snapshots have brought the leader's log within its limit."""
         leader = self.node(self.leader())
@@ -209,6 +220,14 @@ def quick_disks(monkeypatch: pytest.MonkeyPatch) -> None:
     On a busy machine a single fsync may take longer than such a load, which then has no answer to count.
     """
     monkeypatch.setattr(os, "fsync", lambda handle: None)
+
+
+@pytest.fixture
+def steady_clock(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Gives the worker of a load a clock that ignores stalls of the machine; see load/steady_worker.py."""
+    worker = "tests.harness.kvraft.load.steady_worker"
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setattr("kvraft.load.runner.start_python", lambda _, **options: start_python(worker, **options))
 
 
 @pytest.fixture

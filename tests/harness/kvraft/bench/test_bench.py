@@ -18,30 +18,34 @@ import pytest
 
 from kvraft.load import Load, Recorded
 from tests.harness.kvraft.conftest import ROOT, environment, kvraft, kvraft_process, processes_of
+from tests.harness.waiting import eventually
 
 QUICK = ("--clients", "4", "--seconds", "0.5", "--warm-up", "0.2")
 
+OPEN_LOOP = ("--rate", "100")
+"""An open loop makes up for a stall. A closed loop counts nothing if a stall lasts from its warm-up to its end."""
 
-def bench(cluster, *arguments):
-    return kvraft("bench", "--nodes-at", ",".join(cluster.peers), *QUICK, *arguments)
+
+def bench(cluster, *arguments, loop=OPEN_LOOP):
+    return kvraft("bench", "--nodes-at", ",".join(cluster.peers), *QUICK, *loop, *arguments)
 
 
 @pytest.mark.smoke("kvraft bench")
-def test_a_load_on_a_cluster_that_runs_and_its_comparison(quick_disks, local, tmp_path):
+def test_a_load_on_a_cluster_that_runs_and_its_comparison(quick_disks, steady_clock, local, tmp_path):
     cluster = local()
     cluster.leader()
     old, new = tmp_path / "old.json", tmp_path / "new.json"
-    done = bench(cluster, "--json", str(old))
+    done = bench(cluster, "--json", str(old), "--warm-up", "0", loop=())  # so the first puts count
     assert done.returncode == 0, done.stderr
-    assert "warm-up" in done.stderr
     assert "op/s" in done.stderr
     for words in ("p99.9 ms", "put, corrected", "closed loop, 4 clients over 4 connections", "percentiles to 0.4%"):
         assert words in done.stdout
     written = json.loads(old.read_text())
     assert written["kinds"]["put"]["outcomes"]["OK"] > 0
     assert {"cores", "kernel", "python", "load_average"} <= set(written["facts"]["machine"])
-    done = bench(cluster, "--json", str(new), "--read-share", "0.5", "--rate", "100")
+    done = bench(cluster, "--json", str(new), "--read-share", "0.5")
     assert done.returncode == 0, done.stderr
+    assert "warm-up" in done.stderr
     assert "open loop, 100 op/s" in done.stdout
     done = kvraft("bench", "compare", str(old), str(new))
     assert done.returncode == 0, done.stderr
@@ -55,7 +59,7 @@ def test_a_load_on_a_cluster_that_runs_and_its_comparison(quick_disks, local, tm
 @pytest.mark.exhaustive
 def test_a_cluster_of_its_own(tmp_path):
     file = tmp_path / "result.json"
-    gets = (*QUICK, "--read-share", "1")  # a put may wait for a busy disk longer than this load lasts
+    gets = (*QUICK, *OPEN_LOOP, "--read-share", "1")  # a put may wait for a busy disk longer than this load lasts
     done = kvraft("bench", "--nodes", "3", *gets, "--data", str(tmp_path / "data"), "--json", str(file), "--plain")
     assert done.returncode == 0, done.stderr
     facts = json.loads(file.read_text())["facts"]
@@ -146,6 +150,7 @@ def test_a_good_file_is_not_replaced_by_a_worse_one(quick_disks, local, tmp_path
     good = file.read_bytes()
     down = cluster.followers()[0]
     cluster.stop(down)
+    eventually(lambda: not any(node.transport.is_connected(down) for node, _ in cluster.running.values()))
     done = bench(cluster, "--json", str(file))
     assert f"node {down} did not answer; so the figures are not those of 3 nodes" in done.stdout
     assert file.read_bytes() == good

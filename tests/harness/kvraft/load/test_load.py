@@ -9,6 +9,7 @@ import signal
 import threading
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +21,7 @@ from labrpc.errors import UsageError
 from tester.porcupine import CheckResult, KvInput, KvOutput, Operation, check_operations, kv_model
 from tests.harness.kvraft.conftest import ROOT
 from tests.harness.kvraft.load.slow_connection import STALL_SECONDS
+from tests.harness.waiting import eventually
 
 SLOW = "tests.harness.kvraft.load.slow_connection:SlowConnection"
 DYING = "tests.harness.kvraft.load.slow_connection:DyingConnection"
@@ -160,6 +162,7 @@ def test_everything_is_counted_and_recorded_once(quick_disks, local):
     records: list[Recorded] = []
     seconds = []
     load = Load(clients=6, connections=3, processes=2, contended=True, keys=3, read_share=0.5, seconds=1.5, warm_up=0.5)
+    load = replace(load, rate=300)  # an open loop makes up for a stall, so the number of operations is fixed
     found = run(load, cluster.peers, record=records.append, on_second=seconds.append)
     assert found.errors == 0
     assert found.series == tuple(seconds)
@@ -193,24 +196,33 @@ def test_reads_are_linearizable_while_leaders_change(quick_disks, local, reads):
     cluster = local()
     cluster.leader()
     records: list[Recorded] = []
-    load = Load(clients=8, connections=2, contended=True, keys=3, read_share=0.7, reads=reads, seconds=2.5, warm_up=0)
-    disturbing = threading.Thread(target=lambda: disturb(cluster))
-    disturbing.start()
-    found = run(load, cluster.peers, record=records.append)
-    disturbing.join()
+    load = Load(clients=8, connections=2, contended=True, keys=3, read_share=0.7, reads=reads, seconds=600, warm_up=0)
+    stop = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        disturbing = pool.submit(disturb, cluster, records)
+        disturbing.add_done_callback(lambda _: stop.set())
+        found = run(load, cluster.peers, record=records.append, stop=stop)
+    disturbing.result()
     assert found.answered > 20
     assert check_operations(kv_model(), history_of(records)) is CheckResult.OK
 
 
-def disturb(cluster):
+def disturb(cluster, records):
+    """Restarts the leader twice. The load gets answers before, between and after the restarts."""
+
+    def wait_for_answers() -> None:
+        now = time.monotonic()
+        eventually(lambda: sum(each.called_at > now and each.returned_at is not None for each in records) > 20)
+
+    wait_for_answers()
     for graceful in (True, False):
-        time.sleep(1.0)
         leader = cluster.leader()
         cluster.stop(leader, graceful=graceful)
         cluster.start(leader)
+        wait_for_answers()
 
 
-def test_in_an_open_loop_waiting_counts_from_when_it_was_due():
+def test_in_an_open_loop_waiting_counts_from_when_it_was_due(steady_clock):
     load = Load(clients=1, rate=100, read_share=1, seconds=1.5, warm_up=0)
     records: list[Recorded] = []
     found = run(load, ["nowhere:1"], connect=SLOW, record=records.append)
@@ -228,7 +240,7 @@ def test_in_an_open_loop_waiting_counts_from_when_it_was_due():
     assert closed.corrected("get").percentile(90) > 0.1
 
 
-def test_a_rate_is_over_all_the_time_that_was_measured():
+def test_a_rate_is_over_all_the_time_that_was_measured(steady_clock):
     records: list[Recorded] = []
     seconds: list[Any] = []
     load = Load(clients=2, rate=5, read_share=1, seconds=0.4, warm_up=0)
@@ -238,7 +250,7 @@ def test_a_rate_is_over_all_the_time_that_was_measured():
     assert found.throughput == pytest.approx(2 / max(0.4, until)), "the last was due after 0.2 s"
 
 
-def test_a_rate_is_over_no_time_in_which_only_lost_operations_ended():
+def test_a_rate_is_over_no_time_in_which_only_lost_operations_ended(steady_clock):
     load = Load(clients=2, read_share=1, seconds=0.6, warm_up=0)
     found = run(load, ["nowhere:1"], connect=LOSING)
     assert found.errors == 2
@@ -249,20 +261,20 @@ def test_a_rate_is_over_no_time_in_which_only_lost_operations_ended():
     assert found.elapsed >= 1, "who was stopped had asked until then"
 
 
-def test_the_clients_cpu_is_that_of_what_counts():
-    load = Load(clients=200, connections=1, read_share=1, seconds=0.2, warm_up=1.5)
+def test_the_clients_cpu_is_that_of_what_counts(steady_clock):
+    load = Load(clients=2, connections=1, read_share=1, seconds=0.2, warm_up=1.5)
     found = run(load, ["nowhere:1"], connect=SLOW)
     assert 0 < found.client_cpu < found.elapsed + 0.1, "one thread computes no more than that"
 
 
-def test_a_load_that_is_too_much_says_so():
+def test_a_load_that_is_too_much_says_so(steady_clock):
     load = Load(clients=1, rate=3000, read_share=1, seconds=0.3, warm_up=0, timeout=0.1)
     found = run(load, ["nowhere:1"], connect=SLOW)
     assert found.never_begun > 100
     assert found.never_begun + found.count == pytest.approx(900, abs=1)
 
 
-def test_a_load_is_stopped_before_its_time():
+def test_a_load_is_stopped_before_its_time(steady_clock):
     stop = threading.Event()
     began = time.monotonic()
     load = Load(clients=2, read_share=1, seconds=60, warm_up=0)

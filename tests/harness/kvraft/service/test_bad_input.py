@@ -188,9 +188,7 @@ def test_a_full_disk_stops_its_node_and_loses_nothing(local, small_disk):
     cluster = local(places={victim: small_disk / "data"})
     with cluster.client() as client:
         client.put("first", "1", 0)
-        if cluster.leader() != victim:
-            on_loop(_transfer(cluster.node(cluster.leader()), victim))
-            eventually(lambda: cluster.leader() == victim)
+        cluster.make_leader(victim)
         written = 0
         while not cluster.node(victim).failed.done():
             assert client.put(f"large-{written}", "x" * 50_000, 0) in (Err.OK, Err.MAYBE)
@@ -211,10 +209,7 @@ def test_a_disk_that_fills_up_stops_its_node_until_there_is_room(local):
     with cluster.client() as client:
         for version in range(10):
             assert client.put("a", str(version), version) is Err.OK
-        if cluster.leader() != victim:
-            eventually(lambda: cluster.node(victim).store.index == cluster.node(cluster.leader()).store.index)
-            on_loop(_transfer(cluster.node(cluster.leader()), victim))
-            eventually(lambda: cluster.leader() == victim)
+        cluster.make_leader(victim)
         disk.is_full = True
         results = [client.put("a", str(version), version) for version in range(10, 13)]
         assert set(results) <= {Err.OK, Err.MAYBE}
@@ -227,10 +222,6 @@ def test_a_disk_that_fills_up_stops_its_node_until_there_is_room(local):
         cluster.start(victim)
         assert client.put("a", "on", 13) is Err.OK
         eventually(lambda: cluster.node(victim).store.get(GetArgs("a")).version == 14)
-
-
-async def _transfer(node, to):
-    assert node.raft.transfer_leadership(to)
 
 
 def test_a_node_whose_directory_is_an_older_copy_is_named_and_not_asked_for_ever(local, caplog):

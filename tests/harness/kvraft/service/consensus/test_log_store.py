@@ -208,12 +208,11 @@ def test_saves_that_come_together_cost_one_fsync(tmp_path):
     commits = []
     opened = Opened(tmp_path, on_commit=lambda *numbers: commits.append(numbers))
     with opened.store._work:  # so that the writer takes them together
-        pass
-    saves = [opened.store.save(Change(1, 0, 0, 0, n + 1, [(1, b"%d" % n)]), None) for n in range(200)]
+        saves = [opened.store.save(Change(1, 0, 0, 0, n + 1, [(1, b"%d" % n)]), None) for n in range(200)]
     eventually(lambda: saves[-1].done())
     opened.store.close()
     assert sum(count for count, *_ in commits) == 200
-    assert len(commits) < 100
+    assert len(commits) == 1
     assert len(reopened(tmp_path)[4]) == 200
 
 

@@ -22,6 +22,21 @@ from tests.harness.waiting import eventually
 READS = ("index", "lease", "log")
 
 
+def put_and_check(client: Client, nodes: list[str], value: str, version: int) -> None:
+    """Puts `value` under "a". The answer must be OK, or MAYBE if a stall has caused an election among `nodes`."""
+
+    def terms() -> list[int]:
+        try:
+            return [client.status(node, timeout=30).term for node in nodes]
+        except Unavailable:  # a node is still starting
+            return []
+
+    before = min(eventually(terms))
+    err = client.put("a", value, version, timeout=60)
+    assert err is Err.OK or (err is Err.MAYBE and max(eventually(terms)) > before)
+    assert client.get("a", timeout=60) == (value, version + 1, Err.OK)
+
+
 def test_histories_are_linearizable_while_leaders_are_killed(processes):
     cluster = processes(3, "--snapshot-bytes", "20000")
     history: list[Operation] = []
@@ -68,7 +83,10 @@ def test_histories_are_linearizable_while_leaders_are_killed(processes):
                 cluster.processes[leader].wait(60)
                 cluster.start(leader)
             time.sleep(0.7)
-        over.set()
+        try:
+            eventually(lambda: sum(each.output is not None for each in history) > 100)
+        finally:
+            over.set()
         for worker in workers:
             worker.join()
     assert check_operations(kv_model(), history) is CheckResult.OK
@@ -101,7 +119,7 @@ def test_commands_and_their_exit_codes(local):
         "--nodes",
         ",".join([cluster.peers[successor], *cluster.peers[:successor], *cluster.peers[successor + 1 :]]),
     )
-    done = kvraft("transfer", str(successor), *nodes)
+    done = kvraft("transfer", str(successor), "--timeout", "60", *nodes)
     assert done.returncode == 0
     assert done.stdout.endswith(f"hands over to node {successor}\n")
     assert cluster.leader() == successor
@@ -185,7 +203,7 @@ def test_sigterm_ends_a_node_in_order(processes):
         assert cluster.processes[leader].wait(60) == 0
         assert "has stopped" in cluster.log(leader)
         assert "Traceback" not in cluster.log(leader)
-        assert client.put("a", "2", 1) is Err.OK
+        put_and_check(client, [node for node in cluster.peers if node != cluster.peers[leader]], "2", 1)
 
 
 @pytest.mark.smoke("kvraft cluster", "kvraft serve")
@@ -199,7 +217,9 @@ def test_a_cluster_in_one_command(tmp_path, patient_clients):
         nodes = process.stdout.readline().strip().removeprefix("export KVRAFT_NODES=").split(",")
         assert len([path for path in (tmp_path / "data").glob("node-*") if path.is_dir()]) == 3, "from the beginning"
         with Client(nodes) as client:
-            assert client.put("a", "1", 0, timeout=30) is Err.OK
+            client.get("a", timeout=60)  # waits for the first election
+            put_and_check(client, nodes, "1", 0)
+        assert len(processes_of(tmp_path)) == 4
         lines = []
         while not any("leader" in line for line in lines):
             lines.append(process.stdout.readline())
@@ -209,7 +229,7 @@ def test_a_cluster_in_one_command(tmp_path, patient_clients):
         process.kill()
         process.wait()
         process.stdout.close()
-    assert not _listening(nodes), "its nodes have ended with it"
+    assert not processes_of(tmp_path), "its nodes have ended with it"
     done = kvraft("cluster", "--nodes", "5", "--data", str(tmp_path / "data"))
     assert done.returncode == 2
     assert "holds a cluster of 3 nodes, not of 5" in done.stderr
@@ -230,18 +250,6 @@ def test_a_cluster_that_is_killed_leaves_no_node_either(tmp_path):
         eventually(lambda: len(processes_of(tmp_path)) == 4, 30)
         process.kill()
     eventually(lambda: not processes_of(tmp_path), 30)
-
-
-def _listening(nodes: list[str]) -> list[str]:
-    import socket
-
-    found = []
-    for node in nodes:
-        host, _, port = node.rpartition(":")
-        with socket.socket() as probe:
-            if probe.connect_ex((host, int(port))) == 0:
-                found.append(node)
-    return found
 
 
 @pytest.mark.parametrize("command", ["serve", "cluster", "get", "put", "watch", "status", "transfer"])
@@ -273,5 +281,5 @@ def test_a_node_paused_for_long_comes_back(processes):
         cluster.processes[leader].send_signal(signal.SIGCONT)
         node = cluster.peers[leader]
         eventually(lambda: client.status(node, timeout=30).role == "follower")
-        assert client.put("a", "3", 2) is Err.OK
+        put_and_check(client, cluster.peers, "3", 2)
         eventually(lambda: (seen := client.status(node, timeout=30)).applied_index == seen.commit_index)
