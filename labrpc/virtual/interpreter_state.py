@@ -37,11 +37,8 @@ class _Before:
 
 def enter() -> None:
     """Collects garbage and switches off automatic collection. Must be called when a run begins."""
-    _Before.runs += 1
-    if _Before.runs == 1:
-        _Before.recursion_limit = sys.getrecursionlimit()
-        _Before.collects = gc.isenabled()
-        gc.disable()
+    if not _Before.runs:
+        # Collect before changing any setting, because Ctrl-C or a time limit may end a long collection with an error.
         gc.collect()
         if time.process_time() - _Before.full_check_at > _LOOKS_AT_ALL_EACH_S:
             _Before.full_check_at = time.process_time()
@@ -50,6 +47,10 @@ def enter() -> None:
                 gc.collect()
                 _Before.blocks = sys.getallocatedblocks()
         gc.freeze()
+        _Before.recursion_limit = sys.getrecursionlimit()
+        _Before.collects = gc.isenabled()
+        gc.disable()
+    _Before.runs += 1
 
 
 def leave() -> None:

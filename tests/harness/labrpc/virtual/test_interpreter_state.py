@@ -3,8 +3,12 @@
 import gc
 import sys
 import weakref
+from unittest import mock
+
+import pytest
 
 from labrpc.virtual import interpreter_state
+from tester.clusters.run import Plan, Run
 
 
 class Cycle:
@@ -23,6 +27,23 @@ def test_a_collection_that_is_put_off_comes_at_the_end_of_the_block():
         garbage = weakref.ref(Cycle())
         assert not gc.isenabled()
     assert garbage() is None
+    assert gc.isenabled()
+
+
+def test_an_interrupt_during_the_collection_leaves_no_run_open():
+    with mock.patch.object(gc, "collect", side_effect=KeyboardInterrupt), pytest.raises(KeyboardInterrupt):
+        interpreter_state.enter()
+    run()
+    assert gc.isenabled()
+
+
+def test_a_run_closes_a_simulator_that_has_no_cluster():
+    outer = Run(1)
+    outer.world()
+    with outer.aside(Plan()):
+        outer.world()
+    assert not gc.isenabled()
+    outer.close()
     assert gc.isenabled()
 
 
