@@ -11,6 +11,7 @@ import os
 import shutil
 import stat
 import subprocess
+import threading
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
@@ -139,15 +140,25 @@ class GitSource:
             stderr=subprocess.DEVNULL,
         ) as process:
             assert process.stdout is not None
-            data = process.stdout.read(most + 1)
-            if len(data) > most:
+            is_late = threading.Event()
+
+            def give_up() -> None:
+                is_late.set()
                 process.kill()
-                raise Refused(f"the repository is too large: `git {arguments[0]}` prints more than {most} bytes")
+
+            timer = threading.Timer(_TIMEOUT_S, give_up)  # reading has no timeout of its own
+            timer.start()
             try:
-                code = process.wait(timeout=_TIMEOUT_S)
-            except subprocess.TimeoutExpired:
+                data = process.stdout.read(most + 1)
+                if len(data) > most:
+                    raise Refused(f"the repository is too large: `git {arguments[0]}` prints more than {most} bytes")
+                code = process.wait()
+            finally:
                 process.kill()
-                raise Refused("git takes too long to read the repository") from None
+                timer.cancel()
+                timer.join()
+        if is_late.is_set():
+            raise Refused(f"git takes too long to read the repository (over {_TIMEOUT_S:g} s); submit a fresh clone")
         if code and not optional:
             raise Refused(f"git {arguments[0]} cannot read the repository: it is damaged or incomplete")
         return data

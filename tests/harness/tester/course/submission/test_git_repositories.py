@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from tester.course.submission import folders_and_archives
+from tester.course.submission import folders_and_archives, git_repositories
 from tester.course.submission.read_submission import take_folder
 from tester.course.submission.submission import Refusal
 from tester.instructor.intake.read_download import take_all
@@ -109,6 +110,13 @@ def test_a_damaged_repository_is_refused(repository):
             path.chmod(0o600)
             path.write_bytes(b"nonsense")
     assert reason(repository)
+
+
+def test_a_repository_that_makes_git_hang_is_refused(repository, monkeypatch):
+    monkeypatch.setattr(git_repositories, "_TIMEOUT_S", 0.1)
+    (repository / ".git" / "config").unlink()
+    os.mkfifo(repository / ".git" / "config")
+    assert "takes too long" in reason(repository)
 
 
 def test_a_repository_may_lack_what_is_not_taken(repository):
