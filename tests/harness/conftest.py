@@ -20,7 +20,7 @@ from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.busy_threads import busy_listeners
 from labrpc.virtual.untrusted_child import Bounds
-from tester.base.course_parts import added_tests, use_course
+from tester.base.course_parts import active_course, added_tests, use_course
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
 from tester.parts import course_folder
@@ -90,8 +90,8 @@ def pytest_collection_finish() -> None:
 
 
 def pytest_runtest_teardown() -> None:
-    """A command that ran in this process may have loaded a course, and with it the course's tests and solution."""
-    if course_folder() is not None or added_tests():
+    """A command that ran in this process may have loaded a course, and with its settings, tests and solution."""
+    if active_course() or course_folder() is not None or added_tests():
         use_course(None)
 
 

@@ -59,6 +59,8 @@ def run_tester(*arguments: str, typed: str = "") -> tuple[int, str]:
 
     def run_pytest(given: Sequence[str]) -> int:
         with mock.patch.dict(sys.modules), mock.patch.object(sys, "path", [*sys.path]):
+            for plugin in (argument for argument in given if argument.startswith("tester.plugin.")):
+                sys.modules.pop(plugin, None)  # pytest prints a warning if an earlier test has imported it
             return pytest.main(["-p", "no:cacheprovider", "-p", "no:faulthandler", _NO_HYPOTHESIS, *given])
 
     printed = io.StringIO()

@@ -17,7 +17,7 @@ import_lab_plainly()  # pytest loads this plugin before the lab's own, and rewri
 from labrpc.virtual import interpreter_state  # noqa: E402
 from tests.harness import durations, shell_variables  # noqa: E402
 
-pytest_plugins = ["tests.harness.durations", "tests.harness.shards", "tests.harness.skips", "tests.harness.tiers"]
+pytest_plugins = [f"tests.harness.{name}" for name in ("durations", "leaks", "shards", "skips", "tiers")]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
