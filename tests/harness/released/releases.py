@@ -40,7 +40,7 @@ COMMITS = {
     "0.4.0": "5b1aa0b3a2e5aef1210adc189eb3d1b2e8b6f0cd",
     "0.5.0": "09193ce7cee35420b89e5806324506f28fddb176",
     "0.6.0": "3f209f7bfaabfe5690d10fd76130b1a1dda8d76a",
-    "0.7.0": "4ea45fe1a8caff91446133b9ad4e61cfeb7327b3",
+    "0.7.0": "57f65c5f208a6e6fdb813bb769ff10f688d00190",
 }
 """The commit of each release, the earliest first. The second release had the version number of the first."""
 
