@@ -40,7 +40,7 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
         events: the journal numbers (from 1) of the events that show the failure. See `blamed_event`.
         place: the file:line of the code that failed. It is given if the rule alone does not locate the mistake.
         facts: further details by name. The rule's declaration lists them. Any verdict may have `event`, and the `key`
-            of a store that it is about. `tester.engine.risks` adds `risk` and `harm`.
+            of a store that it is about. `tester.engine.risks` adds what has come of a risk.
     """
 
     rule: str

@@ -9,8 +9,9 @@ from pathlib import Path
 import msgspec
 
 from tester.base.course_parts import course_races
-from tester.clusters.run import Options
+from tester.clusters.run import Options, Plan
 from tester.engine.result import Result
+from tester.engine.risks import earlier_rule
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
 
@@ -33,9 +34,9 @@ class Job:
     run: int
     seed: int
 
-    def replay_command(self, solution: Path | None = None) -> str:
+    def replay_command(self, solution: Path | None = None, *, ignores_risks: bool = False) -> str:
         """Returns the command with which a student repeats this run. The path `solution` is shown as it was given."""
-        spec = RunSpec(self.test, self.seed, Options(races=course_races()))
+        spec = RunSpec(self.test, self.seed, Options(races=course_races()), Plan(waives_risks=ignores_risks))
         return spec.command(None, *(("--solution", str(solution)) if solution else ()))
 
 
@@ -71,3 +72,7 @@ class Outcome(Result, frozen=True):
     job: Job
     status: Status
     attempts: int = 1
+
+    def replay_command(self, solution: Path | None = None) -> str:
+        """Returns the command that repeats the run which `verdict` is about."""
+        return self.job.replay_command(solution, ignores_risks=bool(earlier_rule(self.verdict)))

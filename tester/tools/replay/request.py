@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
-from tester.clusters.run import Options
+from tester.clusters.run import Options, Plan
 from tester.engine.pytest_command import run_pytest
 from tester.engine.run_spec import RunSpec
 
@@ -32,23 +32,26 @@ class ReplayRequest:
     breaks: list[Break]
     options: Options
     shrunk: Path | None
+    ignores_risks: bool = False
 
     @property
     def world(self) -> str:
-        """Returns a key for the code folder, schedule and shrunk file. A recorded inbox is valid only for its key."""
+        """Returns a key for the code folder and the run's options. A recorded inbox is valid only for its key."""
         solution, schedule = self.options.solution, self.options.schedule
         parts = [
             "the repository's code" if solution is None else f"the code in {solution.resolve()}",
             "" if schedule == Options.schedule else f"schedule {schedule}",
             f"shrunk as in {self.shrunk.resolve()}" if self.shrunk else "",
+            "risks ignored" if self.ignores_risks else "",
         ]
         return ", ".join(part for part in parts if part)
 
     def run(self, console: Console, arguments: Sequence[str]) -> int:
         """Repeats the whole run under pytest. Returns 0 if it passed, and 1 if it failed."""
         colour = "yes" if console.is_terminal and not console.no_color else "no"
+        plan = Plan(waives_risks=self.ignores_risks)
         command = [
-            *RunSpec(self.test, self.seed, self.options, shrunk=self.shrunk).arguments(),
+            *RunSpec(self.test, self.seed, self.options, plan, self.shrunk).arguments(),
             "--replay-folder", str(self.folder), f"--color={colour}",
             "-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist",
             "-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic",

@@ -10,13 +10,14 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
-from tester.clusters.run import Options, parse_seed
+from tester.clusters.run import Options, Plan, parse_seed
 from tester.engine.find_test import file_name_of, find_test
 from tester.engine.pytest_command import run_pytest
+from tester.engine.risks import IGNORE_RISKS_HELP
 from tester.engine.run_spec import RunSpec
 from tester.tools.shrink.delta_debugging import parse_budget
 
-__all__ = ["Solution", "Test", "register", "shrink"]
+__all__ = ["IgnoreRisks", "Solution", "Test", "register", "shrink"]
 
 Test = Annotated[
     str,
@@ -29,6 +30,7 @@ Solution = Annotated[
     Path | None,
     typer.Option(help="The folder that contains the solution to test.", show_default="the lab that you are in"),
 ]
+IgnoreRisks = Annotated[bool, typer.Option("--ignore-risks", help=IGNORE_RISKS_HELP)]
 
 _CRASHED = 3
 _NOT_FOUND = (4, 5)
@@ -58,6 +60,7 @@ def shrink(
         str, typer.Option(help="If you passed --schedule to pytest for the failing run, pass the same value here.")
     ] = Options.schedule,
     race: Annotated[bool, typer.Option("--race", help="Detect data races, and fail the run if there is one.")] = False,
+    ignore_risks: IgnoreRisks = False,
 ) -> None:
     """Reduce a failing run to the few faults that it needs.
 
@@ -78,7 +81,7 @@ def shrink(
     parse_budget(budget)
     test = find_test(test)
     options = Options(solution=solution, schedule=schedule, races="fail" if race else "off", keeps_last_output=True)
-    spec = RunSpec(test, number, options)
+    spec = RunSpec(test, number, options, Plan(waives_risks=ignore_risks))
     command = [*spec.arguments(), "--shrink", "--shrink-budget", budget, "-q"]
     name = file_name_of(test)
     file = Path(".raftlab") / "shrunk" / f"{name}-{number}.json"

@@ -227,7 +227,8 @@ class _Search:
     def _plan(self, kept: frozenset[Key]) -> Plan:
         wanted = kept.union(self.fixed)
         overrides = {key: value for key, value in self._values.items() if key in wanted}
-        return Plan(overrides, calm=True, recorded=True, longest_s=self._longest_s)
+        waives_risks = self._attempt.run.plan.waives_risks
+        return Plan(overrides, calm=True, recorded=True, longest_s=self._longest_s, waives_risks=waives_risks)
 
     def _fails(self, plan: Plan, options: Options) -> Hashable:
         with self._execute(plan, options) as made:

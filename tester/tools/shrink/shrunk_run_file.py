@@ -10,6 +10,7 @@ the value 1 means that it happens. Decisions that are not listed disturb nothing
     of              the number of decisions that the run had before it was shrunk
     schedule        missing if the run uses the default schedule
     breaches_fail   true if a breach of a watched variable ends the run
+    waives_risks    true if the run goes on after a violation that is only a risk, as with --ignore-risks
     revision        the revision of the test; missing for revision 1
     old_timing      false since version 0.7.0, in which fewer statements take time; see `Options.old_timing`
 
@@ -74,6 +75,7 @@ class _File(_Head, forbid_unknown_fields=True):
     breaches_fail: bool = False
     revision: int = 1
     old_timing: bool = True
+    waives_risks: bool = False
 
 
 @dataclass(frozen=True)
@@ -90,9 +92,10 @@ class ShrunkRun:
     has_test_changed: bool = False
     """Whether the run was shrunk under another revision of its test."""
     old_timing: bool = field(default=False, compare=False)
+    waives_risks: bool = False
 
     def plan(self, *, recorded: bool = False, longest_s: float = math.inf) -> Plan:
-        return Plan(self.decisions, calm=True, recorded=recorded, longest_s=longest_s)
+        return Plan(self.decisions, calm=True, recorded=recorded, longest_s=longest_s, waives_risks=self.waives_risks)
 
     def save(self, path: Path) -> None:
         """Writes the file, and creates its folder if needed."""
@@ -103,6 +106,8 @@ class ShrunkRun:
             head["schedule"] = self.schedule
         if self.breaches_fail:
             head["breaches_fail"] = True
+        if self.waives_risks:
+            head["waives_risks"] = True
         if self.test in _REVISIONS and not self.has_test_changed:
             head["revision"] = _REVISIONS[self.test]
         if not self.old_timing:
@@ -130,5 +135,13 @@ class ShrunkRun:
         decisions = {(stream, number): value for stream, number, value in file.decisions}
         has_changed = file.revision != _REVISIONS.get(file.test, 1)
         return cls(
-            file.test, file.seed, decisions, file.of, file.schedule, file.breaches_fail, has_changed, file.old_timing
+            file.test,
+            file.seed,
+            decisions,
+            of=file.of,
+            schedule=file.schedule,
+            breaches_fail=file.breaches_fail,
+            has_test_changed=has_changed,
+            old_timing=file.old_timing,
+            waives_risks=file.waives_risks,
         )

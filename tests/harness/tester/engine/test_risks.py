@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import time
 from dataclasses import replace
 from types import SimpleNamespace
@@ -11,14 +12,17 @@ import pytest
 
 from labrpc.base.verdict import RULES, Rule, Verdict
 from tester.clusters.run import Run
+from tester.course.runs.jobs_and_outcomes import Job, Outcome
+from tester.course.runs.worker import answer_of
 from tester.engine.attempt import attempt
 from tester.engine.graded import all_tests
-from tester.engine.risks import assess_risk, risk_of
+from tester.engine.risks import assess_risk, cost_sentence, earlier_rule, risk_of
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.elections import MAJORITY, ONE_LEADER, ONE_VOTE
 from tester.judge.scope import Scope
+from tester.report.failures.folder import failure_in
 from tests.harness.conftest import ROOT
-from tests.harness.own_pytest import run_tester
+from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.solutions import NOT_OF_THE_LAB
 
 WITH_CREDIT = Scope("2A", gives_partial_credit=True)
@@ -38,20 +42,36 @@ def assessed(scope, *rules, then=lambda: None, wall_s=None):
 
 
 @pytest.mark.parametrize(
-    ("scope", "rules", "risk"),
+    ("scope", "rules", "risk", "reported", "earlier"),
     [
-        (WITH_CREDIT, [ONE_VOTE, MAJORITY], "harmless"),
-        (WITH_CREDIT, [ONE_VOTE, MAJORITY, ONE_LEADER], "harmful"),
-        (WITH_CREDIT, [ONE_LEADER], ""),
-        (replace(WITH_CREDIT, about=frozenset([ONE_VOTE])), [ONE_VOTE], "subject"),
-        (replace(WITH_CREDIT, about=frozenset([MAJORITY])), [ONE_VOTE, MAJORITY], "subject"),
-        (Scope("2A"), [ONE_VOTE], ""),
+        (WITH_CREDIT, [ONE_VOTE, MAJORITY], "harmless", ONE_VOTE, ""),
+        (WITH_CREDIT, [ONE_VOTE, MAJORITY, ONE_LEADER], "harmful", ONE_LEADER, "one-vote"),
+        (WITH_CREDIT, [ONE_LEADER], "", ONE_LEADER, ""),
+        (replace(WITH_CREDIT, about=frozenset([ONE_VOTE])), [ONE_VOTE], "subject", ONE_VOTE, ""),
+        (replace(WITH_CREDIT, about=frozenset([MAJORITY])), [ONE_VOTE, MAJORITY], "subject", MAJORITY, "one-vote"),
+        (Scope("2A"), [ONE_VOTE], "", ONE_VOTE, ""),
     ],
     ids=["risks", "harm follows", "harm", "its subject", "its subject follows", "a course's own test"],
 )
-def test_the_first_verdict_stays_and_tells_what_followed(scope, rules, risk):
+def test_the_verdict_is_that_of_the_failure_which_sets_the_price(scope, rules, risk, reported, earlier):
     verdict = assessed(scope, *rules)
-    assert (verdict.rule, verdict.text, risk_of(verdict)) == (rules[0].name, rules[0].name, risk)
+    assert (verdict.rule, verdict.text) == (reported.name, reported.name)
+    assert (risk_of(verdict), earlier_rule(verdict)) == (risk, earlier)
+
+
+def test_a_plain_assertion_after_a_risk_is_reported():
+    verdict = assessed(WITH_CREDIT, ONE_VOTE, then=lambda: AssertionError("the answer is wrong"))
+    assert (verdict.rule, verdict.text, earlier_rule(verdict)) == ("assertion", "the answer is wrong", "one-vote")
+
+
+def test_a_risk_that_the_test_itself_raises_is_its_subject():
+    verdict = assessed(WITH_CREDIT, ONE_VOTE, then=lambda: ONE_VOTE.failed("again"))
+    assert (verdict.text, risk_of(verdict), earlier_rule(verdict)) == ("one-vote", "subject", "")
+
+
+def test_a_stored_verdict_of_version_0_7_0_still_names_the_later_failure():
+    verdict = ONE_VOTE.broken("two votes", risk="harmful", harm="two leaders")
+    assert cost_sentence(verdict, 0.2).endswith(": two leaders")
 
 
 def test_a_repetition_that_does_not_finish_earns_nothing():
@@ -98,6 +118,67 @@ def test_pytest_fails_and_shows_the_points(run_pytest, pytester, tmp_path, cours
     result = run_pytest("--seed=1", f"--solution={solution}", *options, tests=f"{TESTS_OF_2C}::test_persist_basic")
     assert result.ret == 1
     result.stdout.fnmatch_lines([f"part 2C, *: {points}"])
+
+
+@pytest.fixture
+def two_bugs(tmp_path):
+    """A Raft that does not save its own vote. Apart from that, start() raises an exception on a leader."""
+    append = "self.log.append(LogEntry(self.current_term, command))"
+    changes = [
+        Replacement("raft/raft.py", *OWN_VOTE),
+        Replacement("raft/raft.py", append, "self.share = len(self.log) // 0"),
+    ]
+    return ChangedSolution("changed", ROOT, "go-shaped", changes).write(tmp_path / "ann", without=NOT_OF_THE_LAB)
+
+
+def fail_persist_basic(pytester, *options):
+    """Returns what pytest has printed, and the failure that it has saved."""
+    settings = "-n0", f"--rootdir={pytester.path}", f"--config-file={ROOT}/pyproject.toml"
+    result = run_in_process(pytester, f"{TESTS_OF_2C}::test_persist_basic", *settings, *options)
+    assert result.ret == 1
+    [folder] = pytester.path.glob(".raftlab/failures/*/")
+    return result.stdout.str(), failure_in(folder)
+
+
+def test_pytest_explains_the_second_bug_and_its_command_replays_it(pytester, two_bugs):
+    printed, failure = fail_persist_basic(pytester, "--seed=1", f"--solution={two_bugs}")
+
+    assert (failure.verdict.facts["type"], earlier_rule(failure.verdict)) == ("ZeroDivisionError", "own-vote-saved")
+    assert "self.share = len(self.log) // 0" in printed
+    assert printed.count("own-vote-saved") == 1
+    assert ": 0 of 5 points" in printed
+    printed, replayed = fail_persist_basic(pytester, *shlex.split(failure.replay)[2:])
+    assert replayed == failure
+    assert " of 5 points" not in printed
+
+
+def test_the_second_bug_shrinks_and_its_file_needs_no_option(pytester, two_bugs):
+    solution = f"--solution={two_bugs}"
+
+    _, shrunk = fail_persist_basic(
+        pytester, "--seed=1", solution, "--ignore-risks", "--shrink", "--shrink-budget=3runs"
+    )
+
+    assert shrunk.is_shrunk
+    assert shrunk.verdict.facts["type"] == "ZeroDivisionError"
+    _, replayed = fail_persist_basic(pytester, solution, "--shrunk=.raftlab/shrunk/test_persist_basic-1.json")
+    assert replayed.journal_hash == shrunk.journal_hash
+
+
+def test_a_grading_stores_the_second_bug_with_a_command_that_replays_it(two_bugs, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    job = Job("digest", "2C", "test_persist_basic", 0, 1)
+
+    result = answer_of(job, two_bugs, explain=True, wall_limit_s=300)
+
+    assert (result.verdict.facts["type"], earlier_rule(result.verdict)) == ("ZeroDivisionError", "own-vote-saved")
+    command = Outcome(job=job, status=result.status, verdict=result.verdict).replay_command(two_bugs)
+    report = result.artefacts["report.txt"].decode()
+    assert "--ignore-risks" in report
+    assert report.count("own-vote-saved") == 1
+    code, printed = run_tester(*shlex.split(command)[1:])
+    assert code == 1
+    assert "ZeroDivisionError" in printed
 
 
 @pytest.mark.exhaustive

@@ -12,6 +12,7 @@ import pytest
 from tester.clusters.run import Options, Plan
 from tester.engine.run_spec import RunSpec
 from tester.plugin.options import settings_of
+from tester.tools.replay.request import ReplayRequest
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.own_pytest import run_tester
 
@@ -22,10 +23,11 @@ SPECS = [
     RunSpec(TEST, 2**70, Options(servers="processes", schedule="none")),
     RunSpec(TEST, 7, Options(schedule="pct"), SHRUNK.plan(), Path("it's shrunk.json")),
     RunSpec(TEST, 1, Options(clock="real", switch_interval=0.0001)),
+    RunSpec(TEST, 1, plan=Plan(waives_risks=True)),
 ]
 
 
-@pytest.mark.parametrize("spec", SPECS, ids=["plain", "options", "shrunk", "real"])
+@pytest.mark.parametrize("spec", SPECS, ids=["plain", "options", "shrunk", "real", "past a risk"])
 def test_parsing_a_command_gives_its_spec_back(spec, pytester, monkeypatch):
     pytester.makepyfile(**{"my tests/test_it": "", "my code/raft/__init__": ""})
     pytester.makeini("[pytest]")
@@ -35,7 +37,7 @@ def test_parsing_a_command_gives_its_spec_back(spec, pytester, monkeypatch):
     program, *arguments = shlex.split(spec.command())
     config = pytester.parseconfig("-pno:hypothesispytest", *arguments)
     settings, shrunk = settings_of(config), config.option.shrunk
-    plan = settings.replayed.plan() if shrunk else Plan()
+    plan = settings.plan()
 
     assert (program, RunSpec(*config.args, settings.seed, settings.options, plan, shrunk and Path(shrunk))) == (
         "pytest",
@@ -44,6 +46,7 @@ def test_parsing_a_command_gives_its_spec_back(spec, pytester, monkeypatch):
     assert pickle.loads(pickle.dumps(spec)) == spec
     if not spec.options.is_real:
         asked = []
-        monkeypatch.setattr("tester.tools.replay.request.ReplayRequest.run", lambda it, *_: asked.append(it) or 0)
+        monkeypatch.setattr(ReplayRequest, "run", lambda it, *_: asked.append(it) or 0)
         assert run_tester(*shlex.split(spec.command(inspects=True))[1:]) == (0, "")
         assert [RunSpec(it.test, it.seed, it.options, plan, it.shrunk) for it in asked] == [spec]
+        assert asked[0].ignores_risks == spec.plan.waives_risks
