@@ -219,7 +219,7 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
         lines = report_text(report, place=place, notes=code).rstrip().splitlines()
     picture: list[str] = []
-    if report.picture is not None and not report.picture.is_of_messages:
+    if report.picture is not None:
         title = next(number for number, each in enumerate(lines) if each.startswith(report.picture.title))
         lines, picture = lines[: title - 1], lines[title - 1 : title + 1 + len(report.picture.lines)]
     # Findings and later symptoms come from a second run, and pytest adds to the test's own assertion.

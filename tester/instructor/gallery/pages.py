@@ -130,7 +130,7 @@ def index(exhibits: Sequence[Exhibit]) -> str:
 def _details(exhibit: Exhibit) -> str:
     """Returns the Markdown that follows the verdict: its picture, later symptoms, warnings and the server's threads."""
     parts = []
-    if (overview := exhibit.overview) is not None and not overview.is_of_messages:
+    if (overview := exhibit.overview) is not None:
         parts.append("\n".join(["```text", overview.title, *(line.plain.rstrip() for line in overview.lines), "```"]))
     if exhibit.symptoms:
         parts.append("If the run continues after this failure, the mistake causes further problems:")

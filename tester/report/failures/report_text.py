@@ -52,7 +52,7 @@ def report_text(
     if trace is not None and not verdict.breaks(NO_RACE):
         draw = functools.partial(terminal.lines, trace, width=parts.width, verdict=verdict, marked=causes.marked)
         timeline = parts.guarded("the timeline", lambda: parts.timeline(draw()))
-        picture = [] if report.picture and report.picture.is_of_messages else parts.picture()
+        picture = parts.picture()
         sections += timeline, picture, parts.output(_OUTPUT_LINES), parts.code(is_whole=True)
     return parts.text(head, sections)
 

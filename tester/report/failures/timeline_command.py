@@ -105,7 +105,7 @@ def show_timeline(
     width = max(40, out.width)
     lines = terminal.lines(trace, width=width, full=full, start=since, end=until, hosts=hosts, verdict=verdict)
     _print_rows(out, lines)
-    if picture is not None and not picture.is_of_messages:
+    if picture is not None:
         _print_rows(out, [Text(), Text(picture.title, style="bold"), *picture.lines])
     return None
 

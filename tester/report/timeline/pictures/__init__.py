@@ -4,7 +4,6 @@
                                   strips.py      each server's roles over time
                                   promises.py    what a server promised, beside what a restart leaves of it
                                   operations.py  the clients' operations as bars
-                                  terminal.py    rows of messages
 
 A picture needs no recording, so grading and `tester timeline` draw the same one as pytest.
 """

@@ -12,17 +12,13 @@ from tester.judge.following import CONSISTENCY_CHECK, FOLLOWS
 from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.run_elements import RunTrace
-from tester.report.causes.lasting_faults import fault_rows
-from tester.report.timeline import terminal
 from tester.report.timeline.pictures.logs import logs_picture
 from tester.report.timeline.pictures.operations import operations_picture
-from tester.report.timeline.pictures.picture import WIDTH, Picture, Scene
+from tester.report.timeline.pictures.picture import Picture, Scene
 from tester.report.timeline.pictures.promises import promises_picture
 from tester.report.timeline.pictures.strips import strips_picture
 
 __all__ = ["picture_of"]
-
-_MOST_ROWS = 12
 
 
 def picture_of(trace: RunTrace, verdict: Verdict) -> Picture | None:
@@ -35,7 +31,7 @@ def picture_of(trace: RunTrace, verdict: Verdict) -> Picture | None:
     if not trace.messages and not any(call.name == "get_state" for call in trace.calls):
         return None
     if verdict.breaks(ONE_VOTE, VOTE_STAYS) or not scene.cast or (trace.messages and not trace.has_raft):
-        return _messages(scene)
+        return None
     return (_is_about_logs(scene) and logs_picture(scene)) or strips_picture(scene)
 
 
@@ -47,11 +43,3 @@ def _is_about_logs(scene: Scene) -> bool:
         return is_led or "follower" in verdict.facts
     is_of_a_start = any(call.name == "start" and call.end is not None for call in scene.named_calls)
     return verdict.index is not None or is_of_a_start or verdict.breaks(CONSISTENCY_CHECK, FOLLOWS, FEW_RPCS)
-
-
-def _messages(scene: Scene) -> Picture:
-    trace, own = scene.trace, scene.candidacy(scene.host, scene.term)
-    events = [scene.verdict.blamed_event, *scene.verdict.events, *([own.order] if own else [])]
-    faults = fault_rows(trace, scene.failed_at)
-    lines = terminal.lines_of_events(trace, events, width=WIDTH, most=_MOST_ROWS, kept=events[:1], faults=faults)
-    return Picture(terminal.legend(trace), lines, is_of_messages=True)

@@ -67,11 +67,9 @@ def logs_picture(scene: Scene) -> Picture | None:
             drawn += boxes.plain
         for note in _notes(scene, server):
             lines += wrapped(note, style, first=f"{'':<{names}}└ ")
-    described = {note.order for notes in scene.applied.values() for note in notes}
-    lines += scene.captions(event for event in scene.verdict.events[::-1] if event not in described)
     signs = ["* the verdict's entry"] if "*" in heads else []
     lines += wrapped("; ".join([*signs, *(text for sign, text in _SIGNS.items() if sign in drawn)]), "dim")
-    return Picture("the logs: each box is the term of an entry that was sent or acknowledged", lines)
+    return Picture("The logs", "each box is an entry's term", lines)
 
 
 def _accused(scene: Scene) -> str:

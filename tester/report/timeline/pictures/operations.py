@@ -59,16 +59,11 @@ def operations_picture(scene: Scene) -> Picture | None:
     since = min(call.order for call in calls)
     groups += ([bar] for bar in _interruptions(scene, range(since, (blamed.end_order or scene.trace.events) + 1)))
     lines = list(_drawn([bar for bars in sorted(groups, key=lambda bars: bars[0].first) for bar in bars]))
-    changes = {event for band in scene.trace.bands for event in (band.order, band.end_order)}
-    if faults := [event for event in scene.verdict.events if event in changes]:
-        lines += scene.captions(faults)
-    elif not scene.verdict.events:
-        lines += scene.captions()
     lines += wrapped("► the verdict's operation  ├─┤ call and return  • an attempt  ✕ a lost message", "dim")
     # A submit has no attempts, and the attempts of an endless call do not show whether there was a leader.
     if scene.trace.has_raft and (not is_clerk(blamed.host) or (blamed.end is None and scene.cast == scene.servers)):
         lines += strip_lines(scene, max(blamed.start - _LONG_NS, scene.trace.begin), blamed.end or scene.trace.end)
-    return Picture("the operations, in the order of their events", lines)
+    return Picture("The operations", "in the order of their events", lines)
 
 
 def _named(scene: Scene) -> list[Call]:

@@ -4,19 +4,16 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Sequence
 from functools import cached_property
 from typing import NamedTuple
 
 from rich.text import Text
 
-from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import RULES
 from labrpc.virtual.untrusted_child import harmless
-from tester.base.text import seconds, shortened
 from tester.judge.trace.run_elements import Band, RoleSpan
-from tester.report.causes.event_rows import rows_of
-from tester.report.causes.row_selection import rows_of_events
 from tester.report.clues.clue import JudgedRun
 
 __all__ = ["WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
@@ -27,15 +24,14 @@ WRONG = "bold red"
 
 _ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
 _BEFORE_A_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
-_MOST_CAPTIONS, _LONGEST_CAPTION = 3, 130
 
 
 class Picture(NamedTuple):
-    """`is_of_messages` says that the picture is an excerpt of the timeline, which a report need not show again."""
+    """`title` is a short heading, such as "The logs". `subtitle` follows it, and says how to read the `lines`."""
 
     title: str
+    subtitle: str
     lines: Sequence[Text]
-    is_of_messages: bool = False
 
 
 def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
@@ -78,13 +74,3 @@ class Scene(JudgedRun):
             return "partitioned" if is_apart else ""
         names = {"disconnected": "disconnected", "paused": "paused", "cut": "link cut"}
         return names.get(band.kind, "") if server in band.hosts[:1] else ""
-
-    def captions(self, events: Iterable[int] | None = None) -> Iterator[Text]:
-        """Describes `events`, by default the verdict's, in the words of the timeline."""
-        rows, blamed = rows_of(self.trace), self.verdict.blamed_event
-        if events is None:
-            reports = [note.order for note in self.trace.notes[-1:] if note.kind == "report"]
-            events = sorted(self.verdict.events or reports, key=lambda event: (event != blamed, -event))
-        for row in sorted(rows_of_events(rows, [*events])[:_MOST_CAPTIONS], key=lambda row: row.order):
-            text = f"{host_title(row.actor) if row.actor else 'fault:'} {shortened(row.phrase, _LONGEST_CAPTION)}"
-            yield from wrapped(text, WRONG if row.order == blamed else "", first=f"{seconds(row.at)}  ")

@@ -25,8 +25,9 @@ def promises_picture(scene: Scene) -> Picture | None:
     rendered = Console(width=WIDTH, legacy_windows=False).render_lines(table, pad=False)
     lines = [Text.assemble(*((segment.text, segment.style or "") for segment in line)) for line in rendered]
     return Picture(
-        "what the server promised, and what it keeps after a crash",
-        [*lines, *wrapped(_last_save(scene)), *scene.captions()],
+        "The promise",
+        "what the server said, and what it keeps after a crash",
+        [*lines, *wrapped(_last_save(scene))],
     )
 
 

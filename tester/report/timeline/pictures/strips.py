@@ -37,8 +37,8 @@ _OF_THE_NETWORK = {"unreliable": "net loss", "blocking": "net cuts"}
 
 
 def strips_picture(scene: Scene) -> Picture:
-    lines = [*strip_lines(scene, _begin(scene), scene.trace.end), *_elections(scene), *scene.captions()]
-    return Picture("the servers' roles over time, as their messages show", lines)
+    lines = [*strip_lines(scene, _begin(scene), scene.trace.end), *_elections(scene)]
+    return Picture("The elections", "each server's role over time", lines)
 
 
 def _begin(scene: Scene) -> int:
