@@ -53,8 +53,6 @@ MOVED = {
     "tester.timeline.raft_roles": "tester.judge.trace.raft_history",
     "tester.timeline.run_elements": "tester.judge.trace.run_elements",
     "tester.timeline.shard_holdings": "tester.judge.trace.shard_holdings",
-    "tester.timeline.terminal_row_selection": "tester.report.causes.row_selection",
-    "tester.timeline.terminal_rows": "tester.report.causes.event_rows",
     "tester.trace.leaders": "tester.judge.trace.raft_run",
     "tester.trace.raft_logs": "tester.judge.trace.known_logs",
     "tester.trace.raft_roles": "tester.judge.trace.raft_history",

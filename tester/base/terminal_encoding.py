@@ -1,7 +1,7 @@
 """Keeps text readable on terminals, pipes and files whose encoding lacks some of its characters.
 
-    UTF-8     2.0193  C1◄──F1    1 votes for 0, term 1 (§5.2)
-    ASCII     2.0193  C1<--F1    1 votes for 0, term 1 (section 5.2)
+    UTF-8     2.019  ╏◄── yes, term 1 ───│   (§5.2)
+    ASCII     2.019  !<-- yes, term 1 ---|   (section 5.2)
 
 Columns stay aligned: if a replacement is wider than the character, the gap before the next column is narrowed.
 Letters become question marks, because a similar letter would spell a different name.
@@ -22,12 +22,13 @@ _HANDLER = "raftlab.similar"
 
 _SIMILAR = {
     "§": "section ", "…": "...",
-    "◄": "<", "►": ">", "←": "<", "→": ">", "«": "<", "»": ">", "✕": "#", "┄": ".", "⏎": "/",
+    "◄": "<", "►": ">", "←": "<", "→": ">", "«": "<", "»": ">", "✕": "x", "✗": "X", "↻": "*", "⏎": "/",
+    "┃": "#", "╏": "!", "┊": ":", "╌": ".", "┄": ".",
     "×": "x", "µ": "u", "·": ".", "•": "*", "–": "-", "—": "-", "−": "-", "“": '"', "”": '"', "‘": "'", "’": "'",
     "\N{NO-BREAK SPACE}": " ",
 }  # fmt: skip
 
-_GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃]))")
+_GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃╏┊]))")
 """Matches the rest of a column's text, and the spaces before the next column."""
 
 

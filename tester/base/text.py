@@ -14,13 +14,14 @@ _PUNCTUATION = re.compile(r"""(?<!\w)'[^']*'|"[^"]*"|[][()]|; """)
 """Matches a quoted value, a bracket, or the end of a clause."""
 
 
-def clauses(text: str) -> list[str]:
+def clauses(text: str, longest_line: int = _SHORT_LINE) -> list[str]:
     """Lays out a long verdict as its first clause, followed by an indented line for each further one.
 
-    A clause ends with a semicolon outside brackets and quotes. A short text stays on one line.
+    A clause ends with a semicolon outside brackets and quotes. A text of at most `longest_line` characters stays
+    on one line.
     """
     lines, start, depth = [], 0, 0
-    for found in _PUNCTUATION.finditer(text) if len(text) > _SHORT_LINE else ():
+    for found in _PUNCTUATION.finditer(text) if len(text) > longest_line else ():
         if found[0] in "([":
             depth += 1
         elif found[0] in ")]":

@@ -10,13 +10,14 @@ from pathlib import Path
 
 from tester.base.text import shortened
 
-__all__ = ["CODE", "STRICT", "Omissions"]
+__all__ = ["CODE", "STORY", "STRICT", "Omissions"]
 
 STRICT = "RAFTLAB_STRICT_REPORTS"
 """If this environment variable is set, such errors are raised. raftlab's own tests set it."""
 
 
 CODE = "the code that led to the failure"
+STORY = "the sequence diagram"
 
 
 class Omissions(dict[str, str]):

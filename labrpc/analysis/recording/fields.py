@@ -12,12 +12,13 @@ A field is an attribute of a part. Locals and globals are not tracked.
 from __future__ import annotations
 
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from itertools import compress, count, islice
 from operator import is_not
 from typing import Any
 
 from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, SET, TOOL, PlainValues
+from labrpc.analysis.recording.recording import ListEdit
 
 __all__ = ["Fields"]
 
@@ -32,12 +33,14 @@ class _Shadow:
     An object that occurs twice in the state has two shadows.
     """
 
-    __slots__ = ("below", "contents", "key", "kind", "name", "parent", "value")
+    __slots__ = ("below", "contents", "edit", "key", "kind", "name", "parent", "value")
 
     def __init__(self, value: Any, kind: int, parent: _Shadow | None, key: Any) -> None:
         self.value, self.kind, self.parent, self.key = value, kind, parent, key
         self.contents: Any = [] if kind == SEQUENCE else {}
         self.below: dict[Any, _Shadow] = {}
+        self.edit: ListEdit | None = None
+        """How a sequence has changed since its field was last reported."""
         self.name = ""
         """The name of the part, or "" if this object is not a part but lies inside a field."""
 
@@ -65,10 +68,11 @@ class Fields:
     """Tracks the fields of one incarnation.
 
     Args:
-        changed: a callback that gets a field's name, its new value as text (None if deleted), and the changed items.
+        changed: a callback that gets a field's name, its new value as text (None if deleted), the changed items,
+            and its `ListEdit`.
     """
 
-    def __init__(self, values: PlainValues, changed: Callable[[str, str | None, str], None]) -> None:
+    def __init__(self, values: PlainValues, changed: Callable[[str, str | None, str, ListEdit | None], None]) -> None:
         self._values, self._changed = values, changed
         self._shadows: dict[int, list[_Shadow]] = {}
         """The shadows of each object by its `id`, one for each place where the state refers to the object."""
@@ -116,7 +120,10 @@ class Fields:
         old, new = shadow.contents, self._values.contents(shadow.value)
         shadow.contents, items = new, list[str]()
         self._replaced.append(old)
-        for key, before, value in _differences(old, new):
+        differences = _differences(old, new)
+        if differences and shadow.kind == SEQUENCE:
+            shadow.edit = ListEdit(differences[0][0], len(old), len(new))
+        for key, before, value in differences:
             if type(before) is type(value) and type(value) in (int, float, str) and before == value:
                 continue
             inner = self._follow(shadow, key, value)
@@ -209,13 +216,13 @@ class Fields:
         field, value = f"{part.name}.{attribute}", part.contents.get(attribute, _GONE)
         if value is _GONE or not self._is_data(value):
             if self._texts.pop(field, None) is not None:
-                self._changed(field, None, "")
+                self._changed(field, None, "", None)
             return
-        text = self._values.text(value)
+        text, edit = self._values.text(value), _take_edit(part.below.get(attribute))
         if items or text != self._texts.get(field):
             self._texts[field] = text
             shown = [f"{attribute}{item}" for item in items[:_MOST_ITEMS]] + ["…"] * (len(items) > _MOST_ITEMS)
-            self._changed(field, text, ", ".join(shown))
+            self._changed(field, text, ", ".join(shown), edit if items else None)
 
     def _is_data(self, value: Any) -> bool:
         """Whether to show `value` as a field. Parts are not shown, nor are tools (such as locks) or lists of tools."""
@@ -231,11 +238,18 @@ class Fields:
         return f"[{text}]" if shadow.kind in (SEQUENCE, MAPPING) else f": {text}"
 
 
+def _take_edit(shadow: _Shadow | None) -> ListEdit | None:
+    if shadow is None:
+        return None
+    edit, shadow.edit = shadow.edit, None
+    return edit
+
+
 def _ancestors(shadow: _Shadow | None) -> list[_Shadow]:
     return [] if shadow is None else [shadow, *_ancestors(shadow.parent)]
 
 
-def _differences(old: Any, new: Any) -> Iterable[tuple[Any, Any, Any]]:
+def _differences(old: Any, new: Any) -> list[tuple[Any, Any, Any]]:
     """Returns (key, old value, new value) for each key that now refers to another object.
 
     It uses `map` and `compress` for speed, since their loops run in C.

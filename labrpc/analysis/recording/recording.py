@@ -6,7 +6,7 @@ from typing import Literal
 
 from msgspec import Struct
 
-__all__ = ["Change", "Origin", "Recording"]
+__all__ = ["Change", "ListEdit", "Origin", "Recording"]
 
 
 class Origin(Struct, array_like=True, gc=False):
@@ -26,6 +26,14 @@ class Origin(Struct, array_like=True, gc=False):
     step: int
 
 
+class ListEdit(Struct, array_like=True, gc=False):
+    """How a list has changed. Its items before position `first` are the same as before."""
+
+    first: int
+    old_length: int
+    new_length: int
+
+
 class Change(Struct, array_like=True, gc=False):
     """A change of one field.
 
@@ -33,12 +41,14 @@ class Change(Struct, array_like=True, gc=False):
         field: a name such as `Raft.current_term`. "" means that the host has stopped, and all its fields are gone.
         value: the new value as text, possibly shortened. None means that the field was deleted.
         items: the changes within the value, such as `next_index[1] = 4`; "" if the whole value was replaced.
+        edit: is set if the field is a list whose own items have changed. Version 0.7.0 did not record it.
     """
 
     origin: Origin
     field: str
     value: str | None
     items: str
+    edit: ListEdit | None = None
 
     @property
     def text(self) -> str:

@@ -21,10 +21,11 @@ from tester.instructor.gallery.entries import GalleryEntry
 from tester.instructor.mutants import Mutant
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms
-from tester.report.timeline import terminal
+from tester.report.story.selection import story_of
 from tester.report.timeline.decisions_in_words import Sentence, describe, remaining_text
 from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.picture import Picture
+from tester.report.timeline.sequence_diagram import diagram_lines
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
@@ -55,7 +56,7 @@ class Exhibit:
         detail: the traceback or the list of threads, if the code under test raised an error or got stuck.
         left: a phrase that says how much of the original run remains after shrinking.
         story: a sentence for each fault or decision that remains after shrinking.
-        picture: the lines of the timeline.
+        picture: the lines of the sequence diagram.
         overview: the picture in the run's report.
     """
 
@@ -111,7 +112,8 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             return None
         evidence = Evidence(run, error, test.name)
         left = run.decisions
-        rows = terminal.lines(evidence.trace, width=WIDTH, verdict=evidence.verdict)
+        verdict = evidence.verdict or Verdict.of(error)
+        rows = diagram_lines(story_of(evidence.trace, verdict), WIDTH)
         return Exhibit(
             entry=entry,
             mutant=mutant,
@@ -124,5 +126,5 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             left=remaining_text(range(kept.of or len(left)), left),
             story=describe(left, [cluster.journal for cluster in run.clusters]),
             picture=list(rows),
-            overview=picture_of(evidence.trace, evidence.verdict or Verdict.of(error)),
+            overview=picture_of(evidence.trace, verdict),
         )

@@ -32,7 +32,9 @@ class Fault:
         ended_by: the kinds of the events that end it: for the hosts that they name, or for all if they name none.
         off: an event of the same kind ends the fault if it has this detail.
         band: its name on timelines, if that is not `kind`.
-        end: the word for its end on the terminal's timeline, if that is not "end of …".
+        note, end: the words for its beginning and its end in the lane of its host. Without a `note`, a sequence
+            diagram shows the fault across all lanes.
+        is_in_stories: whether the story of a failure tells it. That is needless if the arrows show its effect.
         shown: a template like `sentence`, for timelines to show while the fault lasts. Empty if the name is enough.
     """
 
@@ -44,6 +46,8 @@ class Fault:
     band: str = ""
     end: str = ""
     shown: str = ""
+    note: str = ""
+    is_in_stories: bool = False
 
     @property
     def name(self) -> str:
@@ -85,7 +89,9 @@ FAULTS = (
         has_hosts=True,
         ended_by=("connect", "heal"),
         band="disconnected",
+        note="disconnected",
         end="connected",
+        is_in_stories=True,
     ),
     Fault(
         "cut",
@@ -93,8 +99,9 @@ FAULTS = (
         has_hosts=True,
         ended_by=("mend", "heal"),
         shown="no message gets from {0} to {1}",
+        is_in_stories=True,
     ),
-    Fault("partition", "the test partitions the network: {detail}", ended_by=("heal",), off=""),
+    Fault("partition", "the test partitions the network: {detail}", ended_by=("heal",), off="", is_in_stories=True),
     Fault(
         "unreliable",
         "the network becomes unreliable",
@@ -125,7 +132,16 @@ FAULTS = (
         off="0 of 1000",
         shown="the network delivers {detail} messages twice",
     ),
-    Fault("pause", "the test pauses {0}", has_hosts=True, ended_by=("resume",), band="paused", end="resumed"),
+    Fault(
+        "pause",
+        "the test pauses {0}",
+        has_hosts=True,
+        ended_by=("resume",),
+        band="paused",
+        note="paused",
+        end="resumed",
+        is_in_stories=True,
+    ),
     Fault(
         "lag",
         "the test starts to delay messages from {link} by {rest}",
@@ -173,10 +189,18 @@ FAULTS = (
         has_hosts=True,
         ended_by=("end of hold",),
         band="thread held",
+        note="a thread is held",
         end="thread released",
+        is_in_stories=True,
         shown="the test holds a thread of {0} just before it takes a lock",
     ),
-    Fault("power loss", "{0} loses power, and {rest}", has_hosts=True, shown="{0} loses power, and {rest}"),
+    Fault(
+        "power loss",
+        "{0} loses power, and {rest}",
+        has_hosts=True,
+        shown="{0} loses power, and {rest}",
+        is_in_stories=True,
+    ),
     Fault(
         "slow disk",
         "the test starts to delay each save of {0} by {rest}",
@@ -202,8 +226,15 @@ FAULTS = (
         "the test moves the clock of {0} ahead by {rest}",
         has_hosts=True,
         shown="the clock of {0} jumps {rest} ahead",
+        is_in_stories=True,
     ),
-    Fault("clock", "the test sets the clock of {detail}", has_hosts=True, shown="the clock of {0} is set: {rest}"),
+    Fault(
+        "clock",
+        "the test sets the clock of {detail}",
+        has_hosts=True,
+        shown="the clock of {0} is set: {rest}",
+        is_in_stories=True,
+    ),
 )
 
 NOT_DRAWN = frozenset({"delete", "add", *(kind for fault in FAULTS for kind in fault.ended_by)})

@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
+from tester.judge.trace.snapshot_sources import SnapshotSource
+
 __all__ = [
     "GRPC",
     "LEFT_OUT",
@@ -148,6 +150,15 @@ class Band:
     end_order: int | None = None
     """None if the fault lasted to the end of the run."""
 
+    @property
+    def sides(self) -> list[list[str]]:
+        """The hosts on each side of a partition. Other faults have no sides."""
+        return [side.split() for side in self.detail.split("|")] if self.kind == "partition" else []
+
+    def is_in_force(self, order: int) -> bool:
+        """Whether the fault lasts just after event `order`."""
+        return self.order <= order and (self.end_order is None or order < self.end_order)
+
 
 @dataclass(slots=True)
 class Call:
@@ -184,6 +195,8 @@ class Note:
     """The size in bytes of the Raft state that was saved, or read at a start."""
     snapshot_size: int = -1
     """The size in bytes of the snapshot that was saved or read; -1 if the save left the snapshot unchanged."""
+    snapshot_source: SnapshotSource = SnapshotSource.UNKNOWN
+    """Where the snapshot has come from, if `kind` is "snapshot"."""
 
 
 @dataclass(slots=True)

@@ -1,19 +1,15 @@
-"""Finds the test's faults that are still in force at a failure, and the fault that keeps a call waiting."""
+"""Finds the fault of the test that keeps a call waiting at the end of a run."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator
 from typing import NamedTuple
 
-from labrpc.base.host_names import group_of, host_order, host_title, is_clerk
+from labrpc.base.host_names import group_of, host_title, is_clerk
 from labrpc.base.verdict import RULES, Verdict
-from tester.base.text import listed, seconds
-from tester.judge.trace.faults import fault_drawn_as
+from tester.base.text import seconds
 from tester.judge.trace.run_elements import Band, RunTrace
-from tester.report.causes.event_rows import KEY, Row
 
-__all__ = ["fault_rows", "obstacle"]
+__all__ = ["obstacle"]
 
 _DOWN = "down"
 """The kind of the bands that stand for a server which has crashed or was shut down."""
@@ -22,43 +18,13 @@ _LONG_NS = 500_000_000
 """A call counts as waiting if it has not returned for this long."""
 
 
-def fault_rows(trace: RunTrace, event: int) -> list[Row]:
-    """Returns timeline rows for the faults in force at `event`. Faults of one kind that began together share a row."""
-    together = defaultdict[tuple[int, str, str], list[Band]](list)
-    for band in _in_force(trace, event):
-        together[band.start, band.kind, fault_drawn_as(band.kind).split(band.detail)[1]].append(band)
-    return [
-        Row(start, bands[-1].order, "", text, KEY, "fault")
-        for (start, _, _), bands in together.items()
-        for text in _described(bands)
-    ]
-
-
 def _in_force(trace: RunTrace, event: int) -> list[Band]:
-    bands = [band for band in trace.bands if band.order <= event and (band.end_order or event + 1) > event]
+    bands = [band for band in trace.bands if band.is_in_force(event)]
     changes = (note for note in trace.notes if note.kind in ("boot", "crash", "shutdown") and note.order <= event)
     for note in {note.host: note for note in changes if not is_clerk(note.host)}.values():
         if note.kind != "boot":
             bands.append(Band(_DOWN, "", note.at, trace.end, (note.host,), note.order))
     return sorted(bands, key=lambda band: band.order)
-
-
-def _described(bands: list[Band]) -> Iterator[str]:
-    """Describes faults of one kind in as few phrases as possible. Links from the same hosts share a phrase."""
-    fault, detail = fault_drawn_as(bands[0].kind), bands[0].detail
-    sources = defaultdict[tuple[str, ...], list[str]](list)
-    for band in bands:
-        sources[band.hosts[1:]] += band.hosts[:1]
-    targets = defaultdict[tuple[str, ...], list[str]](list)
-    for target, hosts in sources.items():
-        targets[tuple(sorted(hosts, key=host_order))] += target
-    for first, second in targets.items():
-        titles = [host_title(hosts[0]) if len(hosts) == 1 else listed(hosts) for hosts in (first, second) if hosts]
-        name = filter(None, (fault.name, ", ".join(first), fault.split(detail)[1]))
-        if fault.name == _DOWN:
-            yield f"{titles[0]} {'go down, and stay' if first[1:] else 'goes down, and stays'} down"
-        else:
-            yield f"{fault.describe(detail, titles) or ' '.join(name)} (still in force)"
 
 
 class _Block(NamedTuple):
@@ -106,8 +72,7 @@ class _Faults:
                 return _Block(band.start, f"the test has kept {titles[0]} {band.kind}")
             if band.kind == "cut" and {*band.hosts} == {one, other}:
                 return _Block(band.start, f"the test has been dropping all messages from {' to '.join(titles)}")
-            sides = [side.split() for side in band.detail.split("|")] if band.kind == "partition" else []
-            if sum(one in side or other in side for side in sides) == 2:
+            if sum(one in side or other in side for side in band.sides) == 2:
                 return _Block(band.start, f"a partition has separated {host_title(one)} from {host_title(other)}")
         return None
 

@@ -10,7 +10,7 @@ __all__ = ["page_cause", "report_page"]
 
 
 def page_cause(report: Report) -> PageCause:
-    return PageCause.of(report.causes, report.races)
+    return PageCause.of(report.causes, report.races, report.story)
 
 
 def report_page(report: Report, title: str | None = None, *, has_history_page: bool = False) -> str:

@@ -1,19 +1,16 @@
-"""Renders the whole of a `Report`, for `pytest -v` and `report.txt`: verdict, clues, facts, timeline, picture, code."""
+"""Renders the whole of a `Report`, for `pytest -v` and `report.txt`. It adds all remarks and calls, and the output."""
 
 from __future__ import annotations
 
-import functools
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
-from rich.console import Console
 from rich.text import Text
 
-from tester.judge.data_races import NO_RACE
+from tester.judge.data_races import describe
 from tester.report.failures.report import Report
-from tester.report.failures.report_sections import Sections, title_line
-from tester.report.timeline import terminal
+from tester.report.failures.report_sections import Sections, remark
 
-__all__ = ["report_text", "section"]
+__all__ = ["report_text"]
 
 _OUTPUT_LINES = 20
 _MOST_DECISIONS = 40
@@ -28,6 +25,7 @@ def report_text(
     colour: bool = False,
     columns: int | None = None,
     notes: Sequence[tuple[str, str]] = (),
+    places: Sequence[tuple[str, str]] = (),
 ) -> str:
     """Returns the full report of a failed run.
 
@@ -36,27 +34,40 @@ def report_text(
         title: is shown in place of the test's name, if given.
         colour, columns: see `Sections`.
         notes: more facts, each with its title.
+        places: the paths and commands that show more of the run, each with its title.
     """
     parts = Sections(report, colour=colour, columns=columns)
-    verdict, trace, causes = parts.verdict, report.trace, report.causes
-    head = [*parts.statement(), *map(Text, report.more)]
-    head += [Text(f"probe: {report.probe}")] if report.probe else []
-    head += [*parts.obstacles(), *parts.findings(causes.findings), *parts.races(_MOST_RACES)]
-    head += (Text(f"warning: {warning}", style="yellow") for warning in report.warnings)
-    head += (Text(f"clue: {clue.text}", style="bold") for clue in causes.clues)
-    head += (Text(f"later symptom: {symptom}", style="dim") for symptom in report.symptoms)
-    facts = [("test", f"{title or report.test} at {place}"), ("rule", verdict.rule), *report.facts.items()]
-    if trace is not None:
+    facts = [("test", f"{title or report.test} at {place}"), ("rule", parts.verdict.rule), *report.facts.items()]
+    if report.trace is not None:
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))
-    sections = [parts.facts([*facts, *notes]), parts.detail(), parts.shrunk(_MOST_DECISIONS)]
-    if trace is not None and not verdict.breaks(NO_RACE):
-        draw = functools.partial(terminal.lines, trace, width=parts.width, verdict=verdict, marked=causes.marked)
-        timeline = parts.guarded("the timeline", lambda: parts.timeline(draw()))
-        picture = parts.picture()
-        sections += timeline, picture, parts.output(_OUTPUT_LINES), parts.code(is_whole=True)
-    return parts.text(head, sections)
+    sections = [
+        parts.box([*map(Text, report.more), *parts.obstacles()]),
+        list(_remarks(report)),
+        parts.story(),
+        parts.picture(),
+        parts.detail(),
+        parts.code(is_whole=True),
+        parts.shrunk(_MOST_DECISIONS),
+        parts.output(_OUTPUT_LINES),
+        parts.facts([*facts, *notes], places),
+    ]
+    return parts.text(sections)
 
 
-def section(console: Console, title: str) -> None:
-    console.print()
-    console.print(title_line(title, console.width), soft_wrap=True)
+def _remarks(report: Report) -> Iterator[Text]:
+    """Yields all that was noticed in the run, whether or not it bears on the verdict."""
+    if report.probe:
+        yield remark("probe", report.probe)
+    yield from (remark("found", finding.text) for finding in report.causes.findings)
+    yield from (remark("clue", clue.text) for clue in report.causes.clues)
+    yield from _races(report)
+    yield from (remark("warning", warning) for warning in report.warnings)
+    yield from (Text(f"later symptom: {symptom}", style="dim") for symptom in report.symptoms)
+
+
+def _races(report: Report) -> Iterator[Text]:
+    shown = report.races[:_MOST_RACES]
+    yield from (remark("clue", describe(race)) for race in shown)
+    count = len(report.races) + report.other_races
+    if count > len(shown):
+        yield Text(f"`pytest --race` shows {f'all {count} data races' if count > 1 else '1 data race'}")

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Annotated
 
 import typer
+from msgspec.structs import replace
 from rich.console import Console
 from rich.text import Text
 
@@ -16,12 +17,18 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, name_of, output_path
 from labrpc.errors import UsageError
 from tester.base.terminal_excerpt import Excerpt
 from tester.judge.trace.journal_reader import read
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
-from tester.report.omissions import Omissions
-from tester.report.timeline import terminal
+from tester.report.failures.report_sections import story_lines, title_line
+from tester.report.omissions import STORY, Omissions
+from tester.report.story.events import Story
+from tester.report.story.listing import LAST_EVENTS, listing_of
+from tester.report.story.selection import story_of
 from tester.report.timeline.html_page import write_page
 from tester.report.timeline.pictures.choice import picture_of
+from tester.report.timeline.pictures.picture import Picture
+from tester.report.timeline.sequence_diagram import FAILURE, listing_lines
 from tester.report.timeline.terminal_code import watch_lines
 
 __all__ = ["register", "show_timeline"]
@@ -32,6 +39,8 @@ _MOST_EVENTS = 1_000_000
 
 If only the end of the run is shown, the limit is `_NEAR_THE_END`.
 """
+_MOST_MARKED = 3
+_NOTHING = "nothing but routine messages, replies and saves; `tester timeline --full` shows them"
 
 
 def show_timeline(
@@ -63,51 +72,73 @@ def show_timeline(
         )
     if watched:
         return _watch(out, err, found, watched, servers, since or 0, until)
-    with closing(load(found, err)) as journal:
-        events = journal if until is None else itertools.takewhile(lambda event: event.at <= until, journal)
-        is_part = not full and start is None and end is None and html is None
-        ended = round(found.failure.virtual_seconds * 1e9) if found.failure and until is None else 0
-        trace = read(events, last=_NEAR_THE_END if is_part else _MOST_EVENTS, end=ended)
+    is_whole_run = not full and start is None and end is None
+    trace = _read(found, err, until, _NEAR_THE_END if is_whole_run and html is None else _MOST_EVENTS)
     hosts = hosts_named(servers, [*trace.servers, *trace.clerks])
     if start is not None and start * 1e9 > trace.end:
         raise UsageError(f"--from {start:g} is after the end of the run ({trace.end / 1e9:.6f} s)")
+    # With --to, the trace ends before the failure.
+    story, picture = _explanation(found, trace, err) if until is None else (Story(), None)
+    if html is not None:
+        _write_html(found, trace, html, story, picture)
+        (err if html == STDOUT else out).print(Text(f"{name_of(html)} shows {found.title}"), soft_wrap=True)
+        return None
+    if found.failure is not None:
+        out.print(Text(found.headline, style=FAILURE), soft_wrap=not out.is_terminal)
+    width = max(40, out.width)
+    if is_whole_run and story.events and not hosts:
+        _print_rows(out, story_lines(story, width))
+    else:
+        verdict, most = found.failure and found.failure.verdict, LAST_EVENTS if is_whole_run else None
+        listing = listing_of(trace, full=full, start=since or 0, end=until, hosts=hosts, verdict=verdict, most=most)
+        _print_rows(out, listing_lines(listing, width) if listing.events else [Text(_NOTHING, "dim")])
+    if picture is not None:
+        _print_rows(out, [Text(), title_line(picture.title, picture.subtitle), *picture.lines])
+    return None
+
+
+def _read(found: KeptRun, err: Console, until: int | None, most_events: int) -> RunTrace:
+    with closing(load(found, err)) as journal:
+        events = journal if until is None else itertools.takewhile(lambda event: event.at <= until, journal)
+        ended = round(found.failure.virtual_seconds * 1e9) if found.failure and until is None else 0
+        trace = read(events, last=most_events, end=ended)
     if not trace.is_whole:
         how = "--to T shows the part before T" if trace.left_out else "`tester replay --until T` shows any moment"
         err.print(Text(f"{trace.what_is_left_out}; {how}"), soft_wrap=True)
-    failure = found.failure
-    verdict = failure.verdict if failure else None
-    omissions, picture = Omissions(), None
+    return trace
+
+
+def _explanation(found: KeptRun, trace: RunTrace, err: Console) -> tuple[Story, Picture | None]:
+    """Returns the story and the picture of a saved failure. A bare journal has neither."""
+    story, picture, omissions = Story(), None, Omissions()
+    if found.failure is None:
+        return story, picture
+    with omissions.guard(STORY):
+        cause = found.cause()
+        # Earlier versions saved no story, and their calls lack what would tie them to one.
+        story = cause.story or story_of(trace, found.failure.verdict, remarked=cause.marked[:_MOST_MARKED])
     with omissions.guard("the picture"):
-        picture = picture_of(trace, verdict) if verdict is not None and until is None else None
+        picture = picture_of(trace, found.failure.verdict)
     for line in omissions.lines():
         err.print(Text(line), soft_wrap=True)
-    if html is not None:
-        facts = {"note": note} if (note := found.changes()) else {}
-        cause, recording = found.cause(), found.recording()
-        try:
-            write_page(
-                trace,
-                html,
-                title=found.title,
-                verdict=verdict,
-                facts=facts,
-                cause=cause,
-                recording=recording,
-                picture=picture,
-            )
-        except OSError as error:
-            raise UsageError(f"cannot write {name_of(html)}: {error.strerror or error}") from None
-        (err if html == STDOUT else out).print(Text(f"{name_of(html)} shows {found.title}"), soft_wrap=True)
-        return None
-    if failure is not None:
-        out.print(Text(found.headline, style="bold red"), soft_wrap=not out.is_terminal)
-    out.print(Text(terminal.legend(trace), style="dim"), soft_wrap=True)
-    width = max(40, out.width)
-    lines = terminal.lines(trace, width=width, full=full, start=since, end=until, hosts=hosts, verdict=verdict)
-    _print_rows(out, lines)
-    if picture is not None:
-        _print_rows(out, [Text(), Text(picture.title, style="bold"), *picture.lines])
-    return None
+    return story, picture
+
+
+def _write_html(found: KeptRun, trace: RunTrace, html: Path, story: Story, picture: Picture | None) -> None:
+    note = found.changes()
+    try:
+        write_page(
+            trace,
+            html,
+            title=found.title,
+            verdict=found.failure and found.failure.verdict,
+            facts={"note": note} if note else {},
+            cause=replace(found.cause(), story=story),
+            recording=found.recording(),
+            picture=picture,
+        )
+    except OSError as error:
+        raise UsageError(f"cannot write {name_of(html)}: {error.strerror or error}") from None
 
 
 def _watch(
@@ -198,11 +229,11 @@ def timeline_command(
     ] = None,
     root: Root = Path(),
 ) -> None:
-    """Show the events of a run, with a column for each server.
+    """Show the events of a run, as a sequence diagram.
 
-    By default, the timeline shows the important events near the failure, in at
-    most 60 lines. A row that is marked with * is related to the failure message.
-    Use --from and --to to choose a period yourself, or --full to see every event.
+    By default, the diagram shows the events that led to the failure, as the
+    report does. If the run has passed, it shows the last events. Use --from and
+    --to to choose a period yourself, or --full to see every event.
 
     For example:
 

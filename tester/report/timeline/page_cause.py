@@ -14,6 +14,7 @@ from tester.judge.data_races import describe
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.chain import ChainLine, Finding, Link
 from tester.report.causes.find_causes import Causes
+from tester.report.story.events import Story
 
 __all__ = ["NO_CAUSE", "PageCause", "cause_of"]
 
@@ -23,6 +24,7 @@ class PageCause(Struct, frozen=True, kw_only=True):
 
     Attributes:
         marked: the numbers of the events that the clues name.
+        story: is None if the failure was saved by version 0.7.0 or earlier.
     """
 
     chain: Sequence[Link] = ()
@@ -30,13 +32,16 @@ class PageCause(Struct, frozen=True, kw_only=True):
     races: Sequence[Race] = ()
     clues: Sequence[str] = ()
     marked: Sequence[int] = ()
+    story: Story | None = None
     version: Literal[1] = 1
 
     @staticmethod
-    def of(causes: Causes, races: Sequence[Race] = ()) -> PageCause:
+    def of(causes: Causes, races: Sequence[Race] = (), story: Story | None = None) -> PageCause:
         clues = [clue.text for clue in causes.clues]
         chain = [causes.raised, *causes.chain] if causes.raised else causes.chain
-        return PageCause(chain=chain, findings=causes.findings, races=races, clues=clues, marked=causes.marked)
+        return PageCause(
+            chain=chain, findings=causes.findings, races=races, clues=clues, marked=causes.marked, story=story
+        )
 
 
 NO_CAUSE = PageCause()

@@ -11,8 +11,9 @@ from rich.text import Text
 from labrpc.base.host_names import host_title, is_clerk
 from tester.clusters.cluster import Cluster
 from tester.judge.trace.journal_reader import read
-from tester.report.failures.report_text import section
-from tester.report.timeline import terminal
+from tester.report.failures.report_sections import title_line
+from tester.report.story.listing import LAST_EVENTS, listing_of
+from tester.report.timeline.sequence_diagram import listing_lines
 
 __all__ = ["stopped_run_text"]
 
@@ -31,20 +32,25 @@ def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
         file=out, width=width, force_terminal=colour, no_color=not colour, highlight=False, legacy_windows=False
     )
     trace = read(cluster.journal, last=_MOST_EVENTS)
-    section(console, f"timeline up to {at / 1e9:g} s: {terminal.legend(trace)}")
-    for line in terminal.lines(trace, width=width):
+    _section(console, f"What happened up to {at / 1e9:g} s")
+    for line in listing_lines(listing_of(trace, most=LAST_EVENTS), width):
         console.print(line, soft_wrap=True)
     last = {span.lane: span for span in trace.roles}
     coordinator = cluster.coordinator
     for name in coordinator.hosts:
         if not coordinator.is_up(name):
-            section(console, f"{host_title(name)}: down")
+            _section(console, f"{host_title(name)}: down")
             continue
         span = last.get(name)
         role = ""
         if span is not None and span.role in _ROLES:
             role = f", {_ROLES[span.role]} in term {span.shown_term} according to its messages"
         cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", disconnected"
-        section(console, f"{host_title(name)}: up{role}{cut}")
+        _section(console, f"{host_title(name)}: up{role}{cut}")
         console.print(Text(coordinator.threads_of(name)), soft_wrap=True)
     return out.getvalue().lstrip("\n").rstrip() + "\n"
+
+
+def _section(console: Console, title: str) -> None:
+    console.print()
+    console.print(title_line(title), soft_wrap=True)

@@ -1,0 +1,55 @@
+"""Describes what the shown statements of a call have changed, in few enough words for a sequence diagram."""
+
+from __future__ import annotations
+
+import re
+
+from labrpc.analysis.recording.recording import Change, ListEdit
+from labrpc.hosts.code.watched_names import VARIABLES
+from tester.report.causes.chain import Write
+from tester.report.causes.shown_calls import Call
+
+__all__ = ["writes_of"]
+
+_LONGEST = 32
+_ROLE = re.compile(r"(role|state|status|is_?leader)$", re.IGNORECASE)
+_FLOAT = re.compile(r"-?\d+\.\d+(e[-+]?\d+)?")
+
+
+def writes_of(call: Call) -> tuple[Write, ...]:
+    """Returns the last change of each field by the rows of `call`."""
+    writes: dict[str, Write] = {}
+    for step in (row.step for row in call.rows):
+        for change in step.changes:
+            if change.origin.stack[0] in step.code.sites and _is_worth_telling(change):
+                writes[change.field] = Write(change.origin.at, step.code.site, _described(change))
+    return tuple(writes.values())
+
+
+def _is_worth_telling(change: Change) -> bool:
+    if change.value is None or _FLOAT.fullmatch(change.value):  # a float is the deadline of a timer
+        return False
+    # The diagram shows these by its changes of role, by the terms on its arrows, and by the entries that are applied.
+    name = _name_of(change)
+    return not _ROLE.search(name) and VARIABLES.get(name) not in ("current_term", "last_applied")
+
+
+def _name_of(change: Change) -> str:
+    return change.field.rpartition(".")[2]
+
+
+def _described(change: Change) -> str:
+    """Quotes the change if it is short. A value that had to be cut would be harder to read than none."""
+    name, edit = _name_of(change), change.edit
+    if edit is not None and edit.old_length != edit.new_length:
+        return _resized(name, edit)
+    if len(change.text) <= _LONGEST and "…" not in change.text:
+        return change.text
+    return f"changes {name}" if edit is None else f"overwrites {name}[{edit.first}]"
+
+
+def _resized(name: str, edit: ListEdit) -> str:
+    first, old, new = edit.first, edit.old_length, edit.new_length
+    if first < min(old, new):
+        return f"{name}[{first}:] is replaced; length {old} → {new}"
+    return f"{name} {'grows' if new > old else 'shrinks'}: length {old} → {new}"

@@ -1,0 +1,12 @@
+"""The story of a failure: the few events that led to it, as plain data that every view draws.
+
+trace, verdict, causes --selection.py--> Story --> the report, `tester timeline`, the page
+trace ------------------listing.py-----> Story with all events of a period
+
+draft.py            collects events, so that a reply brings its request
+earlier_events.py   what the verdict's event contradicts
+shown_calls.py      what the calls of the code section handled and changed
+futile_attempts.py  one round of the attempts that get nowhere
+background.py       roles, faults, and the time between the events
+wording.py          the text of each event
+"""

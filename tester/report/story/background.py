@@ -1,0 +1,161 @@
+"""Adds what the chosen events of a story depend on: the faults, the changes of role, and the time in between."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from itertools import pairwise
+
+from labrpc.base.host_names import group_of
+from tester.judge.trace.faults import fault_drawn_as
+from tester.judge.trace.message_text import kind_of
+from tester.judge.trace.run_elements import Band, Note, RoleSpan
+from tester.report.causes.named_events import last_interruption
+from tester.report.story import wording
+from tester.report.story.draft import Draft
+from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
+from tester.report.story.lanes import LaneStates
+
+__all__ = ["add_faults", "add_roles", "folds"]
+
+_FOLDED_NS = 250_000_000
+"""A longer time between two events gets a row of its own."""
+
+
+# ------------------------------------------------------------------ faults
+
+
+def add_faults(draft: Draft, suspects: Collection[str]) -> None:
+    """Adds the faults that touch the story. `suspects` are the hosts whose past matters too, not only their messages."""
+    events = sorted(draft.events, key=in_order)
+    for number in last_interruption(draft.trace, draft.verdict):
+        _add_interruption(draft, number)
+    bands = [band for band in draft.trace.bands if fault_drawn_as(band.kind).is_in_stories and band.order <= draft.last]
+    for band in bands:
+        if any(_touches(draft, band, event, suspects) for event in events):
+            _add_band(draft, band, events[-1].order)
+    for one, other in pairwise(events):
+        for host in suspects:
+            _add_last_fault_between(draft, bands, host, range(one.order, other.order))
+    _remove_replaced_ends(draft)
+
+
+def _touches(draft: Draft, band: Band, event: StoryEvent, suspects: Collection[str]) -> bool:
+    """Whether the fault is in force at `event`, and affects a suspect or one of the event's hosts."""
+    if not band.is_in_force(event.order):
+        return False
+    # Of the other hosts it only matters why their messages get lost.
+    hosts = {*suspects, *event.hosts} if event.kind == Kind.LOST else set(suspects)
+    if band.hosts:
+        return not hosts.isdisjoint(band.hosts) and (len(band.hosts) == 1 or set(band.hosts) == set(event.hosts))
+    return any(_is_cut_off(draft, band, host) for host in hosts) or _separates(band, event.hosts)
+
+
+def _separates(partition: Band, hosts: Sequence[str]) -> bool:
+    return sum(not set(side).isdisjoint(hosts) for side in partition.sides) > 1
+
+
+def _is_cut_off(draft: Draft, partition: Band, host: str) -> bool:
+    """Whether `host` is on a side of the partition that lacks a majority of its group."""
+    peers = {server for server in draft.trace.servers if group_of(server) == group_of(host)}
+    return any(host in side and 2 * len(peers.intersection(side)) <= len(peers) for side in partition.sides)
+
+
+def _add_band(draft: Draft, band: Band, last: int) -> None:
+    draft.add(wording.fault_begins(band))
+    if band.end_order is not None and band.order < band.end_order <= last:
+        draft.add(wording.fault_ends(band))
+
+
+def _add_last_fault_between(draft: Draft, bands: Sequence[Band], host: str, events: range) -> None:
+    """Adds the last restart of `host` among `events`, and the last other fault that began there."""
+    for note in [note for note in draft.run.notes(host, "boot", "crash", "shutdown") if note.order in events][-1:]:
+        _add_interruption(draft, note.order)
+    for band in [band for band in bands if band.order in events and band.hosts == (host,)][-1:]:
+        _add_band(draft, band, draft.last)
+
+
+def _add_interruption(draft: Draft, number: int) -> None:
+    """Adds a pause, a crash or a restart. A restart comes with its crash, unless it follows at once."""
+    match draft.element(number):
+        case Band() as band:
+            _add_band(draft, band, draft.last)
+        case Note(kind="boot", value=1):
+            pass
+        case Note(kind="boot") as boot:
+            draft.add(wording.note_event(boot))
+            stops = [note for note in draft.run.notes(boot.host, "crash", "shutdown") if note.order < boot.order]
+            for stop in stops[-1:]:
+                draft.add(wording.note_event(stop))
+        case Note() as stop:
+            draft.add(wording.note_event(stop))
+
+
+def _remove_replaced_ends(draft: Draft) -> None:
+    """If one event ends a partition and begins the next, the story tells only the new one."""
+    begun = {band.order: wording.fault_begins(band).text for band in draft.trace.bands}
+    faults = [event for event in draft.events if event.kind == Kind.FAULT and event.order in begun]
+    told = {event.order for event in faults if event.text == begun[event.order]}
+    for event in faults:
+        if event.order in told and event.text != begun[event.order]:
+            draft.remove(event)
+
+
+# ------------------------------------------------------------------ roles
+
+
+def add_roles(draft: Draft, states: LaneStates, suspects: Collection[str]) -> None:
+    """Adds each change of role that a later event of the same server depends on, and the newest leader."""
+    events = sorted(draft.events, key=in_order)
+    start = states.start_of(events[0])
+    told: dict[str, RoleSpan | None] = {}
+    for event in events:
+        for host in event.hosts or suspects:
+            before = told.get(host) or states.role_at(host, start)
+            # A message may change the role of its receiver, but only once it has arrived.
+            span = told[host] = states.role_at(host, event.order)
+            if span is not None and span is not before and _is_news(before, span):
+                draft.add(wording.role_event(draft.trace, span))
+    for span in _newest_leader(draft, suspects):
+        if span.order > start:
+            draft.add(wording.role_event(draft.trace, span))
+
+
+def _is_news(before: RoleSpan | None, span: RoleSpan) -> bool:
+    """The lane and the messages show that a candidate has given up, and a restart has an event of its own."""
+    if span.role in ("C", "L"):
+        return True
+    return span.role == "F" and span.term is not None and before is not None and before.role == "L"
+
+
+def _newest_leader(draft: Draft, suspects: Collection[str]) -> list[RoleSpan]:
+    """Returns the newest leader of the suspects' group, if a suspect that is still a leader has been replaced by it."""
+    spans = [span for span in draft.trace.roles if span.order <= draft.last]
+    latest = {span.lane: span for span in spans}
+    groups = {group_of(host) for host in suspects if host in latest and latest[host].role == "L"}
+    leaders = [span for span in spans if span.role == "L" and group_of(span.lane) in groups]
+    return sorted(leaders, key=lambda span: span.term or 0)[-1:]
+
+
+# ------------------------------------------------------------------ the time in between
+
+
+def folds(draft: Draft) -> Iterator[StoryEvent]:
+    """Yields an event for each long time between two events. What repeats until the end has its own events."""
+    for one, other in pairwise(sorted(draft.events, key=in_order)):
+        if other.at - one.at > _FOLDED_NS and other.kind != Kind.REPEAT:
+            text = f"{(other.at - one.at) / 1e9:.1f} s {_filling(draft, one, other)}"
+            yield StoryEvent(Kind.FOLD, one.at + 1, one.order, "", text.strip())
+
+
+def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:
+    """Says what happened between two events, by the most important kind of message that was sent."""
+    if one.at < draft.trace.begin or not draft.trace.messages:  # the messages of that time are unknown
+        return "later"
+    told = {event.order for event in draft.events if event.kind in ARROWS}
+    between = (sent for sent in draft.requests if one.at < sent.sent < other.at and sent.order not in told)
+    kinds = {kind_of(request, None) for request in between}
+    if not kinds:
+        return "without new requests"
+    if "vote" in kinds:
+        return "with other elections"
+    return "of heartbeats" if kinds == {"heartbeat"} else "of other requests"

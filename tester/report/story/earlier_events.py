@@ -1,0 +1,129 @@
+"""Adds the earlier events that a verdict's event contradicts.
+
+Many verdicts name only their last event. Their fields lead to the others: the index to the history of that entry, the
+term to its election, and the key to the last put that succeeded.
+"""
+
+from __future__ import annotations
+
+from labrpc.base.host_names import is_clerk
+from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
+from tester.judge.trace.message_text import words
+from tester.judge.trace.raft_exchanges import Append
+from tester.judge.trace.run_elements import Call, Note
+from tester.report.causes.named_events import answerers
+from tester.report.clues.rule_groups import FALSE_LEADER
+from tester.report.story import wording
+from tester.report.story.draft import Draft
+
+__all__ = ["add_earlier_events"]
+
+_MOST_VERSIONS = 2
+"""How many different entries at the verdict's index are told."""
+_MOST_APPLIES = 3
+
+
+def add_earlier_events(draft: Draft, *, is_above_raft: bool) -> None:
+    verdict = draft.verdict
+    if is_above_raft:
+        _add_last_put(draft)
+        _add_what_servers_applied(draft)
+        return
+    _add_previous_apply(draft)
+    if verdict.index:
+        _add_history_of_entry(draft, verdict.index)
+    elif verdict.term and verdict.breaks(*FALSE_LEADER):
+        _add_election(draft, verdict.term)
+    if "probe" in verdict.facts:  # the judge has examined what the server would read from its disk
+        for note in _notes_of_the_accused(draft, "save")[-1:]:
+            draft.add(wording.note_event(note))
+
+
+def _notes_of_the_accused(draft: Draft, *kinds: str) -> list[Note]:
+    return [note for note in draft.run.notes(draft.run.host, *kinds) if note.order < draft.last]
+
+
+# ------------------------------------------------------------------ Raft
+
+
+def _add_previous_apply(draft: Draft) -> None:
+    """If the failure is that a server has applied something, adds what it had applied before."""
+    blamed = draft.element(draft.verdict.blamed_event)
+    if isinstance(blamed, Note) and blamed.kind in ("apply", "snapshot"):
+        for note in _notes_of_the_accused(draft, "apply", "snapshot")[-1:]:
+            is_next = blamed.kind == "apply" and type(note.value) is int and blamed.value == note.value + 1
+            if not is_next:
+                draft.add(wording.note_event(note))
+
+
+def _add_election(draft: Draft, term: int) -> None:
+    """Adds the votes that the verdict's servers asked for in `term`. Of repeated requests, the first answered counts."""
+    asked = [vote for vote in draft.run.votes if vote.term == term and vote.message.order <= draft.last]
+    for candidate in draft.verdict.hosts[:2]:
+        own = [vote for vote in asked if vote.message.source == candidate]
+        answered = {vote.message.target: vote for vote in reversed(own) if draft.reply_to(vote.message)}
+        for vote in list(answered.values()) or own[:1]:
+            draft.add_exchange(vote.message)
+
+
+def _add_history_of_entry(draft: Draft, index: int) -> None:
+    """Adds how each of the last entries at `index` was made, and how it reached the servers that matter."""
+    carriers: dict[int, list[Append]] = {}
+    for append in draft.run.appends:
+        if append.entries and append.first <= index <= append.last and append.message.order <= draft.last:
+            carriers.setdefault(dict(append.terms)[index], []).append(append)
+    terms = sorted(carriers)[-_MOST_VERSIONS:]
+    for term in terms:
+        for append in _deciding_carriers(draft, carriers[term]):
+            draft.add_exchange(append.message)
+    for call, started_index, term in draft.run.starts:
+        if started_index == index and (term in terms or not terms) and call.end_order <= draft.last:
+            draft.add(wording.call_returns(call))
+
+
+def _deciding_carriers(draft: Draft, carriers: list[Append]) -> list[Append]:
+    """Chooses among the requests that carried one entry: for each server that matters, the first that it accepted."""
+    accepted = {append.message.target: append for append in reversed(carriers) if append.accepted}
+    if draft.verdict.breaks(ON_A_MAJORITY, OWN_TERM):  # these are about how many servers have the entry
+        return list(accepted.values()) or carriers[:1]
+    named = [append for target, append in accepted.items() if target in draft.verdict.hosts]
+    return named or list(accepted.values())[-1:] or carriers[:1]
+
+
+# ------------------------------------------------------------------ services on top of Raft
+
+
+def _add_last_put(draft: Draft) -> None:
+    """If the verdict names a single operation, adds the last put to the same key that had returned OK before it."""
+    operations = [call for call in draft.run.named_calls if is_clerk(call.host)]
+    if len(operations) != 1 or operations[0].name not in ("get", "put"):
+        return
+    [blamed] = operations
+    earlier = (call for call in draft.trace.calls if 0 < call.end_order < (blamed.end_order or draft.last))
+    puts = [call for call in earlier if call.name == "put" and call.args[:1] == blamed.args[:1] and _is_ok(call)]
+    for put in puts[-1:]:
+        draft.add_event(put.end_order)
+
+
+def _is_ok(put: Call) -> bool:
+    return "OK" in words(put.result)
+
+
+def _add_what_servers_applied(draft: Draft) -> None:
+    """Adds what Raft handed to the service during the verdict's operations. That is all that is told of Raft here."""
+    for call in draft.run.named_calls:
+        if call.name == "submit":
+            _add_applies(draft, call.host, range(call.order, call.end_order or draft.last))
+    # A server that has installed or loaded a snapshot answers from that snapshot.
+    for server in answerers(draft.trace, draft.verdict) | set(draft.verdict.hosts):
+        snapshots = [note for note in draft.run.notes(server, "snapshot") if note.order <= draft.last]
+        first = min((event.order for event in draft.events), default=0)
+        for note in snapshots[-1:]:
+            if note.order > first:
+                draft.add(wording.note_event(note))
+
+
+def _add_applies(draft: Draft, server: str, events: range) -> None:
+    notes = [note for note in draft.run.applied.get(server, ()) if note.order in events]
+    for note in notes[-_MOST_APPLIES:]:
+        draft.add(wording.note_event(note))

@@ -1,0 +1,101 @@
+"""The data of a story. A saved failure stores it, so fields may be added, but never changed."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+from msgspec import Struct
+
+__all__ = ["ARROWS", "Kind", "Lane", "Shape", "Story", "StoryEvent", "in_order"]
+
+
+class Kind(StrEnum):
+    MESSAGE = "message"
+    LOST = "lost"
+    """A message that never arrived."""
+    LATE = "late"
+    """A message that took long, or arrived again. The event is its arrival, whereas other messages are their sending."""
+    ROLE = "role"
+    ACTION = "action"
+    """Something that a host did, such as applying an entry or returning from an operation."""
+    CHANGE = "change"
+    """A write to a variable of the code under test."""
+    OUTPUT = "output"
+    FAULT = "fault"
+    FOLD = "fold"
+    """The time between two events."""
+    REPEAT = "repeat"
+    """What goes on until the run ends."""
+
+
+ARROWS = frozenset({Kind.MESSAGE, Kind.LOST, Kind.LATE})
+
+
+class Shape(StrEnum):
+    """The state of a host, as its lane shows it. Roles are those that the messages show; see `RoleSpan`."""
+
+    PLAIN = "plain"
+    """A follower, or a host without a role."""
+    CANDIDATE = "candidate"
+    LEADER = "leader"
+    PAUSED = "paused"
+    DOWN = "down"
+
+
+class StoryEvent(Struct, omit_defaults=True):
+    """One event of a story.
+
+    Attributes:
+        at: its time, in ns.
+        order: its number in the journal. An event that the journal lacks has the number of an event near it.
+        host: the host that acts or is affected. It is "" if the event concerns the whole cluster.
+        target: the receiver of a message.
+        call: the number of the call in the report's code section that belongs to this event, or 0.
+        is_failure: whether this is the event at which the test failed.
+        shapes: the shapes of the lanes after the event. A lane that is missing is plain.
+    """
+
+    kind: Kind
+    at: int
+    order: int
+    host: str
+    text: str
+    target: str = ""
+    call: int = 0
+    is_failure: bool = False
+    shapes: dict[str, Shape] = {}
+
+    @property
+    def hosts(self) -> tuple[str, ...]:
+        return tuple(filter(None, (self.host, self.target)))
+
+
+class Lane(Struct, frozen=True):
+    """A host of a story. `standing`, such as "leader, term 2", and `shape` describe it before the first event."""
+
+    host: str
+    standing: str = ""
+    shape: Shape = Shape.PLAIN
+
+
+class Story(Struct, frozen=True):
+    """Events in the order of time, and their hosts.
+
+    Attributes:
+        lanes: the most important host comes first. If there is not enough room, the last hosts share a lane.
+        scenario: what the test was doing, such as "the test delivers old requests again", or "".
+    """
+
+    lanes: list[Lane] = []
+    events: list[StoryEvent] = []
+    scenario: str = ""
+
+
+_RANKS = {Kind.LATE: 0, Kind.ROLE: 1, Kind.CHANGE: 3, Kind.REPEAT: 4}
+"""Orders the events that have the same number in the journal. An arrival may change a role, and a role precedes the
+message that reveals it. All other kinds have the rank 2."""
+
+
+def in_order(event: StoryEvent) -> tuple[int, int, int]:
+    """Returns the key by which a story's events are sorted."""
+    return event.at, event.order, _RANKS.get(event.kind, 2)

@@ -1,0 +1,174 @@
+"""Tells a failure in which nothing happened: one round of the attempts that get nowhere, and how often it repeats.
+
+There are three forms: elections without a lasting leader, RPCs that always end in the same way, and silence.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from labrpc.base.host_names import host_title, is_clerk
+from tester.base.text import seconds
+from tester.judge.trace.message_text import kind_of
+from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
+from tester.judge.trace.run_elements import RAFT, Message, RoleSpan
+from tester.report.clues.rule_groups import NO_LEADER
+from tester.report.story.draft import Draft
+from tester.report.story.events import Kind, StoryEvent
+from tester.report.story.labels import Detail, label
+
+__all__ = ["add_futile_attempts"]
+
+_SECOND = 1_000_000_000
+_FEWEST_ROUNDS = 3
+_MOST_CANDIDATES, _MOST_FOLLOWERS, _MOST_SERIES = 2, 2, 3
+
+
+def add_futile_attempts(draft: Draft, *, is_above_raft: bool) -> None:
+    if is_above_raft:
+        _add_waiting_clerks(draft)
+        return
+    leader = _lasting_leader(draft)
+    if leader is None:
+        _add_elections(draft)
+        return
+    followers = [host for host in _hosts_concerned(draft) if host != leader.lane and not is_clerk(host)]
+    requests = [sent for sent in draft.requests if sent.source == leader.lane and sent.order >= leader.order]
+    for follower in followers[:_MOST_FOLLOWERS]:
+        own = [request for request in requests if request.target == follower]
+        _add_series(draft, own)
+        _add_silence(draft, leader.lane, f"sends {host_title(follower)} nothing", own, leader.start)
+
+
+def _hosts_concerned(draft: Draft) -> list[str]:
+    """Returns the hosts that the verdict or the story so far name, and then the other servers."""
+    told = (host for event in draft.events for host in event.hosts)
+    follower = draft.verdict.facts.get("follower")
+    named = list(dict.fromkeys(filter(None, (follower and str(follower), *draft.verdict.hosts, *told))))
+    return named if len(named) > 1 else [*named, *(server for server in draft.trace.servers if server not in named)]
+
+
+def _repeat(draft: Draft, text: str, host: str = "") -> None:
+    draft.add(StoryEvent(Kind.REPEAT, draft.trace.end, draft.last, host, text))
+
+
+# ------------------------------------------------------------------ elections
+
+
+def _lasting_leader(draft: Draft) -> RoleSpan | None:
+    """Returns the newest leader, if it has been the leader for the run's last second and nobody has challenged it."""
+    end = draft.trace.end
+    leader = max(
+        (span for span in draft.trace.roles if span.role == "L"), key=lambda span: span.term or 0, default=None
+    )
+    if leader is None or draft.verdict.breaks(*NO_LEADER) or leader.start > end - _SECOND or leader.end < end:
+        return None
+    heard = (vote for vote in draft.run.votes if vote.message.arrivals and vote.message.sent > end - 2 * _SECOND)
+    return None if any(vote.term > (leader.term or 0) for vote in heard) else leader
+
+
+def _add_elections(draft: Draft) -> None:
+    """Adds one of the last elections, and counts those since the last leader that lasted."""
+    led = (span for span in draft.trace.roles if span.role == "L" and span.last_append - span.start > _SECOND)
+    since = max((span.start for span in led), default=0)
+    votes = [vote for vote in draft.run.votes if vote.message.sent > since]
+    heard = [vote for vote in votes if vote.message.arrivals] or votes
+    terms = list(dict.fromkeys(vote.term for vote in heard))
+    if not terms:
+        _repeat(draft, f"no server asks for votes after {seconds(since)}" if since else "no server asks for votes")
+        return
+    told = {vote.term for vote in heard if draft.arrows_of(vote.message)}
+    term = max(told) if told else terms[max(-2, -len(terms))]  # the run may have ended in the middle of the last one
+    _add_ballots(draft, [vote for vote in heard if vote.term == term], votes)
+    if len(terms) >= _FEWEST_ROUNDS:
+        winners = {span.term for span in draft.trace.roles if span.role == "L" and span.term in terms}
+        outcome = f"{len(winners)} of them make a leader" if winners else "none makes a leader"
+        _repeat(draft, f"elections in {len(terms)} terms since {seconds(heard[0].message.sent)}; {outcome}")
+    elif draft.trace.end - votes[-1].message.sent > _SECOND:
+        _repeat(draft, f"no server asks for votes after {seconds(votes[-1].message.sent)}")
+
+
+def _add_ballots(draft: Draft, heard: Sequence[Vote], votes: Sequence[Vote]) -> None:
+    """Adds the first request to each voter from the first candidates in `heard`, which are all of one term."""
+    candidates = list(dict.fromkeys(vote.message.source for vote in heard))[:_MOST_CANDIDATES]
+    first: dict[tuple[str, str], Vote] = {}
+    for vote in (*heard, *votes):  # a request that was lost counts only if no other one reached that voter
+        if vote.term == heard[0].term and vote.message.source in candidates:
+            first.setdefault((vote.message.source, vote.message.target), vote)
+    for vote in first.values():
+        draft.add_exchange(vote.message, is_decisive=True)
+
+
+# ------------------------------------------------------------------ repeated RPCs, and silence
+
+
+def _add_waiting_clerks(draft: Draft) -> None:
+    """Adds the attempts of the operation that has not returned. The verdict's own clerk is preferred."""
+    waiting = [call for call in draft.trace.calls if call.end is None and is_clerk(call.host)]
+    named = [call for call in waiting if call.host in draft.verdict.hosts or call.order in draft.verdict.events]
+    for call in (named or waiting)[:1]:
+        attempts = draft.attempts(call)
+        _add_series(draft, attempts)
+        _add_silence(draft, call.host, "sends no request", attempts, call.start)
+
+
+def _add_series(draft: Draft, requests: Sequence[Message]) -> None:
+    """Adds one request of each kind that is still repeated when the run ends, and says how often."""
+    settled = [request for request in requests if request.sent < draft.trace.end - _SECOND // 20] or requests
+    series: dict[tuple[object, ...], list[Message]] = {}
+    for request in settled:
+        series.setdefault(_fate(draft, request), []).append(request)
+    lasting = [same for same in series.values() if len(same) >= _FEWEST_ROUNDS and _lasts(same, settled)]
+    if not lasting:
+        for request in settled[-1:]:
+            draft.add_exchange(request, is_decisive=True)
+        return
+    lasting.sort(key=lambda same: same[-1].order)
+    for same in lasting[-_MOST_SERIES:]:
+        _add_one_of(draft, same)
+    count, first = sum(map(len, lasting)), min(same[0].sent for same in lasting)
+    targets = {same[0].target for same in lasting}
+    receiver = f" to {host_title(settled[-1].target)}" if len(targets) == 1 else ""
+    _repeat(draft, f"{host_title(settled[0].source)} sends {count} such requests{receiver} from {seconds(first)} on")
+
+
+def _lasts(same: Sequence[Message], requests: Sequence[Message]) -> bool:
+    """Whether the series `same` goes on in the last quarter of all `requests`."""
+    return same[-1].order >= requests[len(requests) * 3 // 4].order
+
+
+def _fate(draft: Draft, request: Message) -> tuple[object, ...]:
+    """Returns what two rounds of one futile attempt have in common: the receiver, the kind, and the outcome."""
+    reply = draft.reply_to(request)
+    if reply is None:
+        return request.target, kind_of(request, None), bool(request.arrivals)
+    exchange = exchange_of(request, reply)
+    outcome = exchange.accepted if isinstance(exchange, Append) else err_of(reply.body)
+    return request.target, request.method, kind_of(request, None), outcome
+
+
+def _add_one_of(draft: Draft, same: Sequence[Message]) -> None:
+    """Tells the series `same` by one request, or by two if they differ, as when a leader steps back in the log."""
+    told = [request for request in same if draft.arrows_of(request)]
+    numbered = [request for request in told if any(arrow.call for arrow in draft.arrows_of(request))]
+    kept = numbered or told[-1:] or same[-1:]
+    for request in told:
+        for arrow in draft.arrows_of(request) if request not in kept else ():
+            draft.remove(arrow)
+    shown = [*kept]
+    place = same.index(kept[0])
+    if place and kept[0].service == RAFT and _differ((same[place - 1], kept[0])):
+        shown.append(same[place - 1])
+    for request in shown:
+        draft.add_exchange(request, is_decisive=True)
+
+
+def _differ(requests: Iterable[Message]) -> bool:
+    return len({label(request, None, Detail(log=True)) for request in requests}) > 1
+
+
+def _add_silence(draft: Draft, host: str, text: str, requests: Sequence[Message], since: int) -> None:
+    last = requests[-1].sent if requests else since
+    if draft.trace.end - last > _SECOND:
+        _repeat(draft, f"{host_title(host)} {text} after {seconds(last)}")

@@ -1,0 +1,174 @@
+"""Chooses the events that tell the story of a failure. They are chosen by cause, and have no weights.
+
+    1. the events of the verdict, of its best clue, and the earlier ones that they contradict
+    2. the message that each shown call handles or sends, and what the call changes
+    3. if the failure is that nothing happened: one round of the futile attempts
+    4. the faults and the changes of role that these events depend on
+
+Only step 2 needs a recording of the code. Everything else between two events is folded into one row.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from labrpc.base import code_rules
+from labrpc.base.host_names import is_clerk
+from labrpc.base.verdict import ASSERTION, ERROR, RULES, Verdict
+from tester.base.text import shortened
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
+from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
+from tester.judge.data_races import NO_RACE
+from tester.judge.graded_rules import STEADY_TERM, TAKES_SNAPSHOTS
+from tester.judge.trace.run_elements import RAFT, Call, Note, RunTrace
+from tester.report.causes.find_causes import Causes
+from tester.report.causes.named_events import answerers
+from tester.report.clues.rule_groups import NO_LEADER, STALLED
+from tester.report.story import listing, wording
+from tester.report.story.background import add_faults, add_roles, folds
+from tester.report.story.draft import Draft
+from tester.report.story.earlier_events import add_earlier_events
+from tester.report.story.events import Kind, Story, StoryEvent, in_order
+from tester.report.story.futile_attempts import add_futile_attempts
+from tester.report.story.labels import Detail
+from tester.report.story.lanes import LaneStates
+from tester.report.story.shown_calls import add_shown_calls
+
+__all__ = ["story_of"]
+
+_LAST_EVENTS = 5
+"""How many of a run's last events are told if nothing else leads to any."""
+
+_WAITS_FOR_NOTHING = ASSERTION, ERROR, STEADY_TERM, TAKES_SNAPSHOTS, code_rules.IS_IMPLEMENTED, code_rules.NO_SPIN
+"""These rules are declared as rules of progress, but a test that fails by one was not waiting for the cluster."""
+
+
+def story_of(
+    trace: RunTrace, verdict: Verdict, causes: Causes | None = None, remarked: Sequence[int] = (), scenario: str = ""
+) -> Story:
+    """Returns the story of the failure `verdict`. A data race has none, because it needs no messages.
+
+    Args:
+        remarked: the journal's numbers of the events that the report's clues and findings mention.
+        scenario: what the test was doing.
+    """
+    if verdict.breaks(NO_RACE):
+        return Story()
+    causes = causes or Causes()
+    is_above_raft = _is_above_raft(trace, verdict)
+    draft = Draft(trace, verdict, _detail_for(verdict))
+    _add_verdict(draft)
+    for number in remarked:
+        if number <= draft.last:
+            draft.add_event(number)
+    add_earlier_events(draft, is_above_raft=is_above_raft)
+    add_shown_calls(draft, causes.brief_chain, causes.deciding)
+    if _is_stuck(verdict):
+        add_futile_attempts(draft, is_above_raft=is_above_raft)
+    if all(event.is_failure for event in draft.events):
+        _add_last_events(draft)
+    suspects = _suspects(draft, causes)
+    states = LaneStates(trace)
+    add_faults(draft, suspects)
+    add_roles(draft, states, suspects)
+    events = [*draft.events, *folds(draft)]
+    return states.story(_by_importance(events, suspects), events, scenario)
+
+
+def _is_above_raft(trace: RunTrace, verdict: Verdict) -> bool:
+    """Whether the failure is that of a service, whose story has Raft only in the background, if at all."""
+    rule = RULES.get(verdict.rule)
+    if rule is not None and rule.kind == "safety" and rule.part.startswith("2"):
+        return False
+    return bool(trace.services - {RAFT}) or any(call.name == "submit" for call in trace.calls)
+
+
+def _detail_for(verdict: Verdict) -> Detail:
+    rule = RULES.get(verdict.rule)
+    is_about_commits = verdict.breaks(*STALLED, IN_ORDER, SAME_COMMAND, ON_A_MAJORITY, OWN_TERM, COMMIT_AFTER_CHECK)
+    is_about_logs = verdict.index is not None or (rule is not None and rule.part in ("2B", "2D"))
+    return Detail(log=is_about_commits or is_about_logs, commit=is_about_commits)
+
+
+def _is_stuck(verdict: Verdict) -> bool:
+    rule = RULES.get(verdict.rule)
+    return rule is not None and rule.kind == "progress" and not verdict.breaks(*_WAITS_FOR_NOTHING)
+
+
+# ------------------------------------------------------------------ the failure
+
+
+def _add_verdict(draft: Draft) -> None:
+    """Adds the events of the verdict, and marks the one that is the failure."""
+    verdict = draft.verdict
+    events = {number: draft.add_event(number) for number in verdict.events}
+    blamed = events.get(verdict.blamed_event)
+    # The events of a stuck run only show what the test was waiting for, and those of an exception what led to it.
+    is_the_failure = not (_is_stuck(verdict) or verdict.breaks(code_rules.THREADS_SURVIVE))
+    if blamed is not None and is_the_failure and not _is_report(draft, verdict.blamed_event):
+        blamed.is_failure = True
+        return
+    if blamed is not None and _is_report(draft, verdict.blamed_event):  # its text is the verdict's own
+        draft.remove(blamed)
+    host, text = _ending(draft)
+    draft.add(StoryEvent(Kind.ACTION, draft.trace.end, draft.last + 1, host, text, is_failure=True))
+
+
+def _is_report(draft: Draft, number: int) -> bool:
+    element = draft.element(number)
+    return isinstance(element, Note) and element.kind == "report"
+
+
+def _ending(draft: Draft) -> tuple[str, str]:
+    """Returns the host and the text of the last event, for a failure that no event of the journal shows."""
+    verdict, host = draft.verdict, draft.run.host
+    if host and verdict.breaks(code_rules.THREADS_SURVIVE, code_rules.STARTS, code_rules.IS_IMPLEMENTED):
+        return host, f"raises {shortened(str(verdict.facts.get('type', 'an exception')), 40)}"
+    if host and verdict.breaks(code_rules.NO_DEADLOCK):
+        return host, "deadlock"
+    if (call := _waiting_call(draft)) is not None:
+        return call.host, wording.call_waits(call)
+    if verdict.breaks(*NO_LEADER):
+        return "", "the test stops waiting for a leader"
+    return "", "the test stops waiting" if _is_stuck(verdict) else "the test fails"
+
+
+def _waiting_call(draft: Draft) -> Call | None:
+    """Returns the call that the verdict is about, if it has not returned."""
+    if not _is_stuck(draft.verdict):
+        return None
+    waiting = [call for call in draft.trace.calls if call.end is None]
+    named = [call for call in waiting if call.order in draft.verdict.events]
+    return next(iter(named or [call for call in waiting if call.host == draft.run.host]), None)
+
+
+def _add_last_events(draft: Draft) -> None:
+    """Adds what happened last, on the verdict's hosts if it names any. A plain `assert` gives no other lead."""
+    events = listing.events_of(draft.trace, hosts=draft.verdict.hosts[:1])
+    actions = [event for event in events if event.kind not in (Kind.FAULT, Kind.ROLE) and event.order <= draft.last]
+    for event in sorted(actions, key=in_order)[-_LAST_EVENTS:]:
+        if event.kind == Kind.OUTPUT or _is_report(draft, event.order):
+            continue
+        if draft.add_event(event.order) is None:
+            draft.add(event)
+
+
+# ------------------------------------------------------------------ the hosts
+
+
+def _suspects(draft: Draft, causes: Causes) -> list[str]:
+    """Returns the hosts that may be at fault: those of the verdict, of the shown calls and of the failing event."""
+    failing = (event.host for event in draft.events if event.is_failure)
+    answering = sorted(answerers(draft.trace, draft.verdict))
+    told = {host for event in draft.events for host in event.hosts}
+    hosts = [*draft.verdict.hosts, *answering, *(link.host for link in causes.brief_chain), *failing]
+    return [host for host in dict.fromkeys(hosts) if host in told or (host and host == draft.run.host)]
+
+
+def _by_importance(events: Sequence[StoryEvent], suspects: Sequence[str]) -> list[str]:
+    """Returns the hosts of `events`: first the suspects, then those of numbered events, then the busiest."""
+    counts = Counter(host for event in events for host in event.hosts)
+    marked = {host for event in events if event.call or event.is_failure for host in event.hosts}
+    others = sorted(counts, key=lambda host: (host not in marked, not is_clerk(host), -counts[host]))
+    return list(dict.fromkeys([*(host for host in suspects if host in counts), *others]))

@@ -1,0 +1,73 @@
+"""Ties the calls of a report's code section to the story: adds the message that each handles, and what it changes.
+
+Each call gives its number to exactly one event, and no event has two numbers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from tester.judge.trace.run_elements import Message, Note
+from tester.report.causes.chain import Link
+from tester.report.story.draft import Draft
+from tester.report.story.events import Kind, StoryEvent
+from tester.report.story.labels import Detail, label
+from tester.report.story.wording import LATE_NS
+
+__all__ = ["add_shown_calls"]
+
+
+def add_shown_calls(draft: Draft, links: Sequence[Link], deciding: Collection[str]) -> None:
+    """Adds the events of `links`, which are numbered from 1. `deciding` are the sites of the failure's decision."""
+    for number, link in enumerate(links, 1):
+        events = list(_events_of(draft, link, deciding))
+        free = [event for event in events if not event.call]
+        numbered = free[0] if free else draft.note(Kind.ACTION, link.at, link.host, f"runs {link.name}()")
+        numbered.call = number
+
+
+def _events_of(draft: Draft, link: Link, deciding: Collection[str]) -> Iterator[StoryEvent]:
+    """Adds the events of one call. Yields them in the order in which they should get its number."""
+    made = _made(draft, link)
+    if made is not None and made.is_failure:
+        yield made
+    yield from _handled(draft, link)
+    if made is not None:
+        yield made
+    yield from _change(draft, link, deciding, has_failed=made is not None and made.is_failure)
+
+
+def _made(draft: Draft, link: Link) -> StoryEvent | None:
+    """Adds the message that the call sent, or the entry that it applied."""
+    element = draft.element(link.event)
+    if link.event == link.handled or link.event > draft.last:
+        return None
+    # Almost every call saves, so a save is told only if the verdict is about it.
+    if isinstance(element, Note) and element.kind == "save" and link.event not in draft.verdict.events:
+        return None
+    return draft.add_event(link.event)
+
+
+def _handled(draft: Draft, link: Link) -> list[StoryEvent]:
+    message = draft.element(link.arrival)
+    if not isinstance(message, Message) or link.arrival > draft.last:
+        return []
+    arrow = draft.add_exchange(message, link.arrival, is_decisive=True)
+    arrived_at = message.arrivals[message.arrival_orders.index(link.arrival)]
+    if link.decided_at - arrived_at <= LATE_NS:
+        return [arrow]
+    # The server may have changed its role in the meantime, which is a classic source of bugs.
+    text = f"handles {label(message, draft.trace.messages.get(message.reply_to), Detail(term=True))}"
+    return [draft.note(Kind.ACTION, link.decided_at, link.host, text)]
+
+
+def _change(draft: Draft, link: Link, deciding: Collection[str], *, has_failed: bool) -> list[StoryEvent]:
+    """Adds the most telling write in the shown lines: one of the decision, or else the last.
+
+    If the call has made the failing event, that event says what the call did, and only a decision adds to it.
+    """
+    sites = {line.site for line in link.lines}
+    shown = [write for write in link.changes if write.site in sites]
+    decided = [write for write in shown if write.site in deciding]
+    writes = decided if decided or has_failed else shown
+    return [draft.note(Kind.CHANGE, write.at, link.host, write.text) for write in writes[-1:]]

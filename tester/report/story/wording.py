@@ -1,0 +1,183 @@
+"""Turns the elements of a run into the events of a story. Stories and complete timelines use the same words."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from tester.base.text import seconds, shortened
+from tester.judge.trace.faults import fault_drawn_as
+from tester.judge.trace.message_text import call_text, words
+from tester.judge.trace.run_elements import Band, Call, Message, Note, RoleSpan, RunTrace
+from tester.report.story.events import Kind, StoryEvent
+from tester.report.story.labels import BRIEF, Detail, indices, label
+
+__all__ = [
+    "LATE_NS",
+    "applies",
+    "arrow",
+    "arrow_as_sent",
+    "call_begins",
+    "call_returns",
+    "call_waits",
+    "fault_begins",
+    "fault_ends",
+    "is_late",
+    "note_event",
+    "role_event",
+    "standing",
+]
+
+LATE_NS = 50_000_000
+"""A message counts as late if it takes longer than this. Even the unreliable network delivers most of them sooner."""
+
+_ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
+_LONGEST_CALL, _LONGEST_RESULT, _LONGEST_NOTE = 48, 40, 160
+
+
+# ------------------------------------------------------------------ messages
+
+
+def is_late(message: Message, copy: int) -> bool:
+    """Whether arrival number `copy` of `message`, counted from 0, is a duplicate or comes long after the sending."""
+    return copy > 0 or (bool(message.arrivals) and message.arrivals[0] - message.sent > LATE_NS)
+
+
+def arrow(message: Message, request: Message | None, copy: int = 0, detail: Detail = BRIEF) -> StoryEvent:
+    """Returns the arrow for arrival number `copy` of `message`. A reply needs its `request`."""
+    text = label(message, request, detail)
+    if not is_late(message, copy):
+        return _as_sent(message, text)
+    # Such an arrow is drawn where it arrives, because that is where it takes effect.
+    text += f" ({'copy from' if copy else 'sent at'} {seconds(message.sent)})"
+    at, order = message.arrivals[copy], message.arrival_orders[copy]
+    return StoryEvent(Kind.LATE, at, order, message.source, text, message.target)
+
+
+def arrow_as_sent(message: Message, request: Message | None, detail: Detail) -> StoryEvent:
+    """Returns the arrow of a message that is still on its way when the story ends."""
+    return _as_sent(message, f"{label(message, request, detail)} (delayed)")
+
+
+def _as_sent(message: Message, text: str) -> StoryEvent:
+    is_lost = message.dropped is not None and not message.arrivals
+    kind = Kind.LOST if is_lost else Kind.MESSAGE
+    return StoryEvent(kind, message.sent, message.order, message.source, text, message.target)
+
+
+# ------------------------------------------------------------------ what a host does
+
+
+def note_event(note: Note) -> StoryEvent:
+    if note.kind in ("boot", "crash", "shutdown"):
+        kind = Kind.FAULT
+    elif note.kind in ("print", "annotate"):
+        kind = Kind.OUTPUT
+    else:
+        kind = Kind.ACTION
+    text = " ".join(shortened(_note_text(note), _LONGEST_NOTE).split("\n"))
+    return StoryEvent(kind, note.at, note.order, note.host, text)
+
+
+def _note_text(note: Note) -> str:
+    match note.kind:
+        case "boot" if note.value > 1:
+            return "restarts with a snapshot" if note.snapshot_size > 0 else "restarts"
+        case "apply":
+            return shortened(note.text, _LONGEST_CALL)
+        case "print":
+            return f"» {note.text}"
+        case "annotate":
+            return f"[{note.topic}] {note.text}"
+    return note.text
+
+
+def applies(notes: Sequence[Note]) -> StoryEvent:
+    """Returns one event for `notes`, in which a server applies consecutive indices. It happens at the last of them."""
+    event = note_event(notes[-1])
+    if len(notes) > 1:
+        event.text = f"applies {indices(notes[0].value, notes[-1].value)}"
+    return event
+
+
+def call_begins(call: Call) -> StoryEvent:
+    return StoryEvent(Kind.ACTION, call.start, call.order, call.host, f"{_call_text(call)} begins")
+
+
+def call_returns(call: Call) -> StoryEvent:
+    assert call.end is not None
+    return StoryEvent(Kind.ACTION, call.end, call.end_order, call.host, f"{_call_text(call)} {_result(call)}")
+
+
+def call_waits(call: Call) -> str:
+    return f"{_call_text(call)} has not returned"
+
+
+def _call_text(call: Call) -> str:
+    # The commands of Raft's tests are random numbers, which say nothing.
+    is_random = call.name == "start" and not is_clerk(call.host)
+    return call_text(call.name, () if is_random else call.args, _LONGEST_CALL)
+
+
+def _result(call: Call) -> str:
+    match call.name, call.result:
+        case "start", (int(index), int(), True):
+            return f"returns index {index}"
+        case "start", (_, _, False):
+            return "says: not the leader"
+        case "get_state", (int(term), bool(is_leader)):
+            return f"says: {'leader' if is_leader else 'not the leader'}, term {term}"
+        case _, None:
+            return "returns"
+    return f"returns {words(call.result, _LONGEST_RESULT)}"
+
+
+# ------------------------------------------------------------------ roles
+
+
+def standing(span: RoleSpan) -> str:
+    """Returns a text such as "leader, term 2". It is "" for a server without roles."""
+    if span.role == "-":
+        return "down"
+    if span.role not in _ROLES:
+        return ""
+    return _ROLES[span.role] if span.term is None else f"{_ROLES[span.role]}, term {span.term}"
+
+
+def role_event(trace: RunTrace, span: RoleSpan) -> StoryEvent:
+    """Returns the beginning of `span`. Where the messages leave the server's own role open, it says what they show."""
+    peers = sum(group_of(server) == group_of(span.lane) for server in trace.servers)
+    if span.role == "L" and span.votes < peers // 2:
+        text = f"acts as leader, term {span.term}"
+    elif span.role == "C" and span.was_told:  # a late thread of an earlier election may send a term that it was told
+        text = f"asks for votes, term {span.term}"
+    elif span.role == "F" and span.is_presumed:
+        text = f"receives term {span.term}"
+    else:
+        text = standing(span)
+    return StoryEvent(Kind.ROLE, span.start, span.order, span.lane, text)
+
+
+# ------------------------------------------------------------------ faults
+
+
+def fault_begins(band: Band) -> StoryEvent:
+    fault = fault_drawn_as(band.kind)
+    if fault.note:
+        return StoryEvent(Kind.FAULT, band.start, band.order, band.hosts[0], fault.note)
+    return StoryEvent(Kind.FAULT, band.start, band.order, "", _fault_text(band))
+
+
+def fault_ends(band: Band) -> StoryEvent:
+    assert band.end_order is not None
+    fault = fault_drawn_as(band.kind)
+    if fault.note:
+        return StoryEvent(Kind.FAULT, band.end, band.end_order, band.hosts[0], fault.end)
+    return StoryEvent(Kind.FAULT, band.end, band.end_order, "", f"ended: {_fault_text(band)}")
+
+
+def _fault_text(band: Band) -> str:
+    fault = fault_drawn_as(band.kind)
+    if shown := fault.describe(band.detail):
+        return shown
+    return " ".join(filter(None, (band.kind, *map(host_title, band.hosts), fault.split(band.detail)[1])))

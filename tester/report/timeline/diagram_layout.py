@@ -1,0 +1,166 @@
+"""Arranges a story as the columns and rows of a sequence diagram. The terminal and the page draw the same layout.
+
+If there are more hosts than columns, the least important hosts share the last column, and their rows name them. Equal
+events that happen at almost the same time share a row, such as the vote requests of one election.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from labrpc.base.host_names import host_order, host_title
+from labrpc.virtual.untrusted_child import harmless
+from tester.base.text import shortened
+from tester.report.story.events import ARROWS, Kind, Lane, Shape, Story, StoryEvent
+
+__all__ = ["FAILED", "Column", "Layout", "Row"]
+
+FAILED = "✗"
+
+_TOGETHER_NS = 30_000_000
+_LOOK_BACK = 6
+"""An event may join one of this many rows before it."""
+_LONGEST_LABEL = 200
+_TIMES = {Kind.FOLD: "…", Kind.REPEAT: "↻"}
+
+
+class Column(NamedTuple):
+    """A lane of the diagram. It has several `hosts` if they share it."""
+
+    hosts: tuple[str, ...]
+    title: str
+    subtitle: str
+    shape: Shape
+
+    @property
+    def is_shared(self) -> bool:
+        return len(self.hosts) > 1
+
+
+@dataclass
+class Row:
+    """One event, or equal events of several hosts. A row without `hosts` concerns the whole cluster."""
+
+    event: StoryEvent
+    hosts: list[str]
+    targets: list[str]
+
+    @property
+    def time(self) -> str:
+        return _TIMES.get(self.event.kind) or f"{self.event.at / 1e9:.3f}"
+
+    @property
+    def marks(self) -> str:
+        """The number of the row's call and the sign of the failure, each followed by a space."""
+        marks = [f"[{self.event.call}] " if self.event.call else "", f"{FAILED} " if self.event.is_failure else ""]
+        return "".join(marks)
+
+    @property
+    def text(self) -> str:
+        return harmless(shortened(self.event.text, _LONGEST_LABEL), _LONGEST_LABEL)
+
+    @property
+    def who(self) -> str:
+        """Names the row's hosts, as in "0 → 1, 2"."""
+        return " → ".join(_listed(hosts) for hosts in (self.hosts, self.targets) if hosts)
+
+
+class Layout:
+    """The columns and rows of `story`, with at most `most_columns` columns."""
+
+    def __init__(self, story: Story, most_columns: int) -> None:
+        self._story = story
+        self.columns = _columns(story.lanes, most_columns)
+        self._places = {host: place for place, column in enumerate(self.columns) for host in column.hosts}
+
+    def rows(self) -> Iterator[Row]:
+        open_rows: list[Row] = []
+        for event in self._story.events:
+            if not self._joins(open_rows, event):
+                open_rows.append(Row(event, [event.host] if event.host else [], [event.target] if event.target else []))
+            if len(open_rows) > _LOOK_BACK:
+                yield open_rows.pop(0)
+        yield from open_rows
+
+    def places(self, hosts: Iterable[str]) -> list[int]:
+        """Returns the numbers of the columns of `hosts`, from left to right."""
+        return sorted({self._places[host] for host in hosts})
+
+    def is_arrow(self, row: Row) -> bool:
+        """A message between two hosts of the shared column cannot be drawn, so it becomes a note there."""
+        return bool(row.targets) and self.places(row.targets) != self.places(row.hosts)
+
+    def shapes(self, row: Row) -> list[Shape]:
+        """Returns the shape of each column's lane in `row`."""
+        known = row.event.shapes
+        return [Shape.PLAIN if column.is_shared else known.get(column.hosts[0], Shape.PLAIN) for column in self.columns]
+
+    def label(self, row: Row) -> str:
+        """Returns all that a row says. It names the hosts that the columns do not identify."""
+        if not any(self._is_shared(host) for host in (*row.hosts, *row.targets)):
+            return row.marks + row.text
+        if not self.is_arrow(row):
+            return f"{row.marks}{row.who}: {row.text}"
+        if self._is_shared(row.hosts[0]):
+            return f"{row.marks}{_listed(row.hosts)}: {row.text}"
+        return f"{row.marks}to {_listed(row.targets)}: {row.text}"
+
+    def _is_shared(self, host: str) -> bool:
+        return self.columns[self._places[host]].is_shared
+
+    def _joins(self, rows: Sequence[Row], event: StoryEvent) -> bool:
+        """Adds `event` to one of the last `rows` if it can share that row. Returns whether it did."""
+        for row in reversed(rows):
+            if event.at - row.event.at > _TOGETHER_NS:
+                return False
+            if _is_alike(row.event, event) and self._add(row, event):
+                return True
+            if _must_stay_before(row, event):
+                return False
+        return False
+
+    def _add(self, row: Row, event: StoryEvent) -> bool:
+        if not event.target:
+            row.hosts.append(event.host)
+            return True
+        is_broadcast = row.hosts == [event.host] and not self._is_shared(event.host)
+        if is_broadcast and event.target not in row.targets:
+            row.targets.append(event.target)
+            return True
+        # Answers from different lanes would need different arrows.
+        is_from_one_lane = self.places(row.hosts) == self.places([event.host])
+        if is_from_one_lane and row.targets == [event.target] and event.host not in row.hosts:
+            row.hosts.append(event.host)
+            return True
+        return False
+
+
+def _is_alike(one: StoryEvent, other: StoryEvent) -> bool:
+    """Whether two events say the same of different hosts. An event with a mark always has its own row."""
+    if one.call or other.call or one.is_failure or other.is_failure or one.hosts == other.hosts:
+        return False
+    can_share = one.kind in ARROWS or (one.kind == Kind.FAULT and bool(one.host and other.host))
+    return can_share and (one.kind, one.text) == (other.kind, other.text)
+
+
+def _must_stay_before(row: Row, event: StoryEvent) -> bool:
+    """Whether moving `event` up past `row` could show an effect before its cause."""
+    if row.event.kind not in ARROWS:
+        return not row.hosts or not set(row.hosts).isdisjoint(event.hosts)
+    return event.host in row.targets or event.target in row.hosts
+
+
+def _columns(lanes: Sequence[Lane], most: int) -> list[Column]:
+    own, others = (lanes, []) if len(lanes) <= most else (lanes[: most - 1], lanes[most - 1 :])
+    in_order = sorted(own, key=lambda lane: host_order(lane.host))
+    columns = [Column((lane.host,), host_title(lane.host), lane.standing, lane.shape) for lane in in_order]
+    if others:
+        hosts = tuple(lane.host for lane in others)
+        columns.append(Column(hosts, "others", _listed(hosts), Shape.PLAIN))
+    return columns
+
+
+def _listed(hosts: Iterable[str]) -> str:
+    return ", ".join(sorted(hosts, key=host_order))
