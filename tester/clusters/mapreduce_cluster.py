@@ -71,6 +71,7 @@ class MapReduceCluster(ClassCluster):
         files = f"{len(inputs) or 'no'} input file{'s' * (len(inputs) != 1)}"
         tasks = f"{reduces} reduce task{'s' * (reduces != 1)}"
         self._stage = f"in job {len(run.clusters)} of the test, with {files} and {tasks}"
+        self._scenario = f"the test runs a job with {files} and {tasks}"
         self._expected = ExpectedOutput(job, inputs, reduces)
         self._runs: dict[str, Task] = {}
         self.began: dict[str, dict[str, float]] = {"map": {}, "reduce": {}}

@@ -51,22 +51,30 @@ class UpToDate(Check):
             )
             self.fail(TERMS_RISE, text, server, term=vote.last_term, index=vote.last_index)
         text = (
-            f"server {server} misreported the end of its log; it asked for votes in term {vote.term} with index "
-            f"{vote.last_index} of term {vote.last_term} as its last entry, though its log has index {end.last_index} "
-            f"of term {end.last_term} (§5.4.1; Fig. 2, RequestVote arguments)"
+            f"{self._had_shown(server, end)} (term {end.last_term}), but asked for votes in term {vote.term} with a "
+            f"log that ends at index {vote.last_index} (term {vote.last_term}); either it has lost entries, or it "
+            "misreports the end of its log (§5.4.1; Fig. 2, RequestVote arguments)"
         )
         self.fail(OFFERS_ITS_LOG, text, server, term=vote.term, index=end.last_index)
 
     def on_vote_reply(self, vote: Vote, reply: Message) -> None:
         end = self._better_log(reply.source, vote) if vote.granted else None
-        if end is not None:
-            text = (
-                f"server {reply.source} voted in term {vote.term} for server {reply.target}, whose log is outdated; "
-                f"that log ends with index {vote.last_index} of term {vote.last_term}, but the voter has index "
-                f"{end.last_index} of term {end.last_term} (§5.4.1: the candidate's log must be at least as up to "
-                "date as the voter's)"
-            )
-            self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
+        if end is None:
+            return
+        own, offered = self._had_shown(reply.source, end), f"index {vote.last_index}"
+        if end.last_term != vote.last_term:  # then the terms decide, whatever the indices are
+            own += f" (term {end.last_term})"
+            offered += f" (term {vote.last_term})"
+        text = (
+            f"{own}, but voted for server {reply.target}, whose log ends at {offered}; either server {reply.source} "
+            "has lost entries, or it compares logs wrongly (§5.4.1)"
+        )
+        self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
+
+    def _had_shown(self, server: str, end: LogEnd) -> str:
+        """Says how `server` had shown the entry `end`. Whether the server still has that entry cannot be seen."""
+        verb = "sent" if self.trace.leader_of(end.leaders_term) == server else "acknowledged"
+        return f"server {server} had {verb} index {end.last_index}"
 
     def _is_on_disk(self, server: str, index: int, term: int) -> bool:
         """Whether the entry of `term` at `index` is surely on the disk of `server`.

@@ -47,12 +47,12 @@ def _start_election(stage: Stage) -> None:
     stage.cluster.sleep(0.02)
 
 
-@situation("holds a candidate's thread until another server is the leader")
+@situation("pauses a thread of a candidate, and resumes it after another server is elected")
 def delayed_candidate(stage: Stage) -> None:
     _at_each_lock(stage, lambda: None, lambda: _start_election(stage), lambda: stage.elect(1, [0, 2]))
 
 
-@situation("holds a candidate's thread until its next election")
+@situation("pauses a thread of a candidate, and resumes it in the candidate's next election")
 def repeated_candidate(stage: Stage) -> None:
     def campaign_again() -> None:
         stage.turn(0, [])
@@ -61,7 +61,7 @@ def repeated_candidate(stage: Stage) -> None:
     _at_each_lock(stage, lambda: stage.elect(1, [0, 2]), lambda: _start_election(stage), campaign_again)
 
 
-@situation("holds a leader's thread until another server is the leader")
+@situation("pauses a thread of the leader, and resumes it after another server is elected")
 def delayed_leader(stage: Stage) -> None:
     def replicate() -> None:
         stage.turn(0, [1])
@@ -75,7 +75,7 @@ def delayed_leader(stage: Stage) -> None:
     _at_each_lock(stage, lambda: stage.elect(0, [1, 2]), replicate, depose)
 
 
-@situation("holds a follower's thread until it has another leader")
+@situation("pauses a thread of a follower, and resumes it after another leader is elected")
 def delayed_follower(stage: Stage) -> None:
     def replicate() -> None:
         stage.turn(1, [0])

@@ -25,7 +25,7 @@ class Situation:
     """A script, and the cluster that it needs.
 
     Attributes:
-        action: what the script does. In a report, it continues the words "the round that".
+        action: what the script does. In a report, it continues the words "the test".
         compacting: the servers whose service takes snapshots.
         restarts: whether `Stage.may_restart` crashes servers.
     """

@@ -36,6 +36,7 @@ from tester.judge.trace.faults import NOT_DRAWN, Fault, fault_of
 from tester.judge.trace.grpc_messages import GrpcMessages
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
+from tester.judge.trace.raft_exchanges import INSTALL
 from tester.judge.trace.raft_history import RaftHistory
 from tester.judge.trace.raft_trace import RaftTrace
 from tester.judge.trace.run_elements import (
@@ -50,6 +51,7 @@ from tester.judge.trace.run_elements import (
     RunTrace,
 )
 from tester.judge.trace.shard_holdings import ShardHoldings
+from tester.judge.trace.snapshot_sources import SnapshotSources
 
 __all__ = ["Reader", "read"]
 
@@ -80,6 +82,7 @@ class Reader:
         self._traces: dict[str, RaftTrace] = {}
         self._holdings = ShardHoldings(self._run_trace)
         self._grpc = GrpcMessages()
+        self._snapshots = SnapshotSources()
         self._open_bands: dict[tuple[Fault, tuple[str, ...]], Band] = {}
         """(fault, its hosts) -> the band that has not ended."""
         self._open_calls: dict[int, Call] = {}
@@ -213,6 +216,7 @@ class Reader:
             hosts.append(event.host)
         if is_clerk(event.host):
             return
+        self._snapshots.booted(event)
         text = "starts" if event.incarnation == 1 else f"restarts (incarnation {event.incarnation})"
         note = self._note(event.at, event.host, "boot", text, value=event.incarnation)
         note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size
@@ -248,6 +252,8 @@ class Reader:
                 if not message.arrivals:
                     message.receiver_term = trace.servers[message.target.rpartition(".")[2]].term or 0
                 trace.take(event, message.target)
+            if message.method == INSTALL and not message.reply_to:
+                self._snapshots.received(message.target, getattr(message.body, "fields", {}).get("last_included_index"))
             message.arrivals.append(event.at)
             message.arrival_orders.append(self._run_trace.events)
 
@@ -272,10 +278,11 @@ class Reader:
         applied = apply_msg(event.payload)
         index = applied.index
         if applied.is_snapshot:
-            kind, text = "snapshot", f"takes the snapshot of index {index}"
+            source = self._snapshots.source_of(event.host, index)
+            note = self._note(event.at, event.host, "snapshot", f"{source.value} (index {index})", value=index)
+            note.snapshot_source = source
         else:
-            kind, text = "apply", f"applies {index}: {_shown(applied.content)}"
-        self._note(event.at, event.host, kind, text, value=index)
+            self._note(event.at, event.host, "apply", f"applies {index}: {_shown(applied.content)}", value=index)
 
     def _controlled(self, event: Controlled) -> None:
         args = value_of(event.payload)

@@ -223,11 +223,6 @@ class RaftRun:
                 return note
         return None
 
-    def replaced_by(self, append: Append) -> bool:
-        """Whether `append` conflicts with its receiver's known log, as it was when `append` was sent."""
-        had, _ = self.trace.logs_at(append.message.sent).get(append.message.target, ([0], 0))
-        return any(0 < index < len(had) and had[index] not in (0, term) for index, term in append.terms)
-
     def has_snapshot(self, server: str, order: int) -> bool:
         """Whether `server` had saved a snapshot before event `order`."""
         return any(note.snapshot_size >= 0 and note.order < order for note in self.notes(server, "save"))
