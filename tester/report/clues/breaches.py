@@ -25,7 +25,8 @@ from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, NO_LEADER, S
 
 __all__ = ["Breach", "breach_clues", "can_explain"]
 
-_OF_A_VOTE = ONE_VOTE, VOTE_STAYS, VOTE_SAVED, OWN_VOTE_SAVED, RECOVERABLE, *FALSE_LEADER, *DIVERGED, *UNSPECIFIED
+_OF_A_VOTE = ONE_VOTE, VOTE_STAYS, VOTE_SAVED, OWN_VOTE_SAVED, RECOVERABLE, *FALSE_LEADER, *UNSPECIFIED
+"""A lost vote makes logs diverge only by way of two leaders in one term, and the judge reports those first."""
 _OF_A_TERM = NEWER_TERM, TERM_SAVED, TELLS_ITS_TERM, FOLLOWS, KEEPS_ACKNOWLEDGED, STEADY_TERM, *NO_LEADER, *STALLED
 _OF_AN_INDEX = IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE, THREADS_SURVIVE, *STALLED, *UNSPECIFIED
 _OF_A_DELAY = STEADY_TERM, *NO_LEADER, *STALLED
@@ -34,7 +35,7 @@ _OF_A_SERVICE = RIGHT_COUNT, DISTINCT_RESULTS, OWN_RESULT, *WRONG_RESULT
 
 _EXPLAINS: dict[str, tuple[Rule | str, ...]] = {
     "voted_for": (*_OF_A_VOTE, *NO_LEADER),
-    "current_term": (*_OF_A_TERM, *_OF_A_VOTE),
+    "current_term": (*_OF_A_TERM, *_OF_A_VOTE, *DIVERGED),
     "commit_index": _OF_AN_INDEX,
     "last_applied": (*_OF_AN_INDEX, *_OF_A_SERVICE),
     **dict.fromkeys((TIMER_RESET.name, NEW_TIMEOUT.name, TELLS_ITS_TERM.name), _OF_A_DELAY),
@@ -46,8 +47,15 @@ _EXPLAINS: dict[str, tuple[Rule | str, ...]] = {
 
 def can_explain(warning: Verdict, verdict: Verdict) -> bool:
     """Whether the mistake in `warning` can cause `verdict`. Its server does not matter, since all run the same code."""
-    rules = _EXPLAINS.get(str(warning.facts.get("variable", warning.rule)), ())
+    rules = _explained_rules(warning, verdict)
     return verdict.rule in {getattr(rule, "name", rule) for rule in rules if rule not in UNSPECIFIED}
+
+
+def _explained_rules(warning: Verdict, verdict: Verdict) -> tuple[Rule | str, ...]:
+    # One rule covers all of the saved state, but a wrong term or vote does not lose entries.
+    if verdict.breaks(RECOVERABLE) and verdict.facts.get("lost") == "entries":
+        return ()
+    return _EXPLAINS.get(str(warning.facts.get("variable", warning.rule)), ())
 
 
 @dataclass(frozen=True)
@@ -63,7 +71,7 @@ def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verd
     Args:
         warned: the first breach at each line of code. A later one at that line may be on the verdict's server.
     """
-    explained = (first for first in warned if run.breaks(_EXPLAINS.get(str(first.facts["variable"]), ())))
+    explained = (first for first in warned if run.breaks(_explained_rules(first, run.verdict)))
     fitting = {first.place: first for first in explained}
     if not fitting:
         return []

@@ -1,4 +1,4 @@
-"""Selects the data races that a report shows as clues."""
+"""Selects the data races that a whole report lists. `relevant_remarks` decides whether one of them is a clue."""
 
 from __future__ import annotations
 

@@ -141,15 +141,28 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
                 (server,),
                 indices=range(append.first, sys.maxsize),
             )
-        if run.replaced_by(append):
+        if old_term := _conflicting_term(run, append, run.index):
             yield Clue(
-                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, but earlier messages show that "
-                "its log had an entry of another term there; the server must replace that entry (Fig. 2, "
-                "AppendEntries receiver: step 3)",
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}; it had earlier sent or "
+                f"acknowledged an entry of term {old_term} at index {run.index}, which the leader's entry had to "
+                "replace (Fig. 2, AppendEntries receiver: step 3)",
                 (reply.order,),
                 (server,),
-                indices=range(append.first, sys.maxsize),
             )
+
+
+def _conflicting_term(run: JudgedRun, append: Append, index: int) -> int:
+    """Returns the term of the entry at `index` that `append` had to replace when it arrived, or 0 if there was none.
+
+    A conflict at another index does not count, because the server may well have resolved that one.
+    """
+    message, leaders_term = append.message, dict(append.terms).get(index)
+    if leaders_term is None or index < append.first or not message.arrivals:
+        return 0
+    had, _ = run.trace.logs_at(message.arrivals[0] - 1).get(message.target, ([0], 0))
+    if index >= len(had) or had[index] == leaders_term:
+        return 0
+    return had[index]
 
 
 @explains(KEEPS_ITS_LOG)

@@ -44,17 +44,21 @@ class Relevance:
 
     def admits(self, clue: Clue, *, of_an_election: bool = False) -> bool:
         """Whether `clue` is relevant, given that its kind can explain the rule. See `explains` for the option."""
-        if not clue.orders or max(clue.orders) > self._run.failed_at:
+        if not self._is_before_the_failure(clue):
             return False
-        if self._trace.gap is not None and min(clue.orders) < self._trace.gap.order:
-            return False  # the events that were cut out may refute it
         if self._run.index > 0 and self._run.index not in clue.indices:
             return False
         if clue.key is not None and self._keys:
             is_concerned = clue.key in self._keys and self._is_during_a_named_call(clue)
         else:
-            is_concerned = any(map(self.concerns, clue.hosts[:1] if self._is_local else clue.hosts))
+            is_concerned = self._concerns_hosts_of(clue)
         return is_concerned and not self._is_made_good(clue, of_an_election)
+
+    def _is_before_the_failure(self, clue: Clue) -> bool:
+        if not clue.orders or max(clue.orders) > self._run.failed_at:
+            return False
+        # The events that were cut out may refute an earlier fact.
+        return self._trace.gap is None or min(clue.orders) >= self._trace.gap.order
 
     # -------------------------------------------------------------- who
 
@@ -65,13 +69,35 @@ class Relevance:
         group = self._verdict.facts.get("group")
         return not group or group_of(host) == str(group)
 
+    def _concerns_hosts_of(self, clue: Clue) -> bool:
+        """Whether the verdict is about the host that acted in `clue`, or about one that it acted on."""
+        if any(map(self.concerns, clue.hosts[:1])):
+            return True
+        if self._is_local:
+            return False
+        # A leader deals with all its followers, so what another follower did to it says nothing about the named one.
+        return any(self.concerns(host) and host not in self._mere_leaders for host in clue.hosts[1:])
+
+    @cached_property
+    def _subjects(self) -> set[str]:
+        """The hosts whose behaviour the verdict describes."""
+        follower = self._verdict.facts.get("follower")
+        return {*self._verdict.hosts} if follower is None else {*self._verdict.hosts, str(follower)}
+
+    @cached_property
+    def _mere_leaders(self) -> set[str]:
+        """The servers that matter only because they have led the verdict's servers."""
+        if all(map(is_clerk, self._subjects)):
+            return set()
+        return self._hosts - self._subjects
+
     @cached_property
     def _hosts(self) -> set[str]:
         """The hosts that the verdict names, and those that it may be the victim of."""
         if self._is_local:
             return {self._run.host}
-        facts = self._verdict.facts
-        named = {*self._verdict.hosts, *(str(facts[role]) for role in ("leader", "follower") if role in facts)}
+        leader = self._verdict.facts.get("leader")
+        named = self._subjects if leader is None else {*self._subjects, str(leader)}
         if all(map(is_clerk, named)):
             return named | self._services_of(named)
         return named | self._leaders_of(named)

@@ -11,6 +11,7 @@ from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.trace.raft_run import Incarnation, RaftRun
 from tester.judge.trace.run_elements import Note
+from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tester.report.clues.clue import Clue, JudgedRun, explains
 from tester.report.clues.rule_groups import DIVERGED, STALLED
@@ -21,6 +22,12 @@ __all__ = [
     "forgot_what_it_had_applied",
     "refused_what_it_had_applied",
 ]
+
+_HAD_DONE = {
+    SnapshotSource.LEADER: "installed the leader's snapshot",
+    SnapshotSource.DISK: "loaded its saved snapshot",
+    SnapshotSource.UNKNOWN: "given its service a snapshot",
+}
 
 
 @explains(UP_TO_DATE, OFFERS_ITS_LOG, KEEPS_ITS_LOG, *DIVERGED)
@@ -139,23 +146,24 @@ def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
         return
     if [note.value for note in run.notes(server, "apply") if note.order > incarnation.order] != [first]:
         return
-    orders = [incarnation.order]
-    began = (
-        f"index {first} is the first that server {server} applied since its restart at {seconds(incarnation.start)}; "
-    )
-    lost = [note for note in run.applied.get(server, []) if note.kind == "snapshot" and note.value == first - 1]
-    shrunk = run.shrunk_without_snapshot(server)
-    if lost and lost[0].order < incarnation.order and expected < first:
-        began += f"before the restart it had taken a snapshot of index {first - 1}, at {seconds(lost[0].at)}"
-        orders.append(lost[0].order)
-    elif expected > 1:
-        began += f"its service has a snapshot of index {expected - 1}, so it needs index {expected} next"
-    elif shrunk is not None:
-        began += f"at {seconds(shrunk.at)} it saved less than half as much Raft state as before, without a snapshot"
-        orders.append(shrunk.order)
-    else:
-        began += "its service has no snapshot, so it needs all commands again, from index 1 on"
-    yield Clue(began, tuple(orders), (server,))
+    began = f"index {first} is the first that server {server} applied since its restart at {seconds(incarnation.start)}"
+    why, events = _snapshot_at_restart(run, incarnation, expected)
+    yield Clue(f"{began}; {why}", (incarnation.order, *events), (server,))
+
+
+def _snapshot_at_restart(run: JudgedRun, incarnation: Incarnation, expected: int) -> tuple[str, list[int]]:
+    """Returns a clause on why the service of `incarnation` expects the index `expected`, and the clause's events."""
+    snapshots = (note for note in run.notes(run.host, "snapshot") if note.order < incarnation.order)
+    lost = next((note for note in snapshots if note.value == run.index - 1), None)
+    if lost is not None and expected < run.index:
+        did = _HAD_DONE[lost.snapshot_source]
+        return f"before the restart it had {did} (index {lost.value}), at {seconds(lost.at)}", [lost.order]
+    if expected > 1:
+        return f"its service has a snapshot of index {expected - 1}, so it needs index {expected} next", []
+    if (shrunk := run.shrunk_without_snapshot(run.host)) is not None:
+        what = "it saved less than half as much Raft state as before, without a snapshot"
+        return f"at {seconds(shrunk.at)} {what}", [shrunk.order]
+    return "its service has no snapshot, so it needs all commands again, from index 1 on", []
 
 
 @explains(ON_A_MAJORITY, OWN_TERM, SAME_COMMAND, THREADS_SURVIVE)

@@ -8,8 +8,8 @@ from tester.base.text import seconds
 from tester.judge.election_timers import NEW_TIMEOUT
 from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
 from tester.judge.following import KEEPS_ACKNOWLEDGED
-from tester.judge.trace.raft_exchanges import Vote, term_of
-from tester.judge.trace.raft_run import RaftRun
+from tester.judge.trace.raft_exchanges import Append, Vote, term_of
+from tester.judge.trace.raft_run import Incarnation, RaftRun
 from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, JudgedRun, explains
 from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, UNSPECIFIED
@@ -24,37 +24,56 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that acts as the leader of a term, without having asked for votes in it since its last start."""
     if not run.trace.is_whole or len(run.servers) < 2 or not run.votes:
         return
-    candidacies = {(vote.message.source, vote.term): vote.message.order for vote in run.votes}
     for (server, term), appends in run.appends_by_leader.items():
         if run.term not in (0, term):
             continue
-        first, last = appends[0].message.order, appends[-1].message.order
-        restarts = [
-            incarnation.order
-            for incarnation in run.incarnations
-            if incarnation.server == server and first < incarnation.order < last
-        ]
-        for append in appends[:1] + [rpc for rpc in appends if rpc.message.order > max(restarts, default=last)][:1]:
-            order = append.message.order
-            incarnation = run.incarnation_at(server, order)
-            if incarnation is None or candidacies.get((server, term), -1) >= incarnation.order:
-                continue
-            at = seconds(append.message.sent)
-            text = (
-                f"server {server} sent a message as the leader of term {term} at {at}, but has not requested votes "
-                "for that term"
-            )
-            heard = [
-                came for came in run.arrivals_at(server) if came.order < order and came.message.sender_term == term
-            ]
-            orders = [order]
-            if incarnation.number > 1:
-                text += f" since its restart at {seconds(incarnation.start)} (§5.2: a server starts as a follower)"
-                orders.append(incarnation.order)
-            elif heard:
-                text += f"; the first message of that term had reached server {server} at {seconds(heard[0].at)}"
-                orders.append(heard[0].order)
-            yield Clue(text, tuple(orders), (server, append.message.target))
+        asked = [vote.message.order for vote in run.votes_asked_by(server) if vote.term == term]
+        if not asked:
+            yield _never_ran(run, appends[0])
+        else:
+            yield from _led_again_after_a_restart(run, appends, max(asked))
+
+
+def _never_ran(run: RaftRun, append: Append) -> Clue:
+    """Describes the first `append` of a server that has not asked for any vote in that append's term."""
+    message, term = append.message, append.term
+    server, sent = message.source, f"sent {_rpc_name(append)} at {seconds(message.sent)}"
+    hosts, life = (server, message.target), run.incarnation_at(server, message.order)
+    for came in run.arrivals_at(server):
+        is_in_this_life = life is not None and life.order < came.order < message.order
+        if is_in_this_life and came.message.sender_term == term:
+            learned = f"it learned of that term at {seconds(came.at)}"
+            text = f"server {server} never ran for term {term}; {learned}, and still {sent}"
+            return Clue(text, (message.order, came.order), hosts)
+    if life is not None and life.number > 1:  # it has read the term from its disk
+        return _led_after(life, append)
+    return Clue(f"server {server} never ran for term {term}, but {sent} as that term's leader", (message.order,), hosts)
+
+
+def _led_again_after_a_restart(run: RaftRun, appends: list[Append], last_asked: int) -> Iterator[Clue]:
+    """Finds those of one leader's `appends` that first follow a restart after its vote request `last_asked`."""
+    server = appends[0].message.source
+    for life in run.incarnations:
+        if life.server != server or life.order < last_asked:
+            continue
+        append = next((each for each in appends if life.order < each.message.order < life.end_order), None)
+        if append is not None:
+            yield _led_after(life, append)
+
+
+def _led_after(restart: Incarnation, append: Append) -> Clue:
+    message = append.message
+    return Clue(
+        f"server {restart.server} restarted at {seconds(restart.start)}, and sent {_rpc_name(append)} at "
+        f"{seconds(message.sent)} as the leader of term {append.term}, without a new election (§5.2: a server starts "
+        "as a follower)",
+        (message.order, restart.order),
+        (restart.server, message.target),
+    )
+
+
+def _rpc_name(append: Append) -> str:
+    return "InstallSnapshot" if append.is_snapshot else "AppendEntries"
 
 
 @explains(ONE_VOTE)

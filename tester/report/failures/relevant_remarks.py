@@ -6,14 +6,15 @@ A student believes what stands next to the verdict, so a remark is printed only 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+import re
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
-from labrpc.hosts.code.watched_names import VARIABLES
 from labrpc.wire.races import Race
-from tester.report.causes.chain import Finding
+from tester.report.causes.chain import Finding, Link
+from tester.report.causes.find_causes import Causes
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
 from tester.report.failures.report import Report
@@ -21,6 +22,7 @@ from tester.report.failures.report import Report
 __all__ = ["Remarks", "relevant_remarks"]
 
 _MOST_FINDINGS = 2
+_ATTRIBUTE = re.compile(r"\.(\w+)")
 
 
 class Remarks(NamedTuple):
@@ -31,32 +33,64 @@ class Remarks(NamedTuple):
 
 
 def relevant_remarks(report: Report) -> Remarks:
+    """Returns the remarks on a failed run. In each list, the best comes first."""
     verdict, causes = report.verdict, report.causes
     assert verdict is not None
+    findings = _findings(causes, verdict)
+    clues = _clues(causes)
+    named = {verdict.place, *(clue.place for clue in clues)}.union(*(finding.places for finding in findings))
+    deciding = _deciding_call(causes)
+    races = [race for race in report.races if deciding and _depends_on(deciding, race)]
+    warnings = [warning for warning in report.last_warnings if not (warning.place and warning.place in named)]
+    return Remarks(findings, clues, races[:1], _ranked(warnings, causes, verdict)[:1])
+
+
+def _findings(causes: Causes, verdict: Verdict) -> list[Finding]:
     certain = [finding for finding in causes.findings if finding.is_cause]
     news = [finding for finding in causes.findings if finding.places != {verdict.place}]
-    findings = (certain or news)[:_MOST_FINDINGS]
-    clues = [] if certain else causes.clues[:1] if causes.chain else causes.clues
-    named = {verdict.place, *(clue.place for clue in clues), *(site for each in findings for site in each.places)}
-    links = filter(None, (causes.raised, *causes.brief_chain))
-    cited = named | {line.site for link in links for line in link.lines}
-    # If the report shows no code, nothing can link a race to the verdict, or rule out such a link.
-    races = [
-        race
-        for race in report.races
-        if not (causes.chain or report.detail) or _is_linked(race, cited, causes.variables)
-    ]
-    warnings = [warning for warning in report.last_warnings if not (warning.place and warning.place in named)]
+    return (certain or news)[:_MOST_FINDINGS]
+
+
+def _clues(causes: Causes) -> Sequence[Clue]:
+    if any(finding.is_cause for finding in causes.findings):
+        return []
+    # If the report shows no code, the clues are all that the student has.
+    return causes.clues[:1] if causes.chain else causes.clues
+
+
+def _deciding_call(causes: Causes) -> Link | None:
+    """Returns the statement that raised the exception, or else the call that decided the failure.
+
+    The other calls do not count. Nearly every call tests the server's role or term, whatever the mistake is.
+    """
+    if causes.raised is not None:
+        return causes.raised._replace(lines=causes.raised.lines[-1:])
+    return causes.brief_chain[0] if causes.brief_chain else None
+
+
+def _depends_on(call: Link, race: Race) -> bool:
+    """Whether `call` uses a variable of `race` without the lock, or one that is changed elsewhere without the lock."""
+    used = {name for line in call.lines for name in _ATTRIBUTE.findall(line.text)}
+    sites = {line.site for line in call.lines}
+    for access in [race.first] if race.second.locks else [race.first, race.second]:
+        if access.site in sites:
+            return True
+        # A read without the lock can mislead only the function that reads.
+        if (access.writes or access.function == call.function) and not used.isdisjoint(_names_of(race)):
+            return True
+    return False
+
+
+def _names_of(race: Race) -> set[str]:
+    return {variable.rpartition(".")[2] for variable in (race.variable, *race.others)}
+
+
+def _ranked(warnings: Sequence[Verdict], causes: Causes, verdict: Verdict) -> list[Verdict]:
+    """Returns the warnings that have the strongest kind of link to `verdict`."""
     about_a_field = [warning for warning in warnings if warning.facts.get("variable") in causes.variables]
     explaining = [warning for warning in warnings if can_explain(warning, verdict)]
     about_a_host = [warning for warning in warnings if _concerns(warning, verdict)]
-    return Remarks(findings, clues, races[:1], (about_a_field or explaining or about_a_host)[:1])
-
-
-def _is_linked(race: Race, cited: Collection[str], variables: Collection[str]) -> bool:
-    """Whether the report shows the line that lacks the lock, or uses a variable which that line writes."""
-    name = race.variable.rpartition(".")[2]
-    return race.first.site in cited or (race.first.writes and VARIABLES.get(name, name) in variables)
+    return about_a_field or explaining or about_a_host
 
 
 def _concerns(warning: Verdict, verdict: Verdict) -> bool:

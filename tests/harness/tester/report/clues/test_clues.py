@@ -27,7 +27,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "one-waiting-thread-woken": ("test_many_elections", 1, "asked at most 1 of the 6 other servers"),
     "vote-outlives-its-term": ("test_re_election", 1, "no message shows that the voter had already voted"),
     "same-timeout-for-all": ("test_many_elections", 1, "within 3 ms of each other"),
-    "wait-without-a-second-look": ("test_re_election", 1, "has not requested votes for that term"),
+    "wait-without-a-second-look": ("test_re_election", 1, "never ran for term 2; it learned of that term"),
     "loop-variable-shared-by-threads": ("test_initial_election", 1, "but none to server 1"),
     "leader-is-no-copy": ("test_follower_failure", 1, "(2 of 3 servers) has the entry"),
     "entry-larger-than-a-batch-never-sent": ("test_any_command", 1, "has never sent that entry"),
@@ -67,7 +67,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "snapshot-sent-for-ever": ("test_snapshot_basic", 1, "the snapshot of index 39 again and again"),
     "snapshot-of-the-senders-term": ("test_snapshot_install", 1, "index 89 is of term 6"),
     "old-append-shifted": ("test_snapshot_late", 1, "had sent that command as index 47"),
-    "installed-snapshot-not-saved": ("test_snapshot_init", 1, "had taken a snapshot of index 29"),
+    "installed-snapshot-not-saved": ("test_snapshot_init", 1, "had installed the leader's snapshot (index 29)"),
     "snapshot-not-handed-on": ("test_snapshot_basic", 1, "service has not received that snapshot through apply_ch"),
     "applies-again-after-a-snapshot": ("test_snapshot_basic", 1, "a snapshot of index 19 had reached"),
     "handed-over-counted-after-the-put": (
