@@ -9,11 +9,13 @@ from labrpc.base.verdict import RULES, Verdict
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.operation_story import FINAL_ERRS
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.packet_text import packet_of
+from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Call, Message, RunTrace
 
-__all__ = ["answerers", "changes_of_leader", "last_interruption", "named_events", "span_of"]
+__all__ = ["answerers", "changes_of_leader", "deciding_reply", "last_interruption", "named_events", "span_of"]
 
 _MOST_PACKETS = 3
 
@@ -53,18 +55,31 @@ def span_of(trace: RunTrace, verdict: Verdict) -> range:
 def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
     """Returns the event of the last pause or restart in the verdict's span, or [] if there is none.
 
-    These hosts count: the one at fault, the first server that the verdict names, the senders of its messages, and the
-    server that answered its operation. A verdict on a history may name only clients. Then a restart among its
-    operations comes first.
+    These hosts count: the one at fault, the senders of the verdict's messages, and the server that answered its
+    operation or else the first server that it names. A verdict on a history may name only clients. Then a restart among
+    its operations comes first.
     """
-    senders = (message.source for message in trace.messages.values() if message.order in verdict.events)
-    servers = [host for host in verdict.hosts if not is_clerk(host)]
-    if verdict.breaks(LINEARIZABLE) and not servers and (restart := _restart_among_operations(trace, verdict)):
+    is_only_about_clerks = verdict.breaks(LINEARIZABLE) and all(map(is_clerk, verdict.hosts))
+    if is_only_about_clerks and (restart := _restart_among_operations(trace, verdict)):
         return restart
-    hosts, span = {*verdict.hosts[:1], *servers[:1], *senders, *answerers(trace, verdict)}, span_of(trace, verdict)
-    events = [band.order for band in trace.bands if band.kind == "paused" and not hosts.isdisjoint(band.hosts)]
-    events += (note.order for note in trace.notes if note.kind == "boot" and note.value > 1 and note.host in hosts)
-    return sorted(event for event in events if event in span)[-1:]
+    span = span_of(trace, verdict)
+    return sorted(event for event in _interruptions(trace, _involved(trace, verdict)) if event in span)[-1:]
+
+
+def _involved(trace: RunTrace, verdict: Verdict) -> set[str]:
+    senders = {message.source for message in trace.messages.values() if message.order in verdict.events}
+    # The first server of a verdict on a history may be the one that answered an earlier, correct operation.
+    servers = answerers(trace, verdict) or [host for host in verdict.hosts if not is_clerk(host)][:1]
+    return {*verdict.hosts[:1], *servers, *senders}
+
+
+def _interruptions(trace: RunTrace, hosts: set[str]) -> Iterator[int]:
+    for band in trace.bands:
+        if band.kind == "paused" and not hosts.isdisjoint(band.hosts):
+            yield band.order
+    for note in trace.notes:
+        if note.kind == "boot" and note.value > 1 and note.host in hosts:
+            yield note.order
 
 
 def changes_of_leader(trace: RunTrace, verdict: Verdict) -> list[int]:
@@ -96,15 +111,36 @@ def _restart_among_operations(trace: RunTrace, verdict: Verdict) -> list[int]:
     return [note.order for note in sorted(starts, key=lambda note: note.host in preferred)[-1:]]
 
 
-def _last_answer(trace: RunTrace, call: Call) -> list[int]:
-    """Returns the event of the last reply during `call`. Over sockets an answer may take several packets."""
-    received = [
+def deciding_reply(trace: RunTrace, call: Call) -> Message | None:
+    """Returns the reply from which the clerk's finished `call` has its result, or None if it got no reply.
+
+    That is the last reply to one of the call's own requests. A store's final answer is preferred, because a clerk that
+    asks all servers at once may get a refusal after that answer.
+    """
+    replies = [reply for reply in _received_during(trace, call) if _answers_a_request_of(trace, call, reply)]
+    final = [reply for reply in replies if err_of(reply.body) in FINAL_ERRS]
+    return max(final or replies, key=lambda reply: reply.order, default=None)
+
+
+def _answers_a_request_of(trace: RunTrace, call: Call, message: Message) -> bool:
+    request = trace.messages.get(message.reply_to)
+    return request is not None and request.order > call.order
+
+
+def _received_during(trace: RunTrace, call: Call) -> list[Message]:
+    return [
         message
         for message in trace.messages.values()
         if message.target == call.host and any(call.order < at < call.end_order for at in message.arrival_orders)
     ]
-    replies = [message.order for message in received if message.reply_to]
-    return replies[-1:] or [message.order for message in reversed(received) if _has_data(message)][:_MOST_PACKETS]
+
+
+def _last_answer(trace: RunTrace, call: Call) -> list[int]:
+    """Returns the event of the reply that decided `call`. Over sockets an answer may take several packets."""
+    if (reply := deciding_reply(trace, call)) is not None:
+        return [reply.order]
+    packets = [message.order for message in reversed(_received_during(trace, call)) if _has_data(message)]
+    return packets[:_MOST_PACKETS]
 
 
 def _has_data(message: Message) -> bool:

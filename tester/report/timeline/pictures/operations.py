@@ -10,7 +10,7 @@ The bars show only the order of the events, since an operation may take a millis
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from itertools import chain, pairwise
 from typing import NamedTuple
 
 from rich.text import Text
@@ -21,16 +21,17 @@ from tester.base.text import seconds
 from tester.judge.operation_story import FINAL_ERRS
 from tester.judge.trace.message_text import call_text, request_text, result_text, words
 from tester.judge.trace.packet_text import SOCKET
-from tester.judge.trace.run_elements import Call, Message
+from tester.judge.trace.run_elements import Call, Message, Note
 from tester.report.causes.lock_holds import holds_of
-from tester.report.timeline.pictures.picture import WRONG, Picture, Scene, wrapped
-from tester.report.timeline.pictures.strips import strip_lines
+from tester.report.causes.named_events import deciding_reply
+from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, wrapped
 
 __all__ = ["operations_picture"]
 
 _COLUMNS, _MOST_NAMED, _EARLIER, _MOST_ATTEMPTS = 20, 4, 2, 4
 _LONG_NS = 500_000_000
 _SERVERS = "{servers}"
+_SIGNS = {"►": "► the verdict's operation", "├": "├─┤ call and return", "•": "• an attempt", "✕": "✕ a lost message"}
 
 
 class _Bar(NamedTuple):
@@ -44,36 +45,50 @@ class _Bar(NamedTuple):
     is_blamed: bool = False
 
 
+class _Service(NamedTuple):
+    """`server` had produced the result of an operation by the event `until`. It is "" if no server is known."""
+
+    server: str
+    until: int
+
+
 def operations_picture(scene: Scene) -> Picture | None:
     """Returns None if the verdict is not about an operation of a clerk, or a submit."""
     if not (named := _named(scene)):
         return None
-    blamed, groups = named[0], list[list[_Bar]]()
-    holds = {hold.order: hold for hold in holds_of(scene.trace)}
-    calls = [*named, *_earlier(scene, named)]
+    calls, holds = [*named, *_earlier(scene, named)], {hold.order: hold for hold in holds_of(scene.trace)}
+    groups = []
     for call in calls:
-        bars = [_bar(scene, call, is_blamed=call is blamed), *(_attempts(scene, call) if call in named[:2] else ())]
+        bars = [_bar(scene, call, is_blamed=call is named[0])]
+        if call in named[:2]:
+            bars += _attempts(scene, call)
         if hold := holds.get(call.end_order):
             bars.append(_Bar("", hold.order, hold.end_order, "███", "holds the lock"))
         groups.append(bars)
-    since = min(call.order for call in calls)
-    groups += ([bar] for bar in _interruptions(scene, range(since, (blamed.end_order or scene.trace.events) + 1)))
-    lines = list(_drawn([bar for bars in sorted(groups, key=lambda bars: bars[0].first) for bar in bars]))
-    lines += wrapped("► the verdict's operation  ├─┤ call and return  • an attempt  ✕ a lost message", "dim")
-    # A submit has no attempts, and the attempts of an endless call do not show whether there was a leader.
-    if scene.trace.has_raft and (not is_clerk(blamed.host) or (blamed.end is None and scene.cast == scene.servers)):
-        lines += strip_lines(scene, max(blamed.start - _LONG_NS, scene.trace.begin), blamed.end or scene.trace.end)
-    return Picture("The operations", "in the order of their events", lines)
+    groups += ([bar] for bar in _interruptions(scene, named, since=min(call.order for call in calls)))
+    groups.sort(key=lambda bars: bars[0].first)
+    bars = list(chain.from_iterable(groups))
+    return Picture("The operations", "in the order of their events", [*_drawn(bars), *_legend(bars)])
+
+
+def _legend(bars: Sequence[_Bar]) -> list[Text]:
+    signs = {"►", *(bar.signs[0] for bar in bars)}
+    return wrapped("  ".join(text for sign, text in _SIGNS.items() if sign in signs), "dim", first=INDENT)
 
 
 def _named(scene: Scene) -> list[Call]:
     """Returns the operations that the verdict is about, the blamed one first."""
-    trace, verdict = scene.trace, scene.verdict
+    verdict = scene.verdict
     calls = [call for call in scene.named_calls if is_clerk(call.host) or call.name == "submit"]
-    for host in (host for host in verdict.hosts[:2] if is_clerk(host) and all(call.host != host for call in calls)):
-        calls += [call for call in trace.calls if call.host == host and call.order <= scene.failed_at][-1:]
+    for clerk in filter(is_clerk, verdict.hosts[:2]):
+        if all(call.host != clerk for call in calls):
+            calls += _last_call(scene, clerk)
     calls.sort(key=lambda call: (verdict.blamed_event not in (call.order, call.end_order), call.host != scene.host))
     return calls[:_MOST_NAMED]
+
+
+def _last_call(scene: Scene, clerk: str) -> list[Call]:
+    return [call for call in scene.trace.calls if call.host == clerk and call.order <= scene.failed_at][-1:]
 
 
 def _earlier(scene: Scene, named: Sequence[Call]) -> list[Call]:
@@ -103,33 +118,60 @@ def _attempts(scene: Scene, call: Call) -> list[_Bar]:
     """Returns a row for each kind of request that `call` sent. Requests that had the same fate share a row."""
     if not is_clerk(call.host):
         return []
-    end, replies = call.end_order or scene.trace.events + 1, dict[int, Message]()
-    for request, reply in scene.answers:
-        if request.number not in replies or (reply.arrivals and not replies[request.number].arrivals):
-            replies[request.number] = reply
+    end = call.end_order or scene.trace.events + 1
     requests = [sent for sent in scene.sent_by(call.host) if call.order < sent.order < end and not sent.reply_to]
-    alike: dict[tuple[str, str], list[Message]] = {}
-    for request in (request for request in requests if request.service != SOCKET):
-        sign, fate = _fate(scene, request, replies.get(request.number), end)
-        if sign == "•" and request is not requests[-1] and _settles(call, replies.get(request.number), end):
-            fate += ", but the clerk asks again"  # the journal does not show whether the clerk was still waiting
-        is_itself = request.method.rpartition(".")[2] == call.name and call.name != "put"
-        is_itself |= request_text(request) == call_text(call.name, call.args)
-        alike.setdefault((sign, fate if is_itself else f"{request_text(request)}: {fate}"), []).append(request)
     bars = [
         _Bar("", same[0].order, same[-1].order, sign * 3, _of_all(fate, same))
-        for (sign, fate), same in sorted(alike.items(), key=lambda item: item[1][-1].order)
+        for (sign, fate), same in _by_fate(scene, call, requests, end).items()
     ]
+    bars.sort(key=lambda bar: bar.last)
     if len(bars) > _MOST_ATTEMPTS + 1:
         early = bars[:-_MOST_ATTEMPTS]
         bars[: len(early)] = [_Bar("", min(bar.first for bar in early), early[-1].last, "···", "other attempts")]
+    return [*bars, *_silence(scene, call, requests, end)]
+
+
+def _by_fate(scene: Scene, call: Call, requests: Sequence[Message], end: int) -> dict[tuple[str, str], list[Message]]:
+    """Groups the `requests` of `call`, which ends at the event `end`, by their sign and text."""
+    replies = _best_replies(scene)
+    alike: dict[tuple[str, str], list[Message]] = {}
+    for request in requests:
+        if request.service == SOCKET:
+            continue
+        reply = replies.get(request.number)
+        sign, fate = _fate(scene, request, reply, end)
+        if sign == "•" and request is not requests[-1] and _settles(call, reply, end):
+            fate += ", but the clerk asks again"  # the journal does not show whether the clerk was still waiting
+        if not _repeats(request, call):
+            fate = f"{request_text(request)}: {fate}"
+        alike.setdefault((sign, fate), []).append(request)
+    return alike
+
+
+def _best_replies(scene: Scene) -> dict[int, Message]:
+    """Maps each request's number to its first reply that arrived, or else to its first reply."""
+    replies: dict[int, Message] = {}
+    for request, reply in scene.answers:
+        if request.number not in replies or (reply.arrivals and not replies[request.number].arrivals):
+            replies[request.number] = reply
+    return replies
+
+
+def _repeats(request: Message, call: Call) -> bool:
+    """Whether `request` says no more than the row of its `call` does."""
+    is_namesake = request.method.rpartition(".")[2] == call.name and call.name != "put"
+    return is_namesake or request_text(request) == call_text(call.name, call.args)
+
+
+def _silence(scene: Scene, call: Call, requests: Sequence[Message], end: int) -> Iterator[_Bar]:
+    """Yields a row for the longest time in which `call` sent nothing, if that was long."""
     moments = [(call.start, call.order), *((sent.sent, sent.order) for sent in requests)]
     moments.append((call.end or scene.trace.end, end))
-    silence, first, until = max((later[0] - at, event, later[1]) for (at, event), later in pairwise(moments))
-    if silence > 4 * _LONG_NS or not requests:
-        text = f"sends nothing for {silence / 1e9:.1f} s" if requests else "sends no request"
-        bars.append(_Bar("", first, until, "···", text))
-    return bars
+    length, first, until = max((later[0] - at, event, later[1]) for (at, event), later in pairwise(moments))
+    if not requests:
+        yield _Bar("", first, until, "···", "sends no request")
+    elif length > 4 * _LONG_NS:
+        yield _Bar("", first, until, "···", f"sends nothing for {length / 1e9:.1f} s")
 
 
 def _settles(call: Call, reply: Message | None, end: int) -> bool:
@@ -149,20 +191,25 @@ def _fate(scene: Scene, request: Message, reply: Message | None, end: int) -> tu
     """Returns the sign and the text for an attempt. Refusals do not name their server, so that they share a row."""
     server = host_title(request.target)
     if not request.arrivals:
-        return (
-            ("✕", f"lost on the way to {server}") if request.dropped is not None else ("•", f"on its way to {server}")
-        )
-    answer = "" if reply is None else _answer(reply)
-    if answer == "WRONG_LEADER":
-        server = _SERVERS
-    elif standing := scene.standing(request.target, reply.sent if reply else request.arrivals[0]):
-        server += f" ({standing})"
+        return ("•", f"on its way to {server}") if request.dropped is None else ("✕", f"lost on the way to {server}")
     if reply is None or reply.order > end:
-        return "•", f"reaches {server}, no answer"
-    is_in_flight = not reply.arrivals and reply.dropped is None and end > scene.trace.events
-    if is_in_flight or any(order < end for order in reply.arrival_orders):
+        return "•", f"reaches {_with_standing(scene, request.target, request.arrivals[0])}, no answer"
+    answer = _answer(reply)
+    server = _SERVERS if answer == "WRONG_LEADER" else _with_standing(scene, request.target, reply.sent)
+    if _comes_in_time(scene, reply, end):
         return "•", f"{server} answers {answer}"
     return "✕", f"{server} answers {answer}, but the answer is {'late' if reply.dropped is None else 'lost'}"
+
+
+def _with_standing(scene: Scene, server: str, at: int) -> str:
+    standing = scene.standing(server, at)
+    return f"{host_title(server)} ({standing})" if standing else host_title(server)
+
+
+def _comes_in_time(scene: Scene, reply: Message, end: int) -> bool:
+    """Whether `reply` has arrived before the event `end`, or is still on its way to a call that still runs."""
+    is_in_flight = not reply.arrivals and reply.dropped is None and end > scene.trace.events
+    return is_in_flight or any(order < end for order in reply.arrival_orders)
 
 
 def _answer(reply: Message) -> str:
@@ -170,12 +217,33 @@ def _answer(reply: Message) -> str:
     return result_text(reply.body.fields, 40) if is_plain else words(reply.body, 40)
 
 
-def _interruptions(scene: Scene, events: range) -> Iterator[_Bar]:
-    """Yields the last restart or snapshot among `events` on the first server that the verdict names."""
-    for server in [host for host in scene.verdict.hosts if not is_clerk(host)][:1]:
-        for note in [note for note in scene.notes(server, "boot", "snapshot") if note.order in events][-1:]:
-            restart = "restarts from a snapshot" if note.snapshot_size > 0 else "restarts"
-            yield _Bar(server, note.order, note.order, "^^^", restart if note.kind == "boot" else note.text)
+def _interruptions(scene: Scene, named: Sequence[Call], since: int) -> Iterator[_Bar]:
+    """Yields the last restart or snapshot after event `since` of each server that may be to blame for `named[0]`.
+
+    These are the servers that the verdict names, except for those that have only served the other, correct operations.
+    """
+    own, *others = (_service_of(scene, call) for call in named)
+    innocent = {server for server, _ in others} - {own.server}
+    for server in scene.verdict.hosts:
+        if is_clerk(server) or server in innocent:
+            continue
+        notes = [note for note in scene.notes(server, "boot", "snapshot") if since <= note.order <= own.until]
+        if notes:
+            yield _Bar(server, notes[-1].order, notes[-1].order, "^^^", _interruption_text(notes[-1]))
+
+
+def _service_of(scene: Scene, call: Call) -> _Service:
+    end = call.end_order or scene.trace.events
+    if not is_clerk(call.host):  # a submit runs on its server
+        return _Service(call.host, end)
+    reply = deciding_reply(scene.trace, call)
+    return _Service("", end) if reply is None else _Service(reply.source, reply.order)
+
+
+def _interruption_text(note: Note) -> str:
+    if note.kind != "boot":
+        return note.text
+    return "restarts from a snapshot" if note.snapshot_size > 0 else "restarts"
 
 
 def _drawn(bars: Sequence[_Bar]) -> Iterator[Text]:
@@ -186,6 +254,13 @@ def _drawn(bars: Sequence[_Bar]) -> Iterator[Text]:
     for bar in bars:
         first, length = column[bar.first], column[bar.last] - column[bar.first]
         signs = bar.signs[0] + bar.signs[1] * (length - 1) + bar.signs[2] if length else bar.signs[0]
-        title = f"{'►' if bar.is_blamed else ' '} {bar.host and host_title(bar.host):<{names}}"
-        left = f"{title}{' ' * first + signs:<{columns + 1}}{'' if bar.host else '  '}"
-        yield from wrapped(bar.text, WRONG if bar.is_blamed else "bold" if bar.host else "", first=left)
+        yield from _lines_of(bar, (" " * first + signs).ljust(columns + 1), names)
+
+
+def _lines_of(bar: _Bar, track: str, names: int) -> list[Text]:
+    """Puts the host, `names` columns wide, before the drawn `track`, and the text after it."""
+    if not bar.host:  # a detail of the operation above
+        return wrapped(bar.text, first=f"{INDENT}{'':<{names}}{track}  ")
+    # The mark stands in the indentation.
+    margin, style = ("►".ljust(len(INDENT)), WRONG) if bar.is_blamed else (INDENT, "")
+    return wrapped(bar.text, style, first=f"{margin}{host_title(bar.host):<{names}}{track}")

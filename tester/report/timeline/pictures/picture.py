@@ -16,9 +16,11 @@ from labrpc.virtual.untrusted_child import harmless
 from tester.judge.trace.run_elements import Band, RoleSpan
 from tester.report.clues.clue import JudgedRun
 
-__all__ = ["WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
+__all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
 
 WIDTH = 80
+INDENT = "  "
+"""Sets the lines of a picture off from its title."""
 WRONG = "bold red"
 """The style of what the verdict blames."""
 
@@ -41,6 +43,12 @@ def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
     return [Text(line.replace("\N{NBSP}", " "), style) for line in lines]
 
 
+def _role_text(span: RoleSpan | None) -> str:
+    if span is None or not span.role:
+        return ""
+    return f"{_ROLES[span.role]}, term {span.term}" if span.term else _ROLES[span.role]
+
+
 class Scene(JudgedRun):
     @cached_property
     def cast(self) -> list[str]:
@@ -61,9 +69,8 @@ class Scene(JudgedRun):
         span = self.role_at(server, at)
         if span is not None and span.role == "-":
             return "down"
-        words = [_ROLES[span.role] + (f", term {span.term}" if span.term else "")] if span and span.role else []
-        words += {self.fault_name(band, server): None for band in self.trace.bands if band.start <= at <= band.end}
-        return ", ".join(filter(None, words))
+        faults = (self.fault_name(band, server) for band in self.trace.bands if band.start <= at <= band.end)
+        return ", ".join(filter(None, (_role_text(span), *dict.fromkeys(faults))))
 
     def fault_name(self, band: Band, server: str) -> str:
         """Names what the fault does to `server`, such as "disconnected" or "paused". Returns "" if it does nothing."""

@@ -8,6 +8,7 @@ from tester.engine.graded import graded_test
 from tester.report.failures.folder import keep
 from tester.report.failures.report import Report
 from tester.report.failures.short_report import short_report
+from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.picture import wrapped
 from tests.harness.audit.failures import CATCHES, failed_run, sample
 from tests.harness.solutions import plant_mutant
@@ -39,7 +40,8 @@ def test_the_default_report_has_the_picture(mutant, tmp_path):
 @pytest.mark.parametrize("mutant", sample(20))
 def test_a_picture_fits_into_80_columns(mutant, tmp_path):
     with failed(mutant, tmp_path) as evidence:
-        assert max(line.cell_len for line in Report.of(evidence).picture.lines) <= 80
+        picture = picture_of(evidence.trace, evidence.verdict)
+    assert picture is None or max(line.cell_len for line in picture.lines) <= 80
 
 
 def test_a_time_is_not_separated_from_its_unit():
