@@ -68,6 +68,8 @@ class Breach(Clue):
 def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verdict]) -> list[Clue]:
     """Returns the latest breach in `journal` that is relevant to the verdict, if any. The others remain warnings.
 
+    A breach on the verdict's own server is preferred to one on that server's leader.
+
     Args:
         warned: the first breach at each line of code. A later one at that line may be on the verdict's server.
     """
@@ -77,6 +79,7 @@ def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verd
         return []
     since = _start_of_the_term(run)
     breaches = [breach for breach in _breaches_at(fitting, journal) if breach.orders[0] > since]
+    breaches.sort(key=lambda breach: run.host in breach.hosts)
     return list(islice(filter(Relevance(run).admits, reversed(breaches)), 1))
 
 

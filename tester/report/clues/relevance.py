@@ -21,6 +21,7 @@ from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import RULES
 from labrpc.wire.codec import Record
 from tester.judge.graded_rules import STEADY_TERM
+from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL
 from tester.report.clues.clue import Clue, JudgedRun
 from tester.report.clues.rule_groups import NO_LEADER, STALLED
@@ -40,7 +41,9 @@ class Relevance:
     def __init__(self, run: JudgedRun) -> None:
         self._run, self._trace, self._verdict = run, run.trace, run.verdict
         rule = RULES.get(run.verdict.rule)
-        self._is_local = rule is not None and rule.is_local and bool(run.host)
+        # What a server writes to its disk is its own doing, whatever its leader has sent.
+        is_local = (rule is not None and rule.is_local) or run.verdict.breaks(*OF_SAVES)
+        self._is_local = is_local and bool(run.host)
 
     def admits(self, clue: Clue, *, of_an_election: bool = False) -> bool:
         """Whether `clue` is relevant, given that its kind can explain the rule. See `explains` for the option."""

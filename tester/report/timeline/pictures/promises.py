@@ -34,20 +34,34 @@ def promises_picture(scene: Scene) -> Picture | None:
 
 
 def _broken_promise(scene: Scene) -> tuple[str, str, str] | None:
+    """Returns the part of the state, what the server had promised, and what a restart leaves of that."""
     verdict, term, index = scene.verdict, scene.term, scene.index
-    if verdict.breaks(VOTE_SAVED, OWN_VOTE_SAVED):
-        votes = (vote for vote in scene.votes if vote.reply and vote.reply.order == verdict.blamed_event)
-        candidate = next((host_title(vote.message.source) for vote in votes), "itself")
-        return "vote", f"for {candidate} in term {term}", f"would vote again in term {term}"
+    lost = scene.facts.get("lost")
+    if verdict.breaks(OWN_VOTE_SAVED):
+        return "vote", f"for itself in term {term}", f"would vote again in term {term}"
+    if verdict.breaks(VOTE_SAVED) or lost == "vote":
+        return _broken_vote(scene)
     if verdict.breaks(TERM_SAVED, EVERY_TERM_SAVED):
         return "term", f"to act in term {term} or later", "acts in an older term"
+    if lost == "term":
+        return "term", "to act in its latest term or later", "acts in an older term"
     if verdict.breaks(ENTRIES_SAVED):
         return "log", f"holds the entries up to index {index}", f"lacks index {index}"
-    return {
-        "term": ("term", "to act in its latest term or later", "acts in an older term"),
-        "vote": ("vote", "for one server in its latest term", "would vote again in that term"),
-        "entries": ("log", f"holds the entries up to index {index}", "cannot recover all of them"),
-    }.get(str(scene.facts.get("lost")))
+    if lost == "entries":
+        return "log", f"holds the entries up to index {index}", "cannot recover all of them"
+    return None
+
+
+def _broken_vote(scene: Scene) -> tuple[str, str, str]:
+    for vote in reversed(scene.votes):
+        reply = vote.reply
+        if reply is None or not vote.granted or reply.source != scene.host or reply.order > scene.failed_at:
+            continue
+        # A verdict on a save names no term. It is about the server's latest vote.
+        if scene.term in (0, vote.term):
+            candidate = host_title(vote.message.source)
+            return "vote", f"for {candidate} in term {vote.term}", f"would vote again in term {vote.term}"
+    return "vote", "for one server in its latest term", "would vote again in that term"
 
 
 def _last_save(scene: Scene) -> str:

@@ -35,6 +35,14 @@ def test_what_another_follower_did_to_the_leader_is_no_clue(hosts, is_admitted):
     assert relevance.admits(Clue("", (1,), tuple(hosts))) == is_admitted
 
 
+@pytest.mark.parametrize(("host", "is_admitted"), [("1", True), ("0", False)])
+def test_what_the_leader_did_is_no_clue_to_a_followers_save(host, is_admitted):
+    story = Story()
+    story.rpc("0", "1", APPEND, append(1, 0), term=1, success=True)
+    relevance = Relevance(judged(story, RECOVERABLE.broken("", "1", lost="vote")))
+    assert relevance.admits(Clue("", (1,), (host,))) == is_admitted
+
+
 @pytest.mark.parametrize(("index", "clues"), [(1, 1), (2, 0)])
 def test_a_conflict_is_a_clue_only_at_the_entry_that_is_lacking(index, clues):
     story = Story()
