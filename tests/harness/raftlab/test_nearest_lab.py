@@ -43,13 +43,13 @@ def run(command: str, *arguments: str, cwd: Path, installed: Path = ROOT) -> str
 
 
 def test_a_skeleton_gets_no_points_though_the_reference_is_installed(skeleton):
-    told = run("pytest", *ELECTION, cwd=skeleton)
+    told = run("pytest", *ELECTION, "-v", cwd=skeleton)
     assert "0 of 10 points in 1 test" in told
     assert f"code under test: {skeleton}; judged by raftlab in {skeleton}" in told
 
 
 def test_finished_work_gets_its_points_though_a_skeleton_is_installed(skeleton):
-    told = run("pytest", *ELECTION, cwd=ROOT, installed=skeleton)
+    told = run("pytest", *ELECTION, "-v", cwd=ROOT, installed=skeleton)
     assert "10 of 10 points in 1 test" in told
     assert f"code under test: {ROOT}; judged by raftlab in {ROOT}" in told
 
@@ -79,7 +79,7 @@ def test_where_there_is_none_a_student_is_sent_to_the_installed_one(skeleton, tm
 def test_code_without_a_lab_is_judged_by_the_installed_one(skeleton, tmp_path):
     shutil.copytree(skeleton / "raft", tmp_path / "raft")
     (tmp_path / "test_mine.py").write_text("def test_leads(raft_cluster):\n    raft_cluster(servers=3).one_leader()\n")
-    told = run("pytest", "-p", "no:cacheprovider", "--keep-no-failures", cwd=tmp_path)
+    told = run("pytest", "-p", "no:cacheprovider", "--keep-no-failures", "-v", cwd=tmp_path)
     assert f"code under test: {tmp_path}; judged by raftlab in {ROOT}" in told
     assert "is not implemented yet" in told
 

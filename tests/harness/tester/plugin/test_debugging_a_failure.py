@@ -72,7 +72,13 @@ def test_such_an_error_fails_our_own_tests(session, monkeypatch):
 def test_a_pass_after_an_edit_comes_with_the_command_for_more_seeds(session):
     assert "more seeds" not in session().stdout.str() + session(*BUG).stdout.str()
     [line] = [line for line in session().stdout.lines if "may only have changed the timing" in line]
-    assert line.endswith(": pytest test_mine.py::test_votes --seed 2 --solution mine --runs 50")
+    assert line.endswith(": tester hunt test_mine.py::test_votes --solution mine")
+    assert "more seeds" not in session().stdout.str(), "the advice is given once"
+
+
+def test_a_pass_after_a_name_error_comes_without_advice(session):
+    session("self.state = LEADER", "self.state = LAEDER").assert_outcomes(failed=1, passed=1)
+    assert "more seeds" not in session().stdout.str()
 
 
 def test_the_output_just_before_the_failure_is_kept(session):

@@ -45,7 +45,7 @@ def run(home: Path, *command: str) -> subprocess.CompletedProcess[str]:
 def test_every_way_to_write_a_path_tests_that_solution(home, written):
     places = {"home": home, "relative": os.path.relpath(home, ROOT)}
     arguments = [each.format(**places) for each in written]
-    done = run(home, "pytest", "-m", "2A", "--collect-only", "-p", "no:cacheprovider", *arguments)
+    done = run(home, "pytest", "-m", "2A", "--collect-only", "-v", "-p", "no:cacheprovider", *arguments)
     assert done.returncode == 0, done.stderr
     assert f"rootdir: {ROOT}\n" in done.stdout
     assert "my raft; judged by raftlab in" in done.stdout

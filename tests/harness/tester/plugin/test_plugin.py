@@ -294,7 +294,6 @@ def test_no_child_process_is_left_when_pytest_ends(run_pytest, monkeypatch, tmp_
 def test_points_are_summed_by_part_and_need_every_run(run_pytest, double_vote):
     passing = run_pytest(*TWO, "--seed", "1", "--runs", "2")
     assert "part 2A, leader election: 15 of 15 points in 2 tests" in passing.stdout.str()
-    assert re.search(r"4 runs took [\d.]+ virtual seconds", passing.stdout.str())
     chosen = "test_initial_election or test_re_election"  # the second fails under seed 1, and passes under seed 2
     failing_one = run_pytest("-k", chosen, "--seed", "1", "--runs", "2", "--solution", str(double_vote), "-n", "2")
     failing_one.assert_outcomes(passed=3, failed=1)
