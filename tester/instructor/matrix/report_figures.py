@@ -31,6 +31,9 @@ __all__ = ["COLUMNS", "FaultyLines", "ReportFigures", "ReportSummary", "faulty_l
 COLUMNS = 110
 
 _SITE = re.compile(r'([\w/.-]+\.py)(?::|", line )(\d+)')
+_IN_THE_MARGIN = re.compile(r" {0,6}(\d+) ")
+_FILE_OF_A_CALL = re.compile(r"(?:^ {4,}|  )([\w/.-]+\.py)(?::\d+)?$")
+"""A call's heading ends with its file, and a line of its own names any other file that the call passes through."""
 _METHOD = re.compile(r"\w+(?:\.\w+)+")
 _TIMEOUT_S = 300
 
@@ -115,7 +118,7 @@ def figures_of(report: str, solution: ChangedSolution) -> ReportFigures:
     lines = SourceLines(sources)
     sites = {
         (file, f"{file}:{line}")
-        for path, line in _SITE.findall(report)
+        for path, line in _sites_in(report)
         for file in sources
         if f"/{path}".endswith(f"/{file}")
     }
@@ -123,6 +126,18 @@ def figures_of(report: str, solution: ChangedSolution) -> ReportFigures:
     functions |= _methods(set(_METHOD.findall(report)) - {name for _, name in functions}, sources)
     cites = any(site in faulty.changed for _, site in sites) or not functions.isdisjoint(faulty.removed_from)
     return ReportFigures(cites, height(report, COLUMNS), len(functions))
+
+
+def _sites_in(report: str) -> Iterator[tuple[str, str]]:
+    """Yields the path and the line number of each place that `report` names, or shows with a number in the margin."""
+    yield from _SITE.findall(report)
+    for section in (section for section in report.split("\n\n") if section.startswith("[")):
+        path = ""
+        for line in section.splitlines():
+            if found := _FILE_OF_A_CALL.search(line):
+                path = found[1]
+            elif found := _IN_THE_MARGIN.match(line):
+                yield path, found[1]
 
 
 def _methods(names: set[str], sources: Mapping[str, str]) -> set[tuple[str, str]]:

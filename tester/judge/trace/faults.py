@@ -226,14 +226,12 @@ FAULTS = (
         "the test moves the clock of {0} ahead by {rest}",
         has_hosts=True,
         shown="the clock of {0} jumps {rest} ahead",
-        is_in_stories=True,
     ),
     Fault(
         "clock",
         "the test sets the clock of {detail}",
         has_hosts=True,
         shown="the clock of {0} is set: {rest}",
-        is_in_stories=True,
     ),
 )
 

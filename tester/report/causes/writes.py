@@ -11,9 +11,9 @@ from tester.report.causes.shown_calls import Call
 
 __all__ = ["writes_of"]
 
-_LONGEST = 32
+_LONGEST = 44
 _ROLE = re.compile(r"(role|state|status|is_?leader)$", re.IGNORECASE)
-_FLOAT = re.compile(r"-?\d+\.\d+(e[-+]?\d+)?")
+_FLOAT = re.compile(r"= -?\d+\.\d+")
 
 
 def writes_of(call: Call) -> tuple[Write, ...]:
@@ -21,13 +21,14 @@ def writes_of(call: Call) -> tuple[Write, ...]:
     writes: dict[str, Write] = {}
     for step in (row.step for row in call.rows):
         for change in step.changes:
-            if change.origin.stack[0] in step.code.sites and _is_worth_telling(change):
-                writes[change.field] = Write(change.origin.at, step.code.site, _described(change))
+            is_own = change.origin.stack[0] in step.code.sites
+            if is_own and _is_worth_telling(change) and (text := _described(change)):
+                writes[change.field] = Write(change.origin.at, step.code.site, text)
     return tuple(writes.values())
 
 
 def _is_worth_telling(change: Change) -> bool:
-    if change.value is None or _FLOAT.fullmatch(change.value):  # a float is the deadline of a timer
+    if change.value is None or _FLOAT.search(change.text):  # a float is the deadline of a timer
         return False
     # The diagram shows these by its changes of role, by the terms on its arrows, and by the entries that are applied.
     name = _name_of(change)
@@ -39,13 +40,16 @@ def _name_of(change: Change) -> str:
 
 
 def _described(change: Change) -> str:
-    """Quotes the change if it is short. A value that had to be cut would be harder to read than none."""
+    """Quotes the change if it is short. A value that would have to be cut is left out, since nobody could read it."""
     name, edit = _name_of(change), change.edit
     if edit is not None and edit.old_length != edit.new_length:
         return _resized(name, edit)
     if len(change.text) <= _LONGEST and "…" not in change.text:
         return change.text
-    return f"changes {name}" if edit is None else f"overwrites {name}[{edit.first}]"
+    if edit is not None:
+        return f"overwrites {name}[{edit.first}]"
+    item, is_set, _ = change.items.partition(" = ")
+    return f"sets {item}" if is_set and len(item) <= _LONGEST else ""
 
 
 def _resized(name: str, edit: ListEdit) -> str:

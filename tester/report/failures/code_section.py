@@ -26,7 +26,7 @@ _LONGEST = 1000
 
 
 def code_lines(chain: Sequence[Link], width: int, *, colour: bool = False) -> Iterator[Text]:
-    """Yields the lines that show `chain`, with a blank line between two calls. Long lines are wrapped, and never cut."""
+    """Yields the lines that show `chain`, with a blank line between two calls. Long lines are wrapped, not cut."""
     console = Console(width=width)
     for number, link in enumerate(chain, 1):
         if number > 1:

@@ -17,31 +17,36 @@ from tester.report.causes.chain import Finding, Link
 from tester.report.causes.find_causes import Causes
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
-from tester.report.failures.report import Report
 
 __all__ = ["Remarks", "relevant_remarks"]
 
 _MOST_FINDINGS = 2
+_MOST_EVENTS = 3
+"""How many events of a finding or a clue the story tells. The most telling ones come first."""
 _ATTRIBUTE = re.compile(r"\.(\w+)")
 
 
 class Remarks(NamedTuple):
-    findings: Sequence[Finding]
-    clues: Sequence[Clue]
-    races: Sequence[Race]
-    warnings: Sequence[Verdict]
+    findings: Sequence[Finding] = ()
+    clues: Sequence[Clue] = ()
+    races: Sequence[Race] = ()
+    warnings: Sequence[Verdict] = ()
+
+    @property
+    def events(self) -> list[int]:
+        """The journal's numbers of the events that the best finding and the best clue mention."""
+        named = [*(finding.events for finding in self.findings[:1]), *(clue.orders for clue in self.clues[:1])]
+        return [event for events in named for event in events[:_MOST_EVENTS]]
 
 
-def relevant_remarks(report: Report) -> Remarks:
+def relevant_remarks(verdict: Verdict, causes: Causes, races: Sequence[Race], warnings: Sequence[Verdict]) -> Remarks:
     """Returns the remarks on a failed run. In each list, the best comes first."""
-    verdict, causes = report.verdict, report.causes
-    assert verdict is not None
     findings = _findings(causes, verdict)
     clues = _clues(causes)
     named = {verdict.place, *(clue.place for clue in clues)}.union(*(finding.places for finding in findings))
     deciding = _deciding_call(causes)
-    races = [race for race in report.races if deciding and _depends_on(deciding, race)]
-    warnings = [warning for warning in report.last_warnings if not (warning.place and warning.place in named)]
+    races = [race for race in races if deciding and _depends_on(deciding, race)]
+    warnings = [warning for warning in warnings if not (warning.place and warning.place in named)]
     return Remarks(findings, clues, races[:1], _ranked(warnings, causes, verdict)[:1])
 
 

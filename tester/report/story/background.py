@@ -25,7 +25,7 @@ _FOLDED_NS = 250_000_000
 
 
 def add_faults(draft: Draft, suspects: Collection[str]) -> None:
-    """Adds the faults that touch the story. `suspects` are the hosts whose past matters too, not only their messages."""
+    """Adds the faults that touch the story. Of `suspects`, more matters than the fate of their messages."""
     events = sorted(draft.events, key=in_order)
     for number in last_interruption(draft.trace, draft.verdict):
         _add_interruption(draft, number)
@@ -36,6 +36,7 @@ def add_faults(draft: Draft, suspects: Collection[str]) -> None:
     for one, other in pairwise(events):
         for host in suspects:
             _add_last_fault_between(draft, bands, host, range(one.order, other.order))
+    _add_crashes_of_others(draft, events, suspects)
     _remove_replaced_ends(draft)
 
 
@@ -74,6 +75,13 @@ def _add_last_fault_between(draft: Draft, bands: Sequence[Band], host: str, even
         _add_band(draft, band, draft.last)
 
 
+def _add_crashes_of_others(draft: Draft, events: Sequence[StoryEvent], suspects: Collection[str]) -> None:
+    """Adds the last crash or restart of each other host, if it happens after the host has entered the story."""
+    entered = {host: event.order for event in reversed(events) for host in event.hosts if host not in suspects}
+    for host, order in entered.items():
+        _add_last_fault_between(draft, (), host, range(order, events[-1].order))
+
+
 def _add_interruption(draft: Draft, number: int) -> None:
     """Adds a pause, a crash or a restart. A restart comes with its crash, unless it follows at once."""
     match draft.element(number):
@@ -106,34 +114,35 @@ def _remove_replaced_ends(draft: Draft) -> None:
 def add_roles(draft: Draft, states: LaneStates, suspects: Collection[str]) -> None:
     """Adds each change of role that a later event of the same server depends on, and the newest leader."""
     events = sorted(draft.events, key=in_order)
-    start = states.start_of(events[0])
+    start = events[0].order - 1
     told: dict[str, RoleSpan | None] = {}
+    boots = {note.order for note in draft.trace.notes if note.kind == "boot"}  # a restart has an event of its own
     for event in events:
         for host in event.hosts or suspects:
             before = told.get(host) or states.role_at(host, start)
             # A message may change the role of its receiver, but only once it has arrived.
             span = told[host] = states.role_at(host, event.order)
-            if span is not None and span is not before and _is_news(before, span):
+            if span is not None and span is not before and span.order not in boots and _is_news(before, span):
                 draft.add(wording.role_event(draft.trace, span))
-    for span in _newest_leader(draft, suspects):
+    for span in _newest_leader(draft, suspects, events[0].at):
         if span.order > start:
             draft.add(wording.role_event(draft.trace, span))
 
 
 def _is_news(before: RoleSpan | None, span: RoleSpan) -> bool:
-    """The lane and the messages show that a candidate has given up, and a restart has an event of its own."""
+    """A follower's new term is no news, because its messages show that term."""
     if span.role in ("C", "L"):
         return True
     return span.role == "F" and span.term is not None and before is not None and before.role == "L"
 
 
-def _newest_leader(draft: Draft, suspects: Collection[str]) -> list[RoleSpan]:
-    """Returns the newest leader of the suspects' group, if a suspect that is still a leader has been replaced by it."""
+def _newest_leader(draft: Draft, suspects: Collection[str], since: int) -> list[RoleSpan]:
+    """If a suspect has been a leader since the time `since`, returns the newest leader of its group."""
     spans = [span for span in draft.trace.roles if span.order <= draft.last]
-    latest = {span.lane: span for span in spans}
-    groups = {group_of(host) for host in suspects if host in latest and latest[host].role == "L"}
+    groups = {group_of(span.lane) for span in spans if span.lane in suspects and span.role == "L" and span.end >= since}
     leaders = [span for span in spans if span.role == "L" and group_of(span.lane) in groups]
-    return sorted(leaders, key=lambda span: span.term or 0)[-1:]
+    # If two servers claim the newest term, the first of them is the one that was elected.
+    return sorted(leaders, key=lambda span: (span.term or 0, -span.order))[-1:]
 
 
 # ------------------------------------------------------------------ the time in between

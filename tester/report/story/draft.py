@@ -34,10 +34,10 @@ class Draft:
         requests: all requests that were sent until then.
     """
 
-    def __init__(self, trace: RunTrace, verdict: Verdict, detail: Detail) -> None:
+    def __init__(self, trace: RunTrace, verdict: Verdict, last: int, detail: Detail) -> None:
         self.trace, self.verdict = trace, verdict
         self.run = JudgedRun(trace, verdict)
-        self.last = self.run.failed_at
+        self.last = last
         self._detail = detail
         self.requests = [sent for sent in trace.messages.values() if not sent.reply_to and sent.order <= self.last]
         self._events: dict[tuple[object, ...], StoryEvent] = {}
@@ -67,7 +67,7 @@ class Draft:
         return self._times[count - 1][1] if count else 0
 
     def note(self, kind: Kind, at: int, host: str, text: str) -> StoryEvent:
-        """Adds something that only the recording of the code shows. A host's clock may run a little ahead of the run."""
+        """Adds something that only the recording of the code shows. A host's clock may be ahead of the run's."""
         at = min(at, self.trace.end)
         return self.add(StoryEvent(kind, at, min(self._event_at(at), self.last), host, text))
 
@@ -173,7 +173,7 @@ class Draft:
         return [request for request in during if _is_attempt_of(call.host, request)]
 
     def _deciding_attempts(self, call: Call) -> list[Message]:
-        """Returns the first and the last attempts that a server may have executed. If none was, returns the last one."""
+        """Returns the first and the last attempts that a server may have executed. The last attempt counts anyway."""
         attempts = self.attempts(call)
         counted = [request for request in attempts if request.arrivals and not self._is_turned_away(request)]
         if len(counted) > _MOST_ATTEMPTS:

@@ -7,14 +7,16 @@ term to its election, and the key to the last put that succeeded.
 from __future__ import annotations
 
 from labrpc.base.host_names import is_clerk
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.trace.message_text import words
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.run_elements import Call, Note
-from tester.report.causes.named_events import answerers
+from tester.report.causes.named_events import answerers, changes_of_leader
 from tester.report.clues.rule_groups import FALSE_LEADER
 from tester.report.story import wording
 from tester.report.story.draft import Draft
+from tester.report.story.events import Kind, StoryEvent
 
 __all__ = ["add_earlier_events"]
 
@@ -23,20 +25,24 @@ _MOST_VERSIONS = 2
 _MOST_APPLIES = 3
 
 
-def add_earlier_events(draft: Draft, *, is_above_raft: bool) -> None:
+def add_earlier_events(draft: Draft, *, is_above_raft: bool, is_stuck: bool) -> None:
     verdict = draft.verdict
     if is_above_raft:
         _add_last_put(draft)
         _add_what_servers_applied(draft)
         return
     _add_previous_apply(draft)
-    if verdict.index:
-        _add_history_of_entry(draft, verdict.index)
+    if verdict.index and not verdict.breaks(IN_ORDER, SNAPSHOT_AHEAD, SNAPSHOT_STATE):  # these are not about the log
+        # A wrong entry contradicts an earlier one, whereas a test waits for only the latest.
+        _add_history_of_entry(draft, verdict.index, 1 if is_stuck else _MOST_VERSIONS)
     elif verdict.term and verdict.breaks(*FALSE_LEADER):
         _add_election(draft, verdict.term)
+    if verdict.index and verdict.breaks(SAME_COMMAND):
+        _add_other_command(draft, verdict.index)
+    _add_changes_of_role(draft)
     if "probe" in verdict.facts:  # the judge has examined what the server would read from its disk
         for note in _notes_of_the_accused(draft, "save")[-1:]:
-            draft.add(wording.note_event(note))
+            draft.add(StoryEvent(Kind.ACTION, note.at, note.order, note.host, f"last save ({note.state_size} bytes)"))
 
 
 def _notes_of_the_accused(draft: Draft, *kinds: str) -> list[Note]:
@@ -56,8 +62,17 @@ def _add_previous_apply(draft: Draft) -> None:
                 draft.add(wording.note_event(note))
 
 
+def _add_changes_of_role(draft: Draft) -> None:
+    """Adds the accused server's candidacy in the verdict's term, and a new leader that may have dropped an entry."""
+    changes = changes_of_leader(draft.trace, draft.verdict)
+    for span in draft.trace.roles:
+        is_own = (span.lane, span.role, span.term) == (draft.run.host, "C", draft.verdict.term)
+        if span.order <= draft.last and (is_own or span.order in changes):
+            draft.add(wording.role_event(draft.trace, span))
+
+
 def _add_election(draft: Draft, term: int) -> None:
-    """Adds the votes that the verdict's servers asked for in `term`. Of repeated requests, the first answered counts."""
+    """Adds the votes that the verdict's servers asked for in `term`. A voter's first answer counts."""
     asked = [vote for vote in draft.run.votes if vote.term == term and vote.message.order <= draft.last]
     for candidate in draft.verdict.hosts[:2]:
         own = [vote for vote in asked if vote.message.source == candidate]
@@ -66,19 +81,26 @@ def _add_election(draft: Draft, term: int) -> None:
             draft.add_exchange(vote.message)
 
 
-def _add_history_of_entry(draft: Draft, index: int) -> None:
-    """Adds how each of the last entries at `index` was made, and how it reached the servers that matter."""
+def _add_history_of_entry(draft: Draft, index: int, count: int) -> None:
+    """Adds how each of the last `count` entries at `index` was made, and how it reached the servers that matter."""
     carriers: dict[int, list[Append]] = {}
     for append in draft.run.appends:
         if append.entries and append.first <= index <= append.last and append.message.order <= draft.last:
             carriers.setdefault(dict(append.terms)[index], []).append(append)
-    terms = sorted(carriers)[-_MOST_VERSIONS:]
+    terms = sorted(carriers)[-count:]
     for term in terms:
         for append in _deciding_carriers(draft, carriers[term]):
             draft.add_exchange(append.message)
     for call, started_index, term in draft.run.starts:
         if started_index == index and (term in terms or not terms) and call.end_order <= draft.last:
             draft.add(wording.call_returns(call))
+
+
+def _add_other_command(draft: Draft, index: int) -> None:
+    """If the accused server has applied a wrong command at `index`, adds who first applied the other one."""
+    notes = [note for note in draft.trace.notes if note.kind == "apply" and note.value == index]
+    for note in [note for note in notes if note.host in draft.verdict.hosts][:1]:
+        draft.add(wording.note_event(note))
 
 
 def _deciding_carriers(draft: Draft, carriers: list[Append]) -> list[Append]:

@@ -14,7 +14,7 @@ class Kind(StrEnum):
     LOST = "lost"
     """A message that never arrived."""
     LATE = "late"
-    """A message that took long, or arrived again. The event is its arrival, whereas other messages are their sending."""
+    """A message that took long, or arrived again. This event is its arrival, and not its sending."""
     ROLE = "role"
     ACTION = "action"
     """Something that a host did, such as applying an entry or returning from an operation."""

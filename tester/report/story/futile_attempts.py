@@ -17,6 +17,7 @@ from tester.report.clues.rule_groups import NO_LEADER
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.labels import Detail, label
+from tester.report.story.wording import LATE_NS
 
 __all__ = ["add_futile_attempts"]
 
@@ -33,20 +34,29 @@ def add_futile_attempts(draft: Draft, *, is_above_raft: bool) -> None:
     if leader is None:
         _add_elections(draft)
         return
-    followers = [host for host in _hosts_concerned(draft) if host != leader.lane and not is_clerk(host)]
     requests = [sent for sent in draft.requests if sent.source == leader.lane and sent.order >= leader.order]
-    for follower in followers[:_MOST_FOLLOWERS]:
+    for follower in _followers_concerned(draft, leader.lane):
         own = [request for request in requests if request.target == follower]
         _add_series(draft, own)
         _add_silence(draft, leader.lane, f"sends {host_title(follower)} nothing", own, leader.start)
 
 
-def _hosts_concerned(draft: Draft) -> list[str]:
-    """Returns the hosts that the verdict or the story so far name, and then the other servers."""
+def _followers_concerned(draft: Draft, leader: str) -> list[str]:
+    """Returns the followers that the test is waiting for. If there is none, any follower stands in."""
+    if (follower := draft.verdict.facts.get("follower")) is not None:
+        return [str(follower)]
     told = (host for event in draft.events for host in event.hosts)
-    follower = draft.verdict.facts.get("follower")
-    named = list(dict.fromkeys(filter(None, (follower and str(follower), *draft.verdict.hosts, *told))))
-    return named if len(named) > 1 else [*named, *(server for server in draft.trace.servers if server not in named)]
+    followers = [host for host in dict.fromkeys((*draft.verdict.hosts, *told, *draft.trace.servers)) if host != leader]
+    followers = [host for host in followers if _is_reachable(draft, host)]
+    applied = {progress.lane: progress.applied_index for progress in draft.trace.progress}
+    behind = [host for host in followers if applied.get(host, 0) < draft.run.index]
+    return behind[:_MOST_FOLLOWERS] or followers[:1]
+
+
+def _is_reachable(draft: Draft, server: str) -> bool:
+    faults = (band for band in draft.trace.bands if band.end_order is None and band.hosts == (server,))
+    is_up = draft.run.incarnation_at(server, draft.last) is not None
+    return is_up and not any(band.kind in ("disconnected", "paused") for band in faults)
 
 
 def _repeat(draft: Draft, text: str, host: str = "") -> None:
@@ -106,6 +116,7 @@ def _add_ballots(draft: Draft, heard: Sequence[Vote], votes: Sequence[Vote]) -> 
 def _add_waiting_clerks(draft: Draft) -> None:
     """Adds the attempts of the operation that has not returned. The verdict's own clerk is preferred."""
     waiting = [call for call in draft.trace.calls if call.end is None and is_clerk(call.host)]
+    waiting = [call for call in waiting if not any(draft.run.notes(call.host, "crash"))]
     named = [call for call in waiting if call.host in draft.verdict.hosts or call.order in draft.verdict.events]
     for call in (named or waiting)[:1]:
         attempts = draft.attempts(call)
@@ -115,7 +126,8 @@ def _add_waiting_clerks(draft: Draft) -> None:
 
 def _add_series(draft: Draft, requests: Sequence[Message]) -> None:
     """Adds one request of each kind that is still repeated when the run ends, and says how often."""
-    settled = [request for request in requests if request.sent < draft.trace.end - _SECOND // 20] or requests
+    # The last requests may be on their way, and so seem to have a new outcome.
+    settled = [sent for sent in requests if sent.sent < draft.trace.end - LATE_NS or draft.reply_to(sent)] or requests
     series: dict[tuple[object, ...], list[Message]] = {}
     for request in settled:
         series.setdefault(_fate(draft, request), []).append(request)
@@ -152,7 +164,7 @@ def _add_one_of(draft: Draft, same: Sequence[Message]) -> None:
     """Tells the series `same` by one request, or by two if they differ, as when a leader steps back in the log."""
     told = [request for request in same if draft.arrows_of(request)]
     numbered = [request for request in told if any(arrow.call for arrow in draft.arrows_of(request))]
-    kept = numbered or told[-1:] or same[-1:]
+    kept = numbered or told[:1] or same[-1:]
     for request in told:
         for arrow in draft.arrows_of(request) if request not in kept else ():
             draft.remove(arrow)

@@ -6,8 +6,9 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
+from labrpc.base.host_names import is_clerk
 from tester.judge.trace.run_elements import RoleSpan, RunTrace
-from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent, in_order
+from tester.report.story.events import Lane, Shape, Story, StoryEvent, in_order
 from tester.report.story.wording import standing
 
 __all__ = ["LaneStates"]
@@ -21,8 +22,12 @@ class LaneStates:
         for span in sorted(trace.roles, key=lambda span: span.order):
             self._spans[span.lane].append(span)
         self._pauses = [band for band in trace.bands if band.kind == "paused"]
+        # A clerk has no roles that would show its crash, and it never restarts.
+        self._crashes = {note.host: note.order for note in trace.notes if note.kind == "crash" and is_clerk(note.host)}
         ends = (band.end_order for band in self._pauses if band.end_order is not None)
-        self._changes = sorted({*(each.order for each in (*trace.roles, *self._pauses)), *ends})
+        self._changes = sorted(
+            {*(each.order for each in (*trace.roles, *self._pauses)), *ends, *self._crashes.values()}
+        )
         """The numbers of the events at which any lane changes."""
 
     def role_at(self, host: str, order: int) -> RoleSpan | None:
@@ -43,20 +48,16 @@ class LaneStates:
                 shapes = {host: self._shape(host, event.order) for host in hosts}
                 shapes_by_change[change] = {host: shape for host, shape in shapes.items() if shape != Shape.PLAIN}
             event.shapes = shapes_by_change[change]
-        before = self.start_of(ordered[0])
+        before = ordered[0].order - 1
         return Story([self._lane(host, before) for host in hosts], ordered, scenario)
-
-    @staticmethod
-    def start_of(first: StoryEvent) -> int:
-        """Returns the number of the event after which the headings of the lanes describe their hosts."""
-        is_a_change = first.kind in (Kind.ROLE, Kind.FAULT, Kind.LATE)
-        return first.order - 1 if is_a_change else first.order
 
     def _lane(self, host: str, order: int) -> Lane:
         span = self.role_at(host, order)
         return Lane(host, standing(span) if span else "", self._shape(host, order))
 
     def _shape(self, host: str, order: int) -> Shape:
+        if self._crashes.get(host, order + 1) <= order:
+            return Shape.DOWN
         span = self.role_at(host, order)
         shape = _SHAPES.get(span.role, Shape.PLAIN) if span else Shape.PLAIN
         is_paused = any(host in band.hosts and band.is_in_force(order) for band in self._pauses)

@@ -57,12 +57,12 @@ def story_of(
         return Story()
     causes = causes or Causes()
     is_above_raft = _is_above_raft(trace, verdict)
-    draft = Draft(trace, verdict, _detail_for(verdict))
+    draft = Draft(trace, verdict, _last_event(trace, verdict), _detail_for(verdict))
     _add_verdict(draft)
     for number in remarked:
         if number <= draft.last:
             draft.add_event(number)
-    add_earlier_events(draft, is_above_raft=is_above_raft)
+    add_earlier_events(draft, is_above_raft=is_above_raft, is_stuck=_is_stuck(verdict))
     add_shown_calls(draft, causes.brief_chain, causes.deciding)
     if _is_stuck(verdict):
         add_futile_attempts(draft, is_above_raft=is_above_raft)
@@ -82,6 +82,16 @@ def _is_above_raft(trace: RunTrace, verdict: Verdict) -> bool:
     if rule is not None and rule.kind == "safety" and rule.part.startswith("2"):
         return False
     return bool(trace.services - {RAFT}) or any(call.name == "submit" for call in trace.calls)
+
+
+def _last_event(trace: RunTrace, verdict: Verdict) -> int:
+    """Returns the number of the event at which the story ends. A history, for example, is checked long after that."""
+    return max(verdict.events) if verdict.events and _blames_an_event(verdict) else trace.events
+
+
+def _blames_an_event(verdict: Verdict) -> bool:
+    """The events of a stuck run only show what the test was waiting for, and those of an exception what led to it."""
+    return not (_is_stuck(verdict) or verdict.breaks(code_rules.THREADS_SURVIVE))
 
 
 def _detail_for(verdict: Verdict) -> Detail:
@@ -104,13 +114,11 @@ def _add_verdict(draft: Draft) -> None:
     verdict = draft.verdict
     events = {number: draft.add_event(number) for number in verdict.events}
     blamed = events.get(verdict.blamed_event)
-    # The events of a stuck run only show what the test was waiting for, and those of an exception what led to it.
-    is_the_failure = not (_is_stuck(verdict) or verdict.breaks(code_rules.THREADS_SURVIVE))
-    if blamed is not None and is_the_failure and not _is_report(draft, verdict.blamed_event):
+    if blamed is not None and _is_report(draft, verdict.blamed_event):  # its text would only repeat the verdict
+        draft.remove(blamed)
+    elif blamed is not None and _blames_an_event(verdict):
         blamed.is_failure = True
         return
-    if blamed is not None and _is_report(draft, verdict.blamed_event):  # its text is the verdict's own
-        draft.remove(blamed)
     host, text = _ending(draft)
     draft.add(StoryEvent(Kind.ACTION, draft.trace.end, draft.last + 1, host, text, is_failure=True))
 
@@ -131,7 +139,9 @@ def _ending(draft: Draft) -> tuple[str, str]:
         return call.host, wording.call_waits(call)
     if verdict.breaks(*NO_LEADER):
         return "", "the test stops waiting for a leader"
-    return "", "the test stops waiting" if _is_stuck(verdict) else "the test fails"
+    if verdict.breaks(*STALLED):
+        return "", f"the test stops waiting for index {verdict.index}" if verdict.index else "the test stops waiting"
+    return "", "the test fails"
 
 
 def _waiting_call(draft: Draft) -> Call | None:

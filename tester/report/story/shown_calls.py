@@ -1,6 +1,7 @@
 """Ties the calls of a report's code section to the story: adds the message that each handles, and what it changes.
 
-Each call gives its number to exactly one event, and no event has two numbers.
+A call gives its number to one of its events, and no event has two numbers. A later call that has neither handled nor
+changed anything gets no event, because the reader would learn nothing from it.
 """
 
 from __future__ import annotations
@@ -20,14 +21,17 @@ __all__ = ["add_shown_calls"]
 def add_shown_calls(draft: Draft, links: Sequence[Link], deciding: Collection[str]) -> None:
     """Adds the events of `links`, which are numbered from 1. `deciding` are the sites of the failure's decision."""
     for number, link in enumerate(links, 1):
-        events = list(_events_of(draft, link, deciding))
-        free = [event for event in events if not event.call]
-        numbered = free[0] if free else draft.note(Kind.ACTION, link.at, link.host, f"runs {link.name}()")
-        numbered.call = number
+        free = [event for event in _events_of(draft, link, deciding) if not event.call]
+        if free:
+            free[0].call = number
+        elif number == 1:
+            draft.note(Kind.ACTION, link.at, link.host, f"runs {link.name}()").call = number
 
 
 def _events_of(draft: Draft, link: Link, deciding: Collection[str]) -> Iterator[StoryEvent]:
     """Adds the events of one call. Yields them in the order in which they should get its number."""
+    if any(line.site == draft.verdict.place for line in link.lines):  # the call has raised the exception
+        yield from (event for event in draft.events if event.is_failure and event.host == link.host)
     made = _made(draft, link)
     if made is not None and made.is_failure:
         yield made

@@ -33,6 +33,7 @@ LATE_NS = 50_000_000
 
 _ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
 _LONGEST_CALL, _LONGEST_RESULT, _LONGEST_NOTE = 48, 40, 160
+_LONGEST_START = 14
 
 
 # ------------------------------------------------------------------ messages
@@ -114,9 +115,10 @@ def call_waits(call: Call) -> str:
 
 
 def _call_text(call: Call) -> str:
-    # The commands of Raft's tests are random numbers, which say nothing.
-    is_random = call.name == "start" and not is_clerk(call.host)
-    return call_text(call.name, () if is_random else call.args, _LONGEST_CALL)
+    text = call_text(call.name, call.args, _LONGEST_CALL)
+    # Most commands of Raft's tests are long random numbers, which say nothing.
+    is_random = call.name == "start" and not is_clerk(call.host) and len(text) > _LONGEST_START
+    return "start()" if is_random else text
 
 
 def _result(call: Call) -> str:

@@ -7,13 +7,14 @@
      0.636          ┃            log shrinks from 5 items to 1
 
 A lane's shape shows its host's role, a dashed arrow is late, and one that ends in ✕ is lost. Colours only repeat that.
-No text covers another text, and no note covers another lane. If the lanes must be narrow, the labels stand at the right:
+No text covers another text, and no note covers another lane. If the lanes are narrow, the labels stand at the right:
 
      0.503  ┃──►│   │   0 → 1: append 3–4
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from rich.cells import cell_len, chop_cells
@@ -45,6 +46,13 @@ _LEAST_STEP, _MOST_STEP = 18, 34
 _FEWEST_WIDE_LANES = 3
 _LEAST_LABEL = 24
 """Narrow lanes leave at least this many columns for the labels."""
+_BESIDE_A_LABEL = 2
+"""The spaces that separate a label from the shaft of its arrow."""
+
+_AFTER_A_WORD = re.compile(r"(?<= )(?!\d)")
+"""A number stays with the word before it."""
+_INSIDE_A_WORD = re.compile(r"(?<=[ =(])")
+_AFTER_A_CLAUSE = re.compile(r"(?<=, )|(?<= )(?=\()")
 
 
 def diagram_lines(story: Story, width: int) -> Iterator[Text]:
@@ -80,20 +88,24 @@ def _wrapped(text: str, room: int) -> list[str]:
     """Wraps `text` into lines of at most `room` cells. A line breaks after a comma if that needs no further line."""
     if cell_len(text) <= room:
         return [text]
-    by_words = _filled(text.split(" "), room)
-    by_clauses = _filled(text.replace(", ", ",\n").replace(" (", "\n(").split("\n"), room)
-    is_whole = " ".join(by_clauses) == text
-    return by_clauses if is_whole and len(by_clauses) <= len(by_words) else by_words
+    words = [_INSIDE_A_WORD.split(word) if cell_len(word) > room else [word] for word in _AFTER_A_WORD.split(text)]
+    by_words = _filled([piece for pieces in words for piece in pieces], room)
+    clauses = _AFTER_A_CLAUSE.split(text)
+    if any(cell_len(clause.rstrip()) > room for clause in clauses):
+        return by_words
+    return min(_filled(clauses, room), by_words, key=len)
 
 
 def _filled(pieces: Sequence[str], room: int) -> list[str]:
     lines: list[str] = []
     for piece in pieces:
-        if lines and cell_len(lines[-1]) + 1 + cell_len(piece) <= room:
-            lines[-1] += f" {piece}"
+        if lines and cell_len(lines[-1] + piece.rstrip()) <= room:
+            lines[-1] += piece
+        elif cell_len(piece.rstrip()) <= room:
+            lines.append(piece)
         else:
-            lines += chop_cells(piece, room) or [""]
-    return lines
+            lines += chop_cells(piece, room)
+    return [line.strip() for line in lines if line.strip()]
 
 
 class _Line:
@@ -237,11 +249,7 @@ class _Wide(_Drawing):
     def _arrow(self, row: Row) -> Iterator[_Line]:
         label, style = self.layout.label(row), _style_of(row.event)
         room = self._shaft(row)
-        parts = [label]
-        if cell_len(label) + 2 > len(room):  # the further lines must not cover a lane that the arrow passes
-            room = self._gap_in(room, row)
-            parts = _wrapped(label, len(room) - 2)
-        for number, part in enumerate(parts):
+        for number, part in enumerate(_wrapped(label, len(room) - _BESIDE_A_LABEL)):
             line = self.with_lanes(row, "" if number else row.time)
             if not number:
                 self.draw_arrow(line, row)
@@ -257,12 +265,6 @@ class _Wide(_Drawing):
         shafts = [range(self.lanes[source] + 1, self.lanes[place] - 1) for place in right]
         shafts += (range(self.lanes[place] + 2, self.lanes[source]) for place in left)
         return max(shafts, key=len)
-
-    def _gap_in(self, shaft: range, row: Row) -> range:
-        """Returns the part of `shaft` between the sender and the lane next to it."""
-        [source] = self.layout.places(row.hosts)
-        is_rightwards = shaft.start > self.lanes[source]
-        return shaft[: self._step - 1] if is_rightwards else shaft[1 - self._step :]
 
 
 class _Narrow(_Drawing):

@@ -12,7 +12,7 @@ from tests.harness.audit.failures import Failure
 def examine(failure: Failure, audit: Audit) -> None:
     for link in (link for link in failure.report.causes.chain if link.event):
         heading = f"{link.host} {link.text}, in {link.function} (event {link.event})"
-        if link.text.startswith("handles "):
+        if link.event == link.handled:
             audit.add(Check.HANDLED_MESSAGE, _has_arrived(failure, link), heading)
         else:
             audit.add(Check.EVENT_OF_A_CALL, _is_inside(failure, link), heading)
@@ -29,7 +29,7 @@ def _is_inside(failure: Failure, link: Link) -> bool:
     """Whether the function was on the stack when the event was made, or the event is the result of that function."""
     recording, event = failure.evidence.recording, failure.events[link.event - 1]
     origin, function = recording.origins[link.event], link.function.partition("(")[0]
-    is_sent = link.text.startswith(("answers ", "calls ", "sends "))
+    is_sent = link.text.startswith(("answers ", "sends "))
     if origin.host != link.host or link.at != (event.at if is_sent else origin.at):
         return False
     if link.text.startswith("answers "):  # only the handler itself answers

@@ -40,6 +40,19 @@ class Check(Enum):
     HANDLED_MESSAGE = "the message that a call is said to handle had arrived"
     EVENT_OF_A_CALL = "the event in the heading of a call happened inside that call"
 
+    # story_checks.py
+    STORY_IN_ORDER = "story: the events are in the order of time, each host has a lane, and one event is the failure"
+    ARROW_ENDS = "story: an arrow is a message between those hosts, sent or delivered at that time"
+    ARROW_FATE = "story: a message that is drawn as lost never arrived, and a late one took long or was a copy"
+    ARROW_LABEL = "story: the label of a Raft message agrees with its fields"
+    NOTE_HAPPENED = "story: a note is an event of that kind on that host, at that time"
+    FAULT_HAPPENED = "story: a fault is an event of the test, at that time"
+    ROLE_WAS_SHOWN = "story: a server's messages have shown the role and term of its note"
+    CHANGE_WAS_RECORDED = "story: the recording has that write on that host, at that time"
+    CALL_OF_AN_EVENT = "story: a numbered event involves the host of that call"
+    FOLD_IS_TRUE = "story: a fold has that length, and hides only what it says"
+    REPEAT_IS_TRUE = "story: the journal has at least that many attempts, or that silence"
+
     # named_events.py
     VERDICT_HAS_EVENTS = "a verdict names an event"
     BLAMED_EVENT = "the event that a verdict blames is one of its events"

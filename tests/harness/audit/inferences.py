@@ -1,7 +1,7 @@
 """Compares what a report shows of each server with the journal, and with the server's recorded fields.
 
     lanes, indices and logs             claim what the messages show, and are compared with the journal
-    "leads", "steps down", "commits"    claim the server's own state, and are compared with its fields
+    "leader", "follower", "commits"     claim the server's own state, and are compared with its fields
 
 A faulty server's fields may differ from its messages. Those of a correct design must not, so there the lanes, votes,
 indices and logs are compared with the fields too. Messages leave late, so the trace may lag. But what it shows must
@@ -18,8 +18,9 @@ from typing import Any
 
 from labrpc.wire.journal import Sent
 from tester.judge.trace.run_elements import LogEdit, Progress, RoleSpan
-from tester.report.causes.event_rows import Row, rows_of
 from tester.report.failures.evidence import Evidence
+from tester.report.story.events import StoryEvent
+from tester.report.story.listing import commits, role_changes
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.recorded_fields import RecordedFields, State
 from tests.harness.audit.shown_by_messages import VOTE, ShownByMessages
@@ -27,11 +28,11 @@ from tests.harness.audit.shown_by_messages import VOTE, ShownByMessages
 _Claims = Iterator[tuple[Check, bool]]
 """Each check that applies, and whether it holds."""
 
-_OF_A_ROLE = re.compile(r"(leads|starts an election for|steps down, in|is told of the newer) term \d+")
+_CLAIM = re.compile(r"(leader, term|candidate, term|follower, term|receives term|commits) (?:\d+–)?(\d+)")
 _ROLES = {
-    "leads": (Check.LEADS, "L"),
-    "starts an election for": (Check.STARTS_AN_ELECTION, "C"),
-    "steps down, in": (Check.STEPS_DOWN, "FC"),
+    "leader, term": (Check.LEADS, "L"),
+    "candidate, term": (Check.STARTS_AN_ELECTION, "C"),
+    "follower, term": (Check.STEPS_DOWN, "FC"),
 }
 """The words of a row -> its check, and the roles that the server may have."""
 
@@ -44,7 +45,7 @@ def examine(evidence: Evidence, audit: Audit, *, is_correct: bool = False) -> Co
     trace, events = evidence.trace, list(evidence.journal)
     assert trace.is_whole
     times, shown_at = [event.at for event in events], defaultdict(list)
-    rows = [row for row in rows_of(trace) if row.kind == "commit" or _OF_A_ROLE.match(row.text)]
+    rows = [event for event in (*role_changes(trace), *commits(trace)) if _CLAIM.fullmatch(event.text)]
     for element in (*trace.roles, *trace.progress, *rows):
         shown_at[element.order].append(element)
     for edit in trace.log_edits:
@@ -77,8 +78,8 @@ class _Comparison:
                 return self._of_indices(element, self._states(element.lane, element.at, number))
             case LogEdit():
                 return self._of_log(element, self._states(element.lane, element.at, number))
-            case Row():
-                return self._of_row(element, self._states(element.actor, element.at, number))
+            case StoryEvent():
+                return self._of_row(element, self._states(element.host, element.at, number))
         return self._of_vote(element, self._states(element.source, element.at, number))
 
     def up_to_date(self, message: Sent) -> Iterator[str]:
@@ -147,18 +148,17 @@ class _Comparison:
             )
             yield Check.ENTRIES_BY_FIELDS, any(agrees)
 
-    def _of_row(self, row: Row, states: list[State]) -> _Claims:
-        own = self.shown.now[row.actor]
-        if row.kind == "commit":
-            if states and row.span:
-                yield Check.COMMITS, any(row.span[1] <= (state.commit or 0) for state in states)
-            return
-        verb = row.text.partition(" term ")[0]
-        if verb == "is told of the newer":
-            yield Check.TOLD_OF_A_TERM, row.term in own.told_terms and any(term < row.term for _, term in own.roles)
+    def _of_row(self, row: StoryEvent, states: list[State]) -> _Claims:
+        own, (words, number) = self.shown.now[row.host], _CLAIM.fullmatch(row.text).groups()
+        if words == "commits":
+            if states:
+                yield Check.COMMITS, any(int(number) <= (state.commit or 0) for state in states)
+        elif words == "receives term":
+            is_newer = any(term < int(number) for _, term in own.roles)
+            yield Check.TOLD_OF_A_TERM, int(number) in own.told_terms and is_newer
         elif states and self._has_role:
-            check, roles = _ROLES[verb]
-            yield check, any(state.term == row.term and any(map(state.may_be, roles)) for state in states)
+            check, roles = _ROLES[words]
+            yield check, any(state.term == int(number) and any(map(state.may_be, roles)) for state in states)
 
     def _of_vote(self, reply: Sent, states: list[State]) -> _Claims:
         if states and reply.reply_to and reply.method == VOTE:

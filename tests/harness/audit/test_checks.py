@@ -8,6 +8,7 @@ from tester.engine.graded import graded_test
 from tests.harness.audit import (
     doctored_clues,
     doctored_events,
+    doctored_stories,
     doctored_traces,
     doctored_verdicts,
     finding_checks,
@@ -19,7 +20,7 @@ from tests.harness.audit.failures import CATCHES, failed_run, failure_of
 from tests.harness.audit.sentences import Sentence
 from tests.harness.solutions import changed_reference, plant_mutant
 
-CASES = doctored_clues, doctored_events, doctored_traces, doctored_verdicts
+CASES = doctored_clues, doctored_events, doctored_stories, doctored_traces, doctored_verdicts
 
 
 @pytest.mark.parametrize("check", Check, ids=lambda check: check.name)

@@ -5,7 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.harness.audit import calls, clue_checks, finding_checks, inferences, named_events, verdict_checks
+from tests.harness.audit import (
+    calls,
+    clue_checks,
+    finding_checks,
+    inferences,
+    named_events,
+    story_checks,
+    verdict_checks,
+)
 from tests.harness.audit.checks import Audit
 from tests.harness.audit.failures import CATCHES, Failure, failure_of
 from tests.harness.audit.sentences import Sentence
@@ -24,6 +32,7 @@ def examine_sentence(sentence: Sentence, audit: Audit) -> None:
 def examine(failure: Failure, audit: Audit) -> None:
     verdict, causes, trace = failure.report.verdict, failure.report.causes, failure.report.trace
     calls.examine(failure, audit)
+    story_checks.examine(failure.report.story, failure, audit)
     sentences = [(finding.text, finding.events) for finding in causes.findings]
     for clue in causes.clues:
         named_events.examine_clue(clue, verdict, failure.events, audit)

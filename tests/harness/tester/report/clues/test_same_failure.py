@@ -99,7 +99,7 @@ BEATS = Link("0", 0, "Raft.beat", 0, "", (ChainLine("raft/raft.py:10", "while se
 def test_a_race_is_a_clue_only_if_the_failure_depends_on_its_variable(causes, variable, unlocked, is_clue):
     race = Race(f"Raft.{variable}", unlocked, Access("raft/raft.py", 40, "Raft.follow", True, ("Raft.mu",)))
     report = SimpleNamespace(verdict=THREADS_SURVIVE.broken("", "0"), causes=causes, races=[race], last_warnings=[])
-    assert bool(relevant_remarks(report).races) == is_clue
+    assert bool(relevant_remarks(report.verdict, report.causes, report.races, ()).races) == is_clue
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,237 @@
+"""Checks every event of a story against the raw journal or the recording, without the trace that the story came from."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from typing import Any
+
+from labrpc.base.host_names import host_title
+from labrpc.wire import journal
+from tester.report.story.events import ARROWS, Kind, Story, StoryEvent
+from tests.harness.audit.checks import Audit, Check
+from tests.harness.audit.failures import Failure
+from tests.harness.audit.raw_journal import decoded, is_rounded
+
+_LATE_NS = 50_000_000
+_NOTES = {
+    r"applies .*": journal.Applied,
+    r"(installs|loads|applies) .*snapshot.*": journal.Applied,
+    r"(saves|last save) .*": journal.Saving,
+    r"save \d+ is durable": journal.Saved,
+    r"\w+\(.* begins": journal.Controlled,
+    r"\w+\(.* (returns|says:).*": journal.Returned,
+}
+"""The words of a note -> the event that it must be."""
+_FAULTS = {"crashes": journal.Stopped, "is shut down": journal.Stopped, "restarts": journal.Booted}
+_FAULTED = {"disconnected": "disconnect", "paused": "pause", "resumed": "resume", "a thread is held": "hold"}
+_ROLE = re.compile(r"(?:acts as )?(leader|candidate|asks for votes|follower|receives),? term (\d+)")
+_METHODS = {"leader": ("append_entries", "install_snapshot"), "candidate": ("request_vote",)}
+
+
+def examine(story: Story, failure: Failure, audit: Audit) -> None:
+    if not story.events:
+        return
+    times, lanes = [event.at for event in story.events], {lane.host for lane in story.lanes}
+    has_lanes = all(host in lanes for event in story.events for host in event.hosts)
+    has_one_failure = sum(event.is_failure for event in story.events) == 1
+    audit.add(Check.STORY_IN_ORDER, times == sorted(times) and has_lanes and has_one_failure, story.events)
+    run, links = _Run(failure), failure.report.causes.brief_chain
+    for place, event in enumerate(story.events):
+        if event.call:
+            audit.add(Check.CALL_OF_AN_EVENT, links[event.call - 1].host in event.hosts, event)
+        if event.kind in ARROWS:
+            run.examine_arrow(event, audit)
+        elif event.kind == Kind.FOLD:
+            audit.add(Check.FOLD_IS_TRUE, run.has_fold(event, *story.events[place - 1 : place + 2 : 2], story), event)
+        else:
+            check, holds = run.judge(event)
+            audit.add(check, holds, event)
+
+
+class _Run:
+    def __init__(self, failure: Failure) -> None:
+        self._failure, self._events = failure, failure.events
+        self._sent = {event.message: event for event in self._events if type(event) is journal.Sent}
+        self._requests = [event for event in self._sent.values() if not event.reply_to]
+        self._arrivals = defaultdict(list)
+        for event in self._events:
+            if type(event) is journal.Delivered:
+                self._arrivals[event.message].append(event.at)
+
+    def _raw(self, event: StoryEvent) -> Any:
+        """Returns the journal's event that `event` claims to be, or None if that happened at another time."""
+        raw = self._events[event.order - 1] if 0 < event.order <= len(self._events) else None
+        return raw if raw is not None and raw.at == event.at else None
+
+    # -------------------------------------------------------------- arrows
+
+    def examine_arrow(self, event: StoryEvent, audit: Audit) -> None:
+        raw = self._raw(event)
+        sent = self._sent.get(raw.message) if type(raw) is _kind_of_arrow(event) else None
+        audit.add(Check.ARROW_ENDS, sent is not None and (sent.source, sent.target) == event.hosts, event)
+        if sent is None:
+            return
+        arrivals = self._arrivals[sent.message]
+        if event.kind == Kind.LATE:
+            said = re.search(r"(sent at|copy from) ([\d.]+) s", event.text)
+            is_late = len(arrivals) > 1 if said[1] == "copy from" else event.at - sent.at > _LATE_NS
+            audit.add(Check.ARROW_FATE, is_late and is_rounded(sent.at / 1e9, said[2]), event)
+        else:
+            is_dropped = any(type(each) is journal.Dropped and each.message == sent.message for each in self._events)
+            audit.add(Check.ARROW_FATE, (event.kind == Kind.LOST) == (is_dropped and not arrivals), event)
+        if sent.method in ("Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"):
+            asked = _fields(self._sent.get(sent.reply_to))
+            audit.add(Check.ARROW_LABEL, _is_true_label(event.text, _fields(sent), asked), event)
+
+    # -------------------------------------------------------------- everything else
+
+    def judge(self, event: StoryEvent) -> tuple[Check, bool]:
+        match event.kind:
+            case Kind.ROLE:
+                return Check.ROLE_WAS_SHOWN, self._has_role(event)
+            case Kind.CHANGE:
+                return Check.CHANGE_WAS_RECORDED, self._has_change(event)
+            case Kind.FAULT:
+                return Check.FAULT_HAPPENED, self._has_fault(event)
+            case Kind.REPEAT:
+                return Check.REPEAT_IS_TRUE, self._has_repeat(event.text)
+        return Check.NOTE_HAPPENED, self._has_note(event)
+
+    def _has_note(self, event: StoryEvent) -> bool:
+        if event.order > len(self._events):  # the end of the run, which the journal lacks
+            return event.is_failure and self._has_ending(event)
+        if event.text.startswith(("handles ", "runs ")):
+            links = self._failure.report.causes.brief_chain
+            times = (
+                min(at, self._end) for link in links if link.host == event.host for at in (link.at, link.decided_at)
+            )
+            return event.at in times
+        raw = self._raw(event)
+        kinds = [kind for words, kind in _NOTES.items() if re.fullmatch(words, event.text)]
+        if getattr(raw, "host", None) != event.host:
+            return False
+        if index := re.match(r"applies (?:\d+–)?(\d+)", event.text):
+            return type(raw) is journal.Applied and _fields(raw).get("command_index") == int(index[1])
+        return type(raw) in (kinds or (journal.Reported, journal.Printed, journal.Annotated))
+
+    @property
+    def _end(self) -> int:
+        return self._failure.report.trace.end
+
+    def _has_ending(self, event: StoryEvent) -> bool:
+        if event.text.endswith("has not returned"):
+            returned = {each.control for each in self._events if type(each) is journal.Returned}
+            calls = (each for each in self._events if type(each) is journal.Controlled and each.control not in returned)
+            return any(each.host == event.host and event.text.startswith(f"{each.name}(") for each in calls)
+        verdict = self._failure.report.verdict
+        if event.text.startswith("raises "):
+            return event.host == verdict.hosts[0] and event.text[7:] in ("an exception", verdict.facts.get("type"))
+        return event.at >= self._events[-1].at
+
+    def _has_fault(self, event: StoryEvent) -> bool:
+        raw = self._raw(event)
+        kind = next((kind for words, kind in _FAULTS.items() if event.text.startswith(words)), None)
+        if kind is not None or event.text == "starts":
+            return type(raw) is (kind or journal.Booted) and raw.host == event.host
+        if type(raw) is not journal.Faulted:
+            return False
+        if event.text in _FAULTED:
+            return raw.kind == _FAULTED[event.text] and raw.detail.split()[0] == event.host
+        if event.text.startswith("partition "):
+            return (raw.kind, raw.detail) == ("partition", event.text.removeprefix("partition "))
+        return not event.host or raw.detail.split()[:1] in ([], [event.host])
+
+    def _has_role(self, event: StoryEvent) -> bool:
+        found = _ROLE.fullmatch(event.text)
+        if found is None:
+            return False
+        role, term = {"asks for votes": "candidate"}.get(found[1], found[1]), int(found[2])
+        with_term = [sent for sent in self._sent.values() if sent.at <= event.at and _fields(sent).get("term") == term]
+        if role not in _METHODS:
+            return any(event.host in (sent.source, sent.target) for sent in with_term) or self._has_said(event, term)
+        own = (sent.method.rpartition(".")[2] for sent in with_term if sent.source == event.host and not sent.reply_to)
+        return any(method in _METHODS[role] for method in own) or (role == "leader" and self._has_said(event, term))
+
+    def _has_said(self, event: StoryEvent, term: int) -> bool:
+        """Whether the event is a result of `get_state` or `start` that has this term."""
+        raw = self._raw(event)
+        return type(raw) is journal.Returned and raw.host == event.host and term in (decoded(raw) or ())
+
+    def _has_change(self, event: StoryEvent) -> bool:
+        changes = self._failure.evidence.recording.changes
+        for change in (
+            each for each in changes if (each.origin.host, min(each.origin.at, self._end)) == (event.host, event.at)
+        ):
+            name, edit = change.field.rpartition(".")[2], change.edit
+            if event.text in (change.text, f"sets {change.items.partition(' = ')[0]}"):
+                return True
+            if edit is not None and name in event.text:
+                lengths = f"length {edit.old_length} → {edit.new_length}"
+                if event.text.endswith(lengths) or event.text == f"overwrites {name}[{edit.first}]":
+                    return True
+        return False
+
+    def has_fold(self, fold: StoryEvent, before: StoryEvent, after: StoryEvent, story: Story) -> bool:
+        length, _, filling = fold.text.partition(" s ")
+        told = {self._events[event.order - 1].message for event in story.events if event.kind in ARROWS}
+        hidden = [sent for sent in self._requests if before.at < sent.at < after.at and sent.message not in told]
+        claims = {
+            "later": True,
+            "without new requests": not hidden,
+            "of heartbeats": bool(hidden) and all(_fields(sent).get("entries") == [] for sent in hidden),
+            "with other elections": any(sent.method == "Raft.request_vote" for sent in hidden),
+            "of other requests": bool(hidden),
+        }
+        return is_rounded((after.at - before.at) / 1e9, length) and claims[filling]
+
+    def _has_repeat(self, text: str) -> bool:
+        at = re.search(r"(?:from|after|since) ([\d.]+) s", text)
+        since = round(float(at[1]) * 1e9) if at else 0
+        if count := re.search(r"sends (\d+) such requests", text):
+            return len(self._requests_in(text, since - 1_000_000)) >= int(count[1])
+        if " sends " in text:
+            return not self._requests_in(text, since + 1_000_000)
+        votes = [sent for sent in self._requests if sent.method == "Raft.request_vote"]
+        if count := re.match(r"elections in (\d+) terms", text):
+            return len({_fields(sent)["term"] for sent in votes if sent.at > since - 1_000_000}) >= int(count[1])
+        return not any(sent.at > since + 1_000_000 and not _fields(sent).get("pre_vote") for sent in votes)
+
+    def _requests_in(self, text: str, since: int) -> list[Any]:
+        """Returns the requests after `since` between the hosts that `text` names."""
+        sender, _, rest = text.partition(" sends ")
+        hosts = {host for sent in self._requests for host in (sent.source, sent.target)}
+        receivers = {host for host in hosts if f"{host_title(host)} " in rest} or hosts
+        later = (sent for sent in self._requests if sent.at > since)
+        return [sent for sent in later if host_title(sent.source) == sender and sent.target in receivers]
+
+
+def _kind_of_arrow(event: StoryEvent) -> type:
+    return journal.Delivered if event.kind == Kind.LATE else journal.Sent
+
+
+def _fields(event: Any) -> dict[str, Any]:
+    return getattr(decoded(event), "fields", {}) if event is not None else {}
+
+
+def _is_true_label(text: str, fields: dict[str, Any], asked: dict[str, Any]) -> bool:
+    """Whether everything that the label of a Raft message states agrees with the message's `fields`."""
+    previous, entries = fields.get("prev_log_index", 0), fields.get("entries") or ()
+    statements = {
+        r"^yes": lambda: fields.get("vote_granted") is True,
+        r"^no\b": lambda: fields.get("vote_granted") is not True,
+        r"^ok": lambda: fields.get("success", fields.get("term") == asked.get("term")) is True,
+        r"^refused": lambda: fields.get("success", fields.get("term") == asked.get("term")) is not True,
+        r"^heartbeat": lambda: not entries,
+        r"^append (\d+)": lambda first: first == previous + 1,
+        r"^append (?:\d+–)?(\d+)": lambda last: last == previous + len(entries),
+        r"^snapshot up to (\d+)": lambda index: index == fields.get("last_included_index"),
+        r"[?,] term (\d+)": lambda term: term in (fields.get("term"), text.startswith("yes") and asked.get("term")),
+        r"prev (\d+)": lambda index: index == previous,
+        r"prev \d+ \(term (\d+)": lambda term: term == fields.get("prev_log_term"),
+        r"commit (\d+)": lambda index: index == fields.get("leader_commit"),
+        r"log ends at (\d+)": lambda index: index == fields.get("last_log_index"),
+        r"log ends at \d+ \(term (\d+)": lambda term: term == fields.get("last_log_term"),
+    }
+    found = ((re.search(pattern, text), holds) for pattern, holds in statements.items())
+    return all(holds(*map(int, match.groups())) for match, holds in found if match)
