@@ -33,7 +33,7 @@ LATE_NS = 50_000_000
 
 _ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
 _LONGEST_CALL, _LONGEST_RESULT, _LONGEST_NOTE = 48, 40, 160
-_LONGEST_START = 14
+_LONGEST_START, _LONGEST_VALUE = 14, 20
 
 
 # ------------------------------------------------------------------ messages
@@ -129,6 +129,10 @@ def _result(call: Call) -> str:
             return "says: not the leader"
         case "get_state", (int(term), bool(is_leader)):
             return f"says: {'leader' if is_leader else 'not the leader'}, term {term}"
+        case "get", (str(value), int(version), "OK"):
+            return f"returns {words(value, _LONGEST_VALUE)}, version {version}"
+        case ("get", (_, _, str(error))) | ("put", str(error)):
+            return f"returns {shortened(error, _LONGEST_RESULT)}"
         case _, None:
             return "returns"
     return f"returns {words(call.result, _LONGEST_RESULT)}"

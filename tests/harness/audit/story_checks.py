@@ -1,4 +1,4 @@
-"""Checks every event of a story against the raw journal or the recording, without the trace that the story came from."""
+"""Checks every event of a story against the raw journal or the recording, and not against the story's trace."""
 
 from __future__ import annotations
 
