@@ -28,13 +28,13 @@ const view = {
 };
 
 let width = 0; // px, of both canvases
-let height = 0; // px, of the chart
+let height = 0; // px, of the chart's axis and lanes
 let gutter = 114; // px
 let lanes = []; // from the top down: { number, top, height }, and what the page adds; `top` is without scrolling
 
 /** The callbacks and options that the page passes to `startChart`. The first three are required. */
 const page = {
-  layOut: null, // (): sets `lanes` for the current `height`, before each frame
+  layOut: null, // (): sets `lanes` for the current `height`, before each frame; may lower `height` to draw below it
   draw: null, // (c, the lanes in view): draws over the lanes' backgrounds, with `drawAxis`, `inLanes` and `drawNames`
   drawOverview: null, // (c, its height): draws all of `view.span`, with `overviewX`
   overviewTitle: "all",

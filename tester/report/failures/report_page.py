@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from tester.report.failures.report import Report
 from tester.report.timeline.html_page import page_html
 from tester.report.timeline.page_cause import PageCause
@@ -10,7 +12,9 @@ __all__ = ["page_cause", "report_page"]
 
 
 def page_cause(report: Report) -> PageCause:
-    return PageCause.of(report.causes, report.races, report.story)
+    """Returns the cause. As in the terminal, a fault in the way and an unnoticed exception precede the other clues."""
+    cause = PageCause.of(report.causes, report.races, report.story)
+    return replace(cause, clues=[*filter(None, (report.obstacle, report.unretrieved)), *cause.clues])
 
 
 def report_page(report: Report, title: str | None = None, *, has_history_page: bool = False) -> str:
@@ -19,7 +23,7 @@ def report_page(report: Report, title: str | None = None, *, has_history_page: b
     facts = {**report.facts, "replay": report.replay, "note": report.trace.what_is_left_out}
     if report.verdict is not None:
         facts |= {"rule": report.verdict.rule, "journal hash": report.journal_hash}
-        facts |= {"probe": report.probe, "fault": report.obstacle, "exception": report.unretrieved}
+        facts["probe"] = report.probe
         facts["missing"] = " ".join(report.omissions.lines())
         facts |= {f"warning {number}": text for number, text in enumerate(report.warnings, 1)}
     if report.recording is not None:  # a file cannot notice later edits

@@ -2,9 +2,12 @@
 
     RunTrace --page_data--> JSON, deflated --> page/page.html with styles, scripts and the data in it --> one file
 
-Time runs from left to right. Each server has a lane with its role and term, and each clerk one with its
-operations. Messages are arrows, and faults are bands. Panels show the servers' logs, fields and code at the cursor. All
-texts are computed here, and the page only draws them. It is built with the kit in `tester.base.pages`.
+A failure's page opens on its story, with the code of a call and the picture of state beside it.
+
+The other view is a chart of the whole run, in which time runs from left to right. Each server has a lane with its role
+and term, and each clerk one with its operations. Messages are arrows, and faults are bands. Panels show the servers'
+logs, fields and code at the cursor. All texts are computed here, and the page only draws them. It is built with the kit
+in `tester.base.pages`.
 """
 
 from __future__ import annotations
@@ -19,15 +22,18 @@ from labrpc.base.output_paths import write_output
 from labrpc.base.verdict import Verdict
 from tester.base.pages.document import chart_page, source
 from tester.base.pages.markup import Markup, filled, join, tag
+from tester.base.text import clauses
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE, time_of_failure
 from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.run_elements import RunTrace
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
+from tester.report.timeline.page_calls import calls_html
 from tester.report.timeline.page_cause import NO_CAUSE, PageCause, cause_of
 from tester.report.timeline.page_code import code_of
 from tester.report.timeline.page_data import data_of
 from tester.report.timeline.page_picture import picture_html
+from tester.report.timeline.page_story import story_html
 from tester.report.timeline.pictures.picture import Picture
 
 __all__ = ["page_html", "timeline_parts", "write_page"]
@@ -35,7 +41,7 @@ __all__ = ["page_html", "timeline_parts", "write_page"]
 _SCRIPTS = (
     "data.js", "view.js", "lanes.js", "annotation_bars.js", "lock_bars.js", "operations.js", "arrows.js", "drawing.js",
     "shard_bands.js", "tooltips.js", "events.js", "cause_marks.js", "cause_chain.js", "axis.js", "panel.js", "logs.js",
-    "code.js", "search.js", "page.js",
+    "code.js", "search.js", "story.js", "page.js",
 )  # fmt: skip
 """The scripts that show one run, in their order. Together they are the body of `showRun(data)`."""
 
@@ -60,14 +66,14 @@ def page_html(
 
     Args:
         title: names the run, for example by its test.
-        verdict: the verdict of a failed run, or None if the run passed. The page opens at the events that the verdict
-            and `cause` name.
+        verdict: the verdict of a failed run, or None if the run passed. The chart opens at the events that the
+            verdict and `cause` name.
         facts: more about the run, such as its seed and the command that replays it.
         operations_verdict: the model, and the checker's result for the clerks' operations. The page then shows the
             order in which they took effect, or the operation that has no place in any order.
-        cause: the chain, findings, data races and clues.
+        cause: the story, chain, findings, data races and clues.
         recording: the fields and lines of the code under test.
-        picture: is shown beside the chart until the reader asks for the details.
+        picture: is shown beside the story.
         has_history_page: whether to link to a `history.html` in the same folder.
     """
     verdict_at = None if verdict is None else min(time_of_failure(verdict) or trace.end, trace.end)
@@ -76,14 +82,42 @@ def page_html(
     data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
     data["disputed"] = verdict and {"host": "".join(verdict.hosts[:1]), "index": verdict.index}
-    is_illegal = operations_verdict is not None and operations_verdict[1].explanation
-    is_news = is_illegal and not (verdict is not None and verdict.breaks(LINEARIZABLE, SERIALIZABLE))
-    history = f"The clerks' history is not linearizable: {data['order']['explanation']}" if is_news else ""
-    drawn = picture_html(picture) if picture else ""
-    link = tag("a", "The clients' history", href="history.html") if has_history_page else ""
-    text = verdict.text if verdict else ""
-    body, css, js = timeline_parts(title, text, history, cause.clues, facts, picture=drawn, link=link)
+    body, css, js = timeline_parts(
+        title,
+        _verdict_html(verdict) if verdict else "",
+        _history_remark(verdict, data["order"]),
+        cause.clues,
+        facts,
+        story=_story_view(cause, picture),
+        link=tag("a", "The clients' history", href="history.html") if has_history_page else "",
+    )
     return chart_page(title, body, css=css, js=join([js, Markup("showRun(await pageData());")]), data=data)
+
+
+def _verdict_html(verdict: Verdict) -> Markup:
+    """Only the first clause is loud, as in the terminal. The others are its evidence."""
+    first = clauses(verdict.text, 0)[0]
+    evidence = verdict.text.removeprefix(first)
+    return join([first, tag("span", evidence) if evidence else ""])
+
+
+def _history_remark(verdict: Verdict | None, order: Mapping[str, Any] | None) -> str:
+    """Says that the clerks' history is illegal, unless the verdict says so already."""
+    if order is None or not order["explanation"]:
+        return ""
+    if verdict is not None and verdict.breaks(LINEARIZABLE, SERIALIZABLE):
+        return ""
+    return f"The clerks' history is not linearizable: {order['explanation']}"
+
+
+def _story_view(cause: PageCause, picture: Picture | None) -> Markup:
+    """Returns the first view, or nothing if it would have only code, which the chart's panels show too."""
+    story = story_html(cause.story) if cause.story else ""
+    drawn = picture_html(picture) if picture else ""
+    if not story and not drawn:
+        return Markup("")
+    beside = join([calls_html(cause), drawn])
+    return join([story, tag("div", beside, id="beside-story") if beside else ""])
 
 
 def timeline_parts(
@@ -94,7 +128,7 @@ def timeline_parts(
     facts: Mapping[str, str] = MappingProxyType({}),
     controls: str = "",
     *,
-    picture: str = "",
+    story: str = "",
     link: str = "",
 ) -> tuple[Markup, Markup, Markup]:
     """Returns the body, the styles, and the script that defines `showRun(data)`. `controls` go above the chart."""
@@ -107,12 +141,13 @@ def timeline_parts(
         facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
         opened=Markup(" open" if "note" in facts else ""),  # a note, such as that events are left out, must be seen
         controls=controls,
-        picture=picture,
+        story=story,
+        story_hidden=Markup("" if story else " hidden"),
         link=link,
     )
     run = Markup(f"function showRun(data) {{\n{source('tester.report.timeline', *_SCRIPTS)}\n}}\n")
     return (
         body,
-        source("tester.report.timeline", "page.css", "insides.css", "cause.css", "picture.css"),
+        source("tester.report.timeline", "page.css", "insides.css", "cause.css", "story.css", "picture.css"),
         join([source("tester.report.timeline", "state.js"), run]),
     )

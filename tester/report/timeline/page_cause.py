@@ -23,6 +23,7 @@ class PageCause(Struct, frozen=True, kw_only=True):
     """What a page shows of the cause. A kept failure stores it, for pages that are made later.
 
     Attributes:
+        chain: the calls that led to the failure. With `has_traceback`, an exception's traceback comes before them.
         marked: the numbers of the events that the clues name.
         story: is None if the failure was saved by version 0.7.0 or earlier.
     """
@@ -33,15 +34,24 @@ class PageCause(Struct, frozen=True, kw_only=True):
     clues: Sequence[str] = ()
     marked: Sequence[int] = ()
     story: Story | None = None
+    has_traceback: bool = False
     version: Literal[1] = 1
 
     @staticmethod
     def of(causes: Causes, races: Sequence[Race] = (), story: Story | None = None) -> PageCause:
-        clues = [clue.text for clue in causes.clues]
-        chain = [causes.raised, *causes.chain] if causes.raised else causes.chain
         return PageCause(
-            chain=chain, findings=causes.findings, races=races, clues=clues, marked=causes.marked, story=story
+            chain=[causes.raised, *causes.chain] if causes.raised else causes.chain,
+            findings=causes.findings,
+            races=races,
+            clues=[clue.text for clue in causes.clues],
+            marked=causes.marked,
+            story=story,
+            has_traceback=causes.raised is not None,
         )
+
+    def numbered_chain(self) -> list[tuple[int, Link]]:
+        """Returns each link with the number that it has in the story and in the report. A traceback gets 0."""
+        return list(enumerate(self.chain, 0 if self.has_traceback else 1))
 
 
 NO_CAUSE = PageCause()
@@ -55,23 +65,12 @@ def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | N
     source files that the stops refer to.
     """
     stops = _Stops(recording or Recording())
-    findings = [
-        {
-            "text": finding.text,
-            "stops": [stops.origin(origin) for origin in finding.origins if origin.stack],
-        }
-        for finding in cause.findings
-    ]
-    races = [
-        {"text": describe(race), "stops": [stops.access(race, use) for use in (race.first, race.second) if use.file]}
-        for race in cause.races
-    ]
     return {
         "named": verdict.events if verdict else (),
         "marked": [*(event for finding in cause.findings for event in finding.events), *cause.marked],
-        "chain": [stops.link(link) for link in cause.chain],
-        "findings": findings,
-        "races": races,
+        "chain": [stops.link(number, link) for number, link in cause.numbered_chain()],
+        "findings": [stops.finding(finding) for finding in cause.findings],
+        "races": [stops.race(race) for race in cause.races],
         "sources": stops.sources,
     }
 
@@ -82,14 +81,22 @@ class _Stops:
         self._lines = SourceLines(recording.sources)
         self.sources: dict[str, str] = {}
 
-    def link(self, link: Link) -> dict[str, Any]:
-        return self._stop(link.host, link.at, link.function, link.text, link.lines) | {"event": link.event}
+    def link(self, number: int, link: Link) -> dict[str, Any]:
+        stop = self._stop(link.host, link.at, link.function, link.text, link.lines)
+        return stop | {"event": link.event, "number": number}
 
-    def origin(self, origin: Origin) -> dict[str, Any]:
+    def finding(self, finding: Finding) -> dict[str, Any]:
+        return {"text": finding.text, "stops": [self._origin(origin) for origin in finding.origins if origin.stack]}
+
+    def race(self, race: Race) -> dict[str, Any]:
+        accesses = [self._access(race, access) for access in (race.first, race.second) if access.file]
+        return {"text": describe(race), "stops": accesses}
+
+    def _origin(self, origin: Origin) -> dict[str, Any]:
         site, text = origin.stack[0], f"in thread {origin.thread}"
         return self._stop(origin.host, origin.at, self._lines.function(site), text, [ChainLine(site, "")])
 
-    def access(self, race: Race, access: Access) -> dict[str, Any]:
+    def _access(self, race: Race, access: Access) -> dict[str, Any]:
         text = f"{'writes' if access.writes else 'reads'} {race.variable}"
         return self._stop(race.host, None, access.function, text, [ChainLine(access.site, "")])
 

@@ -17,7 +17,9 @@ def picture_html(picture: Picture) -> Markup:
         Segment.simplify(Segment.apply_style(line.render(console), console.get_style(line.style)))
         for line in picture.lines
     )
-    return join([tag("h2", picture.title), tag("pre", join((join(map(_span, line)) for line in lines), "\n"))])
+    heading = tag("h2", f"{picture.title} ", tag("span", picture.subtitle))
+    drawing = tag("pre", join((join(map(_span, line)) for line in lines), "\n"))
+    return tag("section", heading, drawing, id="picture", tabindex=0, aria_label="A picture of the failure")
 
 
 def _span(segment: Segment) -> str:

@@ -5,6 +5,7 @@ const MOST_LABELLED = 200;
 const LOST_WIDTH = 12; // px, at least: most messages are lost at once
 const LOST_HEIGHT = 42; // px, at most
 const BEYOND_THE_END = 0.07; // of the view's width
+const LABEL_HALF = 6; // px, half of a label's height
 const LABEL_GAP = "\u2009"; // a thin space, so that adjacent labels do not run together
 
 let drawn = []; // the messages in the last frame
@@ -57,6 +58,13 @@ function lineOf(message) {
   return [x0, y0, x1, y0 + high];
 }
 
+/** Returns a message's line, and one more for each time that it arrives again. */
+function linesOf(message) {
+  const line = lineOf(message);
+  if (!line) return [];
+  return [line, ...(messages.again.get(message) ?? []).map((at) => [line[0], line[1], x(at), line[3]])];
+}
+
 function drawMessages(c) {
   const all = messagesInView();
   inView = all.length;
@@ -100,15 +108,12 @@ function drawLook(c, rows, colour, dashed, thick, withHeads) {
   const heads = [];
   const losses = [];
   for (const message of rows) {
-    const line = lineOf(message);
+    const [line, ...duplicates] = linesOf(message);
     if (!line) continue;
-    lines.push(line);
+    lines.push(line, ...duplicates);
+    heads.push(...duplicates);
     if (messages.state[message] === ARRIVED || isOutlasting(message)) heads.push(line);
     else if (messages.state[message] === LOST) losses.push(line);
-    for (const at of messages.again.get(message) || []) { // a duplicate
-      lines.push([line[0], line[1], x(at), line[3]]);
-      heads.push(lines.at(-1));
-    }
   }
   drawLines(c, colour, thick, lines, dashed ? [5, 3] : []);
   c.fillStyle = colour;
@@ -132,27 +137,46 @@ function drawHeads(c, lines, size) {
 function drawLosses(c, lines, thick) {
   const before = c.globalAlpha;
   c.globalAlpha = Math.min(1, before * 1.3);
-  const crosses = lines.flatMap(([, , x1, y1]) => cross(x1, y1, thick > 2 ? 5 : 3.5));
-  drawLines(c, colours.bad, Math.max(1.3, thick), crosses);
+  const strokes = lines.flatMap(([, , x1, y1]) => cross(x1, y1, thick > 2 ? 5 : 3.5));
+  drawLines(c, colours.bad, Math.max(1.3, thick), strokes);
   c.globalAlpha = before;
 }
 
 const labelOf = (message) => texts[messages.label[message]];
 
-/** Draws the messages' labels beside their lines. Only a strong label may cover a role or an operation. */
+/** Draws the messages' labels beside their lines, where they hide no arrow. Only a chosen message's label always fits. */
 function labelMessages(c, rows, isStrong = false) {
+  if (!rows.length) return;
+  const chosen = chosenMessages();
+  const arrows = [...drawn, ...markedMessages, ...answered].flatMap(linesOf);
   for (const message of rows) {
     const line = lineOf(message);
     if (!line) continue;
     setText(c, colours[KINDS[messages.kind[message]]], 11, isStrong ? 600 : 400);
     const lost = messages.state[message] === LOST ? ` ✗ ${texts[messages.lost[message]]}` : "";
     const text = LABEL_GAP + labelOf(message) + lost + LABEL_GAP;
-    const spots = (isStrong ? [4, -4 - textWidth(c, text)] : [4]).flatMap((by) => [0.5, 0.3, 0.7, 0.15, 0.85]
-      .map((share) => [line[0] + (line[2] - line[0]) * share + by, line[1] + (line[3] - line[1]) * share]));
-    const clear = spots.filter(([, y]) => !isOverBar(y, 7, isStrong ? 0 : MARKS));
+    const wide = textWidth(c, text);
+    const spots = spotsBeside(line, wide);
+    const clear = spots.filter(([px, py]) => !isOverBar(py, 7, isStrong ? 0 : MARKS)
+      && !arrows.some((arrow) => crosses(arrow, [px - 1, py - LABEL_HALF, px + wide + 1, py + LABEL_HALF])));
     const options = { rank: isStrong ? RANK.strong : RANK.aside, rim: colours.page };
-    labelAt(c, text, isStrong ? [...clear, ...spots] : clear, options);
+    labelAt(c, text, chosen.has(message) ? [...clear, ...spots] : clear, options);
   }
+}
+
+/** Returns where a label that is `wide` px wide can begin, at the right of a line and then at its left. */
+function spotsBeside([x0, y0, x1, y1], wide) {
+  const gap = 3 + Math.min(Math.abs((x1 - x0) / (y1 - y0 || 1)) * LABEL_HALF, 40); // a flat line needs more
+  return [gap, -gap - wide].flatMap((by) =>
+    [0.5, 0.35, 0.65, 0.2, 0.8].map((share) => [x0 + (x1 - x0) * share + by, y0 + (y1 - y0) * share]));
+}
+
+/** Whether a line passes through a box. */
+function crosses([x0, y0, x1, y1], [left, top, right, bottom]) {
+  if (Math.max(y0, y1) < top || Math.min(y0, y1) > bottom) return false;
+  if (y0 === y1) return Math.max(x0, x1) >= left && Math.min(x0, x1) <= right;
+  const xAt = (py) => x0 + (x1 - x0) * clamp((py - y0) / (y1 - y0), 0, 1);
+  return Math.max(xAt(top), xAt(bottom)) >= left && Math.min(xAt(top), xAt(bottom)) <= right;
 }
 
 /** Whether a text within `half` px of `y` would hide a clerk's operation, or a server's role or the px `below` it. */

@@ -20,6 +20,7 @@ function goToStop(stop) {
   state.kept = state.hovered = state.field = null;
   state.lane = hosts.indexOf(stop.host);
   hideTip();
+  showChart();
   showDetails();
   document.body.classList.remove("no-insides");
   moveCursor(stop.at ?? state.cursor);
@@ -55,7 +56,7 @@ function noticeOf({ text, stops }, className) {
 }
 
 function buildCause() {
-  element("chain").replaceChildren(...cause.chain.map((link, nth) => stopButton(link, node("b", nth + 1),
+  element("chain").replaceChildren(...cause.chain.map((link) => stopButton(link, node("b", link.number || "✗"),
     node("code", link.function), node("span", stopText({ ...link, at: null })))));
   const races = cause.races.map((race) => noticeOf(race, "race"));
   const folded = around("details", node("summary", `data races: ${races.length}`), ...races);

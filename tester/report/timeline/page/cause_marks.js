@@ -1,8 +1,11 @@
 // Marks the cause in the chart: the events that the verdict names, the links of the chain, and the events of findings
-// and clues. Each mark has a callout, and is drawn whatever the filters say.
+// and clues. Each mark is a ring, which is drawn whatever the filters say. Its callout stands in a strip below the lanes,
+// where it can hide nothing.
 
 const { cause } = data;
 const MOST_HINTS = 6; // marks of findings and clues
+const CALLOUT = { row: 21, usual: 300, widest: 330, gap: 8 }; // px; `gap` is above the first row
+const MOST_CALLOUT_ROWS = 4;
 const MARK_LOOKS = {
   named: { line: "bad", fill: "bad-fill", text: "bad-text" },
   link: { line: "accent", fill: "placed", text: "placed-text" },
@@ -50,8 +53,9 @@ const answered = marks.filter((mark) => mark.kind === "named" && mark.message >=
   .map((mark) => messages.request[mark.message]).filter((request) => request >= 0 && !markedMessages.has(request));
 
 function markText({ kind, event, message, links }) {
-  const signs = [...(kind === "named" ? ["✗"] : []), ...links.map((link) => `[${cause.chain.indexOf(link) + 1}]`)];
-  if (message < 0) return [...signs, event < 0 ? links[0].text : eventText(event)].join(" ");
+  const numbers = links.filter((link) => link.number).map((link) => `[${link.number}]`);
+  const signs = kind === "named" || links.some((link) => !link.number) ? ["✗", ...numbers] : numbers;
+  if (message < 0) return [...signs, event < 0 ? links[0].text || links[0].function : eventText(event)].join(" ");
   const fateText = { [ARRIVAL]: " arrives", [LOSS]: " is lost" }[events.type[event]] ?? "";
   return [...signs, `${routeOf(message)}: ${labelOf(message)}${fateText}`].join(" ");
 }
@@ -65,60 +69,84 @@ function markPoint({ event, message, host, at }) {
   return [x(at), isServer(host) ? marksY(lane) : laneTop(lane) + (host < 0 ? BAND : CLERK) / 2];
 }
 
-function drawCause(c) {
+function drawMarkedMessages(c) {
   for (const request of answered) drawLook(c, [request], colours[KINDS[messages.kind[request]]], false, 2, true);
   labelMessages(c, answered, true);
   for (const { kind, message } of marks.filter((mark) => mark.message >= 0).reverse()) {
     drawLook(c, [message], colours[MARK_LOOKS[kind].line], messages.request[message] >= 0, 2.8, true);
   }
-  const points = marks.map(markPoint);
-  const arrows = [...markedMessages, ...answered].map(lineOf).filter(Boolean);
-  const heads = arrows.map((line) => line.slice(2));
-  const keepClear = { rings: points.filter(Boolean), arrows: arrows.flatMap(pointsAlong), heads };
-  for (const [px, py] of keepClear.arrows) reserve(c, [px - 3, py - 3, px + 3, py + 3], RANK.plain);
-  marks.forEach((mark, nth) => points[nth] && drawMark(c, mark, points[nth], keepClear));
 }
 
-/** Returns points along a line, about 12 px apart unless the line is very long. */
-function pointsAlong([x0, y0, x1, y1]) {
-  const parts = clamp(Math.round(Math.hypot(x1 - x0, y1 - y0) / 12), 1, 40);
-  return Array.from({ length: parts + 1 }, (_, i) => [x0 + ((x1 - x0) * i) / parts, y0 + ((y1 - y0) * i) / parts]);
+/** Returns the arrow head that points to a place out of view, or "" if the place is in view. */
+function towards([px, py]) {
+  if (px < gutter) return "◂";
+  if (px > width) return "▸";
+  if (py < AXIS) return "▴";
+  return py > height ? "▾" : "";
 }
 
-/** Draws a mark's ring and callout. An off-screen mark gets a callout at the edge, while the verdict is in view. */
-function drawMark(c, mark, [px, py], keepClear) {
+function drawCause(c) {
+  const placed = marks.map((mark) => [mark, markPoint(mark)]).filter(([, point]) => point);
+  inLanes(c, () => {
+    drawMarkedMessages(c);
+    const visible = placed.filter(([, point]) => !towards(point));
+    for (const [{ kind }, [px, py]] of visible) {
+      drawLines(c, colours[MARK_LOOKS[kind].line], 1, [[px, py, px, height]], [1, 3]);
+    }
+    visible.sort(([a], [b]) => a.links.length - b.links.length); // a ring with a number is drawn over one without
+    for (const [mark, point] of visible) drawRing(c, mark, point);
+  });
+  if (!marks.length) return;
+  const high = chart.clientHeight - height;
+  fillBox(c, colours.page, 0, height, width, high);
+  drawLines(c, colours.line, 1, [[0, height + 0.5, width, height + 0.5]]);
+  within(c, gutter, height, width - gutter, high, () => placed.forEach(([mark, point]) => drawCallout(c, mark, point)));
+}
+
+function drawRing(c, mark, [px, py]) {
+  const colour = colours[MARK_LOOKS[mark.kind].line];
+  const number = mark.links.find((link) => link.number)?.number;
+  const isChosen = mark.links.includes(shownStop());
+  fillDot(c, isChosen ? colour : colours.page, px, py, number ? 7.5 : 5.5);
+  stroke(c, colour, 2);
+  setText(c, isChosen ? colours.page : colour, 10, 700, "center");
+  if (number) labelAt(c, String(number), [[px, py + 0.5]], { rank: RANK.callout, subject: mark });
+  reserve(c, [px - 8, py - 8, px + 8, py + 8], RANK.strong);
+}
+
+/** A mark that is out of view has a callout too, while the verdict is in view. */
+function drawCallout(c, mark, point) {
   const look = MARK_LOOKS[mark.kind];
   const isChosen = mark.links.includes(shownStop());
-  const towards = px < gutter ? "◂" : px > width ? "▸" : py < AXIS ? "▴" : py > height ? "▾" : "";
-  if (towards && (mark.kind === "hint" || !isInView(data.verdict_at))) return;
-  if (!towards) {
-    fillDot(c, colours.page, px, py, isChosen ? 7 : 5.5);
-    stroke(c, colours[look.line], 2.5);
-    reserve(c, [px - 6, py - 6, px + 6, py + 6], RANK.strong);
-  }
+  const side = towards(point);
+  if (side && (mark.kind === "hint" || !isInView(data.verdict_at))) return;
   setText(c, colours[isChosen ? "page" : look.text], 11.5, 650, "center");
-  const whose = towards && `${towards} ${mark.message < 0 ? `${hostName(mark.host)} ` : ""}`;
-  const text = clipped(c, whose + markText(mark), Math.min(width - gutter - 24, 330));
-  labelAt(c, text, calloutSpots(px, clamp(py, AXIS, height), textWidth(c, text) / 2 + PLATE[0], keepClear), {
+  const whose = side && `${side} ${mark.message < 0 ? `${hostName(mark.host)} ` : ""}`;
+  const text = clipped(c, whose + markText(mark), Math.min(width - gutter - 24, CALLOUT.widest));
+  labelAt(c, text, calloutSpots(point[0], textWidth(c, text) / 2 + PLATE[0]), {
     rank: RANK.callout,
     plate: { fill: colours[isChosen ? look.line : look.fill], edge: colours[look.line] },
-    pointer: towards ? null : [px, py],
+    pointer: side ? null : [point[0], height],
     subject: mark,
   });
 }
 
-/** Returns possible centres for a callout, the best first: nearest its own ring, and over no ring, arrow or bar. */
-function calloutSpots(px, py, half, { rings, arrows, heads }) {
+/** Returns the height in px that the callouts need. They get at most a quarter of the chart, or else two rows. */
+function calloutRoom() {
+  if (!marks.length) return 0;
+  const wanted = 1 + Math.ceil(((marks.length - 1) * CALLOUT.usual) / Math.max(width - gutter, 1));
+  const most = clamp(Math.floor(chart.clientHeight / 4 / CALLOUT.row), 2, MOST_CALLOUT_ROWS);
+  return CALLOUT.gap + Math.min(wanted, most) * CALLOUT.row;
+}
+
+/** Returns possible centres for a callout that is 2 * `half` px wide. Those that are below `px` come first. */
+function calloutSpots(px, half) {
   const spots = [];
-  for (const shift of [-half - 10, half + 10, 0, -half - 50, half + 50, -half - 110, -3 * half]) {
-    const middle = clamp(px + shift, gutter + half + 2, width - half - 2);
-    for (let y = AXIS + 11; y < height - 10; y += 5) {
-      const apart = (to) =>
-        Math.hypot(Math.max(0, Math.abs(middle - to[0]) - half), Math.max(0, Math.abs(y - to[1]) - 9));
-      const away = apart([px, py]);
-      const misleads = rings.some((ring) => apart(ring) < Math.max(7, away - 1));
-      const hidden = arrows.filter((dot) => apart(dot) < 3).length + 3 * heads.filter((tip) => apart(tip) < 9).length;
-      spots.push([middle, y, away + hidden * 20 + (misleads ? 120 : 0) + (isOverBar(y, 9) ? 30 : 0)]);
+  for (let top = height + CALLOUT.gap; top + CALLOUT.row <= chart.clientHeight; top += CALLOUT.row) {
+    for (let middle = width - half - 2; middle >= gutter + half; middle -= 6) {
+      const aside = Math.abs(middle - px);
+      const cost = Math.max(0, aside - half + 8) + aside / 100 + (top - height) / 4;
+      spots.push([middle, top + CALLOUT.row / 2 - 1, cost]);
     }
   }
   return spots.sort((a, b) => a[2] - b[2]);

@@ -10,7 +10,7 @@ function drawRun(c, visible) {
   inLanes(c, () => drawLanes(c, visible));
   drawTimeLine(c, data.verdict_at, colours.bad, marks.length ? 1 : 3);
   drawTimeLine(c, state.cursor, colours.cursor, 1.4);
-  inLanes(c, () => drawCause(c));
+  drawCause(c);
   drawTag(c, state.cursor, colours.cursor, `${seconds(state.cursor, step / 100)} s`);
   drawTag(c, data.verdict_at, colours.bad, "✗ verdict");
   drawNames(c, visible, "", (lane) => drawName(c, lane));

@@ -2,15 +2,18 @@
 
 // -------------------------------------------------------------- pointer
 
+/** The callouts' strip lies over the lanes that are scrolled out of view. */
+const thingInLanesAt = (px, py) => (py < height ? thingAt(px, py) : null);
+
 function click(px, py) {
-  const lane = laneAt(py);
+  const lane = py < height ? laneAt(py) : null;
   showDetails();
   if (px < gutter) {
     if (lane) choose(lane.host === state.lane ? -1 : lane.host);
     return;
   }
   if (labelledAt(px, py)) return void goToMark(labelledAt(px, py));
-  state.kept = thingAt(px, py);
+  state.kept = thingInLanesAt(px, py);
   if (state.kept && state.kept.type === "role") state.kept = null;
   if (lane && lane.host >= 0) state.lane = lane.host;
   state.field = null;
@@ -18,7 +21,7 @@ function click(px, py) {
 }
 
 function point(px, py) {
-  const thing = thingAt(px, py);
+  const thing = thingInLanesAt(px, py);
   const same = thing && state.hovered && thing.type === state.hovered.type && thing.row === state.hovered.row;
   state.hovered = thing;
   chart.classList.toggle("over", Boolean(thing || labelledAt(px, py)) || px < gutter);
@@ -58,25 +61,24 @@ function clearSelection() {
   choose(-1);
 }
 
-/** Shows the panels in place of the picture, or the other way round. A page without a picture always has the panels. */
+/** On a page with a story, the chart has the whole window until the reader asks for a detail. */
 function showDetails(isWanted = true) {
-  const hasPicture = element("picture").hasChildNodes();
-  document.body.classList.toggle("pictured", hasPicture && !isWanted);
-  Object.assign(element("details"), { hidden: !hasPicture, textContent: `Show the ${isWanted ? "picture" : "details"}` });
+  document.body.classList.toggle("chart-alone", !isWanted);
+  element("details").hidden = isWanted;
   showPanel();
 }
 
-const isPictured = () => document.body.classList.contains("pictured");
+const isChartAlone = () => document.body.classList.contains("chart-alone");
 
 function togglePanel() {
-  if (isPictured()) return void showDetails();
+  if (isChartAlone()) return void showDetails();
   document.querySelector("main").classList.toggle("wide");
   showPanel();
   draw();
 }
 
 function toggleInsides() {
-  if (isPictured()) return void showDetails();
+  if (isChartAlone()) return void showDetails();
   document.body.classList.toggle("no-insides");
   showPanel();
 }
@@ -91,13 +93,13 @@ const KEYS = {
   ArrowDown: () => chooseNext(1),
   n: () => step(1),
   p: () => step(-1),
-  j: () => walkChain(1),
-  k: () => walkChain(-1),
-  ...Object.fromEntries(cause.chain.map((link, nth) => [nth + 1, () => goToStop(link)])),
+  j: () => walkCalls(1),
+  k: () => walkCalls(-1),
+  ...Object.fromEntries(numberedLinks.map((link) => [link.number, () => chooseLink(link)])),
   h: () => toggle("heartbeat"),
   s: () => togglePanel(),
   e: () => toggleAxis(),
-  o: () => showDetails(isPictured()),
+  o: () => (isStoryShown() ? showChart() : showStory()),
   i: () => toggleInsides(),
   "/": () => element("search").focus(),
   "?": () => element("help").showModal(),
@@ -119,7 +121,9 @@ listen(element("filters"), "click", ({ target }) => {
 listen(element("lane-list"), "change", ({ target }) => toggleLane(target));
 onClicks({
   axis: toggleAxis,
-  details: KEYS.o,
+  details: showDetails,
+  "show-story": showStory,
+  "show-chart": showChart,
   "insides-toggle": toggleInsides,
   "go-verdict": showVerdict,
   "go-culprit": showCulprit,
@@ -141,6 +145,8 @@ function writeLink() {
   if (data.is_live) return;
   clearTimeout(writing);
   writing = setTimeout(() => {
+    // An address that names a place opens the chart.
+    if (isStoryShown()) return void history.replaceState(null, "", (written = location.href.split("#")[0]));
     const parts = [`t=${tidy(seconds(state.cursor))}`];
     if (state.lane >= 0) parts.push(`server=${hosts[state.lane]}`.replace(/^server=c(?=\d+$)/, "clerk="));
     if (state.byEvents) parts.push("axis=events");
@@ -161,6 +167,7 @@ function followLink() {
   const time = number("t");
   const [from, to] = [number("from"), number("to")];
   if (time === null && from === null && !link.has("server") && !link.has("clerk")) return false;
+  showChart();
   const host = link.has("server") ? link.get("server") : link.has("clerk") ? `c${link.get("clerk")}` : "";
   state.lane = hosts.indexOf(host);
   state.kept = null;
@@ -196,7 +203,8 @@ buildFilters();
 buildLaneList();
 buildSigns();
 buildCause();
-showDetails(false);
+if (hasStory) switchView(false); // the chart needs its size to choose what it shows first
+showDetails(!hasStory);
 filterMessages();
 if (!data.is_live) state.cursor = data.verdict_at ?? 0;
 view.span = data.span ?? [-END * 0.02, END * 1.02];
@@ -218,6 +226,8 @@ startChart({
   onLeave: leave,
   keys: KEYS,
 });
-if (data.is_live ? data.verdict_at !== null : !followLink()) showVerdict();
+const isAtLink = !data.is_live && followLink();
+if (data.is_live ? data.verdict_at !== null : !isAtLink) showVerdict();
+if (hasStory && !isAtLink) openStory();
 showPanel();
 draw();

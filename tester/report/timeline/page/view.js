@@ -6,7 +6,7 @@ const FAULTS = 13; // px, a server's network faults, at the bottom of its lane i
 const SERVER_LEAST = 36;
 const ASIDE_LEAST = 29; // px, a server that has no part in the cause
 const TWO_ROWS = 38; // px, a lane with room for a text below the role
-const SERVER_MOST = 100;
+const SERVER_MOST = 130;
 const CLERK = 26;
 const BAR = 20;
 const BAND = 17; // px, a fault of the whole network
@@ -55,6 +55,7 @@ let groupBands = []; // above the lanes of each group of servers
 const hasLog = progress.some((ofHost) => ofHost.last.some((last) => last > 0));
 
 function layOut() {
+  height -= calloutRoom();
   lanes = [];
   laneOf = hosts.map(() => null);
   const rows = rowEnds.length + (runNotes.length ? 1 : 0);
@@ -86,6 +87,7 @@ function layOut() {
     add(host, aside.includes(host) ? eachAside : laneHeight + intervalRoom(host));
   }
   for (const host of clerks) add(host, CLERK + intervalRoom(host) + lockRoom(host));
+  if (marks.length) height = Math.min(height, AXIS + top); // the callouts follow the last lane
 }
 
 /** Returns the y at which a message between `host` and `other` meets the bar of `host`, or null if that is hidden. */

@@ -122,6 +122,8 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     evidence = failed("log-not-restored", "test_persist_basic")
     write_run(tmp_path, evidence, Report.of(evidence))
     page = open_in_browser(tmp_path / "timeline.html")
+    page.locator("html[data-ready]").wait_for()
+    page.locator("#show-chart").click()
     page.get_by_role("button", name="Show the details").click()
     page.locator("#code li.here").wait_for()
     assert page.locator("#findings .finding").is_visible()

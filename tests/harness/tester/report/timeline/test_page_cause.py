@@ -114,6 +114,7 @@ def test_a_kept_double_vote_opens_on_both_votes_and_so_do_its_later_pages(open_i
         page = open_in_browser(path)
         page.locator("html[data-ready]").wait_for()  # until then, the page ignores keys
         page.keyboard.press("o")
+        page.keyboard.press("i")
         page.locator("#code .here").first.wait_for()
         for width in WIDTHS:
             page.set_viewport_size({"width": width, "height": 800})
@@ -170,6 +171,50 @@ def test_the_results_of_calls_can_be_named(show):
     page = show(journal(), returns, PageCause())
     assert label(page, "✗ ▸ get_state() → (1, False)")
     assert label(page, "✗ ◂ put(")
+
+
+_ARROWS = """async () => {
+    const chart = document.getElementById("chart");
+    const [c, drawing] = [chart.getContext("2d"), CanvasRenderingContext2D.prototype];
+    const lines = [];
+    let start = null;
+    c.moveTo = (x, y) => { start = [x, y]; drawing.moveTo.call(c, x, y); };
+    c.lineTo = (x, y) => { lines.push([...start, x, y]); drawing.lineTo.call(c, x, y); };
+    chart.dispatchEvent(new WheelEvent("wheel", { altKey: true }));
+    await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+    delete c.moveTo;
+    delete c.lineTo;
+    return lines.filter(([x0, y0, x1, y1]) => x0 !== x1 && Math.abs(y1 - y0) > 30);
+}"""
+"""The long, slanted lines of the next frame. In a run without hatched faults, these are the messages."""
+
+
+def hides(text, arrow):
+    x0, y0, x1, y1 = arrow
+    points = ((x0 + (x1 - x0) * step / 300, y0 + (y1 - y0) * step / 300) for step in range(301))
+    return any(text.left < x < text.right and text.top < y < text.bottom for x, y in points)
+
+
+@pytest.mark.parametrize("apart_ms", [1, 4, 9])
+def test_neither_callouts_nor_labels_hide_an_arrow_and_callouts_stay_below_the_lanes(show, apart_ms):
+    events = [event for event in journal() if event.at < 190 * MS]
+    for number in range(12):
+        at, source, target = 190 + number * apart_ms, str(number % 3), str((number + 1) % 3)
+        events += (
+            sent(at, 100 + number, source, target, "Raft.request_vote", term=7),
+            Delivered((at + 5) * MS, 100 + number),
+        )
+    page = show(sorted(events, key=lambda event: event.at), cause=replace(MADE_UP, findings=[]))
+    page.set_viewport_size({"width": 1366, "height": 1000})
+
+    texts, arrows = chart_texts(page), page.evaluate(_ARROWS)
+
+    callouts = [text for text in texts if "[" in text.text]
+    labels = [text for text in texts if text.text.startswith(("vote", "append", "ok", "heartbeat"))]
+    assert len(callouts) == len(MADE_UP.chain)
+    assert labels
+    assert [text.text for text in (*callouts, *labels) for arrow in arrows if hides(text, arrow)] == []
+    assert min(text.top for text in callouts) > label(page, "clerk 0").bottom
 
 
 def test_no_labels_overlap_in_a_crowded_run_with_sockets(show):

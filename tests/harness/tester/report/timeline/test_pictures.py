@@ -49,7 +49,7 @@ def test_a_time_is_not_separated_from_its_unit():
 
 
 @pytest.mark.parametrize("mutant", ["double-vote", "get-from-own-state"])
-def test_the_first_view_on_a_laptop_has_the_chart_and_the_whole_picture(mutant, open_in_browser, tmp_path):
+def test_the_first_view_on_a_laptop_has_the_story_and_the_whole_picture(mutant, open_in_browser, tmp_path):
     with failed(mutant, tmp_path) as evidence:
         report = Report.of(evidence)
         folder = keep(tmp_path, evidence, "", report=report).folder
@@ -59,8 +59,10 @@ def test_the_first_view_on_a_laptop_has_the_chart_and_the_whole_picture(mutant, 
 
     assert picture.locator("pre").inner_text().split() == drawn(report).split()
     assert picture.evaluate("(it) => it.scrollHeight <= it.clientHeight && it.scrollWidth <= it.clientWidth")
-    assert page.locator("#stage").bounding_box()["height"] > 340
+    assert page.locator("#story").bounding_box()["height"] > 340
     assert page.locator("a[href='history.html']").count() == (folder / "history.html").exists()
     assert not page.locator("#events").is_visible()
+    page.locator("html[data-ready]").wait_for()
+    page.locator("#show-chart").click()
     page.get_by_role("button", name="Show the details").click()
     assert (picture.is_visible(), page.locator("#events").is_visible()) == (False, True)
