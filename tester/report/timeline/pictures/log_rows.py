@@ -59,7 +59,8 @@ class LogRow(NamedTuple):
 
 
 def log_rows(scene: Scene) -> list[LogRow]:
-    logs, rows = scene.trace.logs_at(scene.trace.end), []
+    rows: list[LogRow] = []
+    logs = scene.trace.logs_at(scene.trace.end)
     commits = {progress.lane: progress.commit_index for progress in scene.trace.progress}
     for server in scene.cast:
         terms, snapshot = logs.get(server, ([0], 0))
