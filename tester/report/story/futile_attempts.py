@@ -126,8 +126,7 @@ def _add_waiting_clerks(draft: Draft) -> None:
 
 def _add_series(draft: Draft, requests: Sequence[Message]) -> None:
     """Adds one request of each kind that is still repeated when the run ends, and says how often."""
-    # The last requests may be on their way, and so seem to have a new outcome.
-    settled = [sent for sent in requests if sent.sent < draft.trace.end - LATE_NS or draft.reply_to(sent)] or requests
+    settled = [request for request in requests if _is_settled(draft, request)] or requests
     series: dict[tuple[object, ...], list[Message]] = {}
     for request in settled:
         series.setdefault(_fate(draft, request), []).append(request)
@@ -143,6 +142,12 @@ def _add_series(draft: Draft, requests: Sequence[Message]) -> None:
     targets = {same[0].target for same in lasting}
     receiver = f" to {host_title(settled[-1].target)}" if len(targets) == 1 else ""
     _repeat(draft, f"{host_title(settled[0].source)} sends {count} such requests{receiver} from {seconds(first)} on")
+
+
+def _is_settled(draft: Draft, request: Message) -> bool:
+    """The last requests may still be on their way, and would then seem to have a new outcome."""
+    is_old = request.sent < draft.trace.end - LATE_NS
+    return is_old or request.dropped is not None or draft.reply_to(request) is not None
 
 
 def _lasts(same: Sequence[Message], requests: Sequence[Message]) -> bool:
