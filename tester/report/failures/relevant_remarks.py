@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
-from labrpc.wire.races import Race
+from labrpc.wire.races import Access, Race
 from tester.report.causes.chain import Finding, Link
 from tester.report.causes.find_causes import Causes
 from tester.report.clues.breaches import can_explain
@@ -44,8 +44,7 @@ def relevant_remarks(verdict: Verdict, causes: Causes, races: Sequence[Race], wa
     findings = _findings(causes, verdict)
     clues = _clues(causes)
     named = {verdict.place, *(clue.place for clue in clues)}.union(*(finding.places for finding in findings))
-    deciding = _deciding_call(causes)
-    races = [race for race in races if deciding and _depends_on(deciding, race)]
+    races = [race for race in races if _depends_on(causes, race)]
     warnings = [warning for warning in warnings if not (warning.place and warning.place in named)]
     return Remarks(findings, clues, races[:1], _ranked(warnings, causes, verdict)[:1])
 
@@ -63,31 +62,42 @@ def _clues(causes: Causes) -> Sequence[Clue]:
     return causes.clues[:1] if causes.chain else causes.clues
 
 
-def _deciding_call(causes: Causes) -> Link | None:
-    """Returns the statement that raised the exception, or else the call that decided the failure.
+def _depends_on(causes: Causes, race: Race) -> bool:
+    """Whether the failure depends on a variable of `race`.
 
-    The other calls do not count. Nearly every call tests the server's role or term, whatever the mistake is.
+    That a shown call uses the variable is not enough, because nearly every call tests the server's role or term.
     """
     if causes.raised is not None:
-        return causes.raised._replace(lines=causes.raised.lines[-1:])
-    return causes.brief_chain[0] if causes.brief_chain else None
-
-
-def _depends_on(call: Link, race: Race) -> bool:
-    """Whether `call` uses a variable of `race` without the lock, or one that is changed elsewhere without the lock."""
-    used = {name for line in call.lines for name in _ATTRIBUTE.findall(line.text)}
-    sites = {line.site for line in call.lines}
-    for access in [race.first] if race.second.locks else [race.first, race.second]:
-        if access.site in sites:
+        deciding, others = causes.raised._replace(lines=causes.raised.lines[-1:]), []
+    elif causes.brief_chain:
+        deciding, *others = causes.brief_chain
+    else:
+        return False
+    # A call without an event, such as a loop that starts the senders, leaves the decision to those threads.
+    acting = [deciding, *(call for call in others if call.event)]
+    for access in _unlocked(race):
+        if access.writes and _uses(deciding, race):
             return True
-        # A read without the lock can mislead only the function that reads.
-        if (access.writes or access.function == call.function) and not used.isdisjoint(_names_of(race)):
+        # A read without the lock can mislead only the call that reads.
+        if any(_makes(call, access, race) for call in acting):
             return True
     return False
 
 
-def _names_of(race: Race) -> set[str]:
-    return {variable.rpartition(".")[2] for variable in (race.variable, *race.others)}
+def _unlocked(race: Race) -> list[Access]:
+    return [race.first] if race.second.locks else [race.first, race.second]
+
+
+def _makes(call: Link, access: Access, race: Race) -> bool:
+    """Whether `call` makes `access`, or a similar one. A race names only one of the lines that lack the same lock."""
+    if any(line.site == access.site for line in call.lines):
+        return True
+    return call.function.partition("(")[0] == access.function and _uses(call, race)
+
+
+def _uses(call: Link, race: Race) -> bool:
+    names = {variable.rpartition(".")[2] for variable in (race.variable, *race.others)}
+    return any(name in names for line in call.lines for name in _ATTRIBUTE.findall(line.text))
 
 
 def _ranked(warnings: Sequence[Verdict], causes: Causes, verdict: Verdict) -> list[Verdict]:

@@ -102,6 +102,15 @@ def test_a_race_is_a_clue_only_if_the_failure_depends_on_its_variable(causes, va
     assert bool(relevant_remarks(report.verdict, report.causes, report.races, ()).races) == is_clue
 
 
+@pytest.mark.parametrize("event", [0, 7])
+def test_a_read_without_the_lock_in_a_later_call_is_a_clue_if_that_call_has_acted(event):
+    race = Race(
+        "Raft.state", Access("raft/raft.py", 10, "Raft.beat", False), Access("raft/raft.py", 40, "", True, ("mu",))
+    )
+    causes = Causes(brief_chain=[SENDS, BEATS._replace(event=event)])
+    assert bool(relevant_remarks(ONE_VOTE.broken("", "0"), causes, [race], ()).races) == bool(event)
+
+
 @pytest.mark.parametrize(
     ("saved_bytes", "sent_index", "source"),
     [
