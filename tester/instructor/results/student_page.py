@@ -233,4 +233,5 @@ def _links(failure: Outcome, files: Mapping[str, bytes], *, several: bool) -> Ma
 def _report(failure: Outcome, content: bytes) -> Markup:
     text, whole = plain_lines(content, _MOST_REPORT)
     rest = [] if whole else [tag("p", "This report is truncated. The full text is in report.txt.", class_="soft")]
-    return tag("details", tag("summary", f"Report of seed {failure.job.seed}"), tag("pre", text, tabindex=0), *rest)
+    summary = tag("summary", f"Report of seed {failure.job.seed}")
+    return tag("details", summary, tag("pre", text, tabindex=0), *rest, open=True)

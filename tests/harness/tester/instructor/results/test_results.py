@@ -629,10 +629,11 @@ def test_a_student_comes_from_the_class_to_a_failure_by_keyboard(
     page.keyboard.press("Tab")
     page.keyboard.press("Enter")
     assert page.evaluate("location.hash") == "#2A-test_re_election", "the costliest failure comes first"
+    assert page.evaluate("document.querySelector('details').open"), "the report's story is in plain view"
+    assert "seed" in page.inner_text("details pre")
     page.evaluate("document.querySelector('summary').focus()")
     page.keyboard.press("Enter")
-    assert page.evaluate("document.querySelector('details').open")
-    assert "seed" in page.inner_text("details pre")
+    assert not page.evaluate("document.querySelector('details').open")
 
 
 _LEAST_CONTRAST = """() => {
