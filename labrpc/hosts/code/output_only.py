@@ -10,7 +10,7 @@ Adding such statements does not change which of the others matter, and so it doe
 reason, an assignment to a variable that nobody reads is output-only too, since the next edit may print that variable.
 
 Attributes and functions are identified by their names alone. A mistake in this analysis cannot make a correct program
-fail, because it only removes preemption points.
+fail: it only removes preemption points, and the scheduler restarts the clock for a statement that does not end.
 """
 
 from __future__ import annotations
