@@ -43,6 +43,7 @@ are none. Configurations are immutable and are kept on an explicit stack, so the
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import fields, is_dataclass
 from typing import Any, TypeAlias
 
 from tester.porcupine.build_linearization import Placement
@@ -404,11 +405,21 @@ def identical(stepper: Stepper, traits: list[Traits], constant: dict[int, Any]) 
         elif index in constant:
             found.append(numbers.setdefault(constant[index], len(numbers)))
         else:
+            values = operation.input, operation.output
             try:
-                found.append(numbers.setdefault((operation.input, operation.output), len(numbers)))
+                found.append(numbers.setdefault((values, _types_in(values)), len(numbers)))
             except TypeError:  # not hashable, so it counts as different from all others
                 found.append(numbers.setdefault(_Alone(), len(numbers)))
     return found
+
+
+def _types_in(value: Any) -> Any:
+    """Returns the types of `value` and its parts. `1`, `1.0` and `True` are equal, but a model may tell them apart."""
+    if isinstance(value, tuple):
+        return type(value), *map(_types_in, value)
+    if is_dataclass(value) and not isinstance(value, type):
+        return type(value), *(_types_in(getattr(value, field.name)) for field in fields(value) if field.compare)
+    return type(value)
 
 
 class _Alone:

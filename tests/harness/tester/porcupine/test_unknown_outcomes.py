@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import Counter
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 import pytest
 
@@ -146,3 +146,37 @@ def test_a_search_that_gives_up_leaves_the_verdict_to_the_others(monkeypatch):
         monkeypatch.setattr(kind, "turn", 1)
     history = history_of(1, ["read", "write"], 30, values=2, unknown=0.2)
     assert check_operations(class_model(Cell), history) is CheckResult.OK
+
+
+class Text:
+    text = ""
+
+    def append(self, value):
+        self.text += repr(value)
+
+    def read(self):
+        return self.text
+
+
+@dataclass(frozen=True)
+class Wrapped:
+    value: object
+
+
+@pytest.mark.parametrize(
+    "equal_values",
+    [(1, 1.0), (0, False), ((1,), (True,)), (Wrapped(1), Wrapped(1.0))],
+    ids=["a float", "a bool", "in a tuple", "in a dataclass"],
+)
+def test_equal_arguments_of_different_types_are_different_operations(equal_values):
+    history = [
+        Operation(client_id=client, input=Asked("append", (value,)), output=None, call_time=client, return_time=None)
+        for client, value in enumerate(equal_values)
+    ]
+    only_the_second = Told(repr(equal_values[1]))
+    history += [  # too many for the textbook search, which groups no operations
+        Operation(client_id=2, input=Asked("read", ()), output=only_the_second, call_time=at, return_time=at + 1)
+        for at in range(10, 1000, 2)
+    ]
+
+    assert check_operations(class_model(Text), history) is CheckResult.OK
