@@ -1,6 +1,7 @@
 """Applies a workbook's number format to a cell's value, so that the lab reads what the user sees in the sheet.
 
 The result is the same in every locale: ISO dates, a decimal point, a minus sign, and no thousands separators.
+`number_in` goes the other way, from a cell's text to its number.
 """
 
 from __future__ import annotations
@@ -10,9 +11,12 @@ import re
 from decimal import ROUND_HALF_UP, Decimal
 from fractions import Fraction
 
-__all__ = ["formatted"]
+__all__ = ["formatted", "number_in", "unrounded"]
 
 _TOKEN = re.compile(r'"[^"]*"|\[[^]]*]|[\\_*].|general|am/pm|e[+-]0+|.', re.IGNORECASE)
+_WITH_THOUSANDS = re.compile(
+    r"-?[1-9]\d{0,2}(?P<separator>[.,'\u2019\s])\d{3}((?P=separator)\d{3})*((?!(?P=separator))[.,]\d+)?"
+)
 _DIGITS = ("0", "#", "?")
 _Time = datetime.date | datetime.time | datetime.timedelta
 
@@ -37,6 +41,32 @@ def formatted(value: str | float | _Time, number_format: str) -> str:
     if number < 0 and re.search("[1-9]", text):  # a sheet may show the sign by parentheses or a colour
         return "-" + text.strip("()-\N{MINUS SIGN} ")
     return "0" if text == "-" else text.strip("()") if number < 0 else text
+
+
+def unrounded(value: str | float | _Time, number_format: str) -> str:
+    """Returns the same text as `formatted`, unless the format hides digits of a number. Then it returns all digits."""
+    text = formatted(value, number_format)
+    if isinstance(value, bool) or not isinstance(value, int | float):
+        return text
+    exact = formatted(value, "General")
+    # Comparing only the significant digits keeps 007, 10% and 12.50.
+    if re.sub(r"\D", "", text).strip("0") == re.sub(r"\D", "", exact).strip("0"):
+        return text
+    return f"{Decimal(exact).scaleb(2):f}%" if text.endswith("%") else exact
+
+
+def number_in(text: str) -> Decimal | None:
+    """Parses a number, which may have a decimal comma and separators of thousands. Returns None for any other text.
+
+    A single comma or point is always the decimal mark, so `1,200` is 1.2, but `1,200.00` is 1200.
+    """
+    text = text.strip()
+    if re.fullmatch(r"-?\d*[.,]?\d+", text):
+        return Decimal(text.replace(",", "."))
+    found = _WITH_THOUSANDS.fullmatch(text)
+    if found is None:
+        return None
+    return Decimal(text.replace(found["separator"], "").replace(",", "."))
 
 
 def _section_for(number: Decimal, sections: list[list[str]]) -> list[str]:

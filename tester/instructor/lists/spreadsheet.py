@@ -23,9 +23,12 @@ from tester.base.stored_files import decoded
 from tester.course.commands import on_os_error
 from tester.course.submission.submission_names import alike
 from tester.instructor.lists.safe_text import plain, unescaped
-from tester.instructor.lists.workbook import NOT_CALCULATED, read_workbook
+from tester.instructor.lists.workbook import NOT_CALCULATED, is_workbook, read_workbook
 
-__all__ = ["SheetRow", "Table", "list_bytes", "read_tables"]
+__all__ = ["SEPARATOR_LINE", "SheetRow", "Table", "list_bytes", "parse_tables", "read_tables"]
+
+SEPARATOR_LINE = re.compile(r"sep=(.)\r?\n", re.IGNORECASE)
+"""Excel's own first line, which names the separator. It does not count as a line of the table."""
 
 _Lines = Iterator[tuple[int, list[str]]]
 """Yields (line number, cells) for each line. The numbers start at 1."""
@@ -52,11 +55,15 @@ class _Cells(UserDict[str, str]):
 
     def __getitem__(self, column: str) -> str:
         text = self.data[column]
-        if _ERROR.fullmatch(text):
-            what = "a formula without a result" if text == NOT_CALCULATED else f"the error {text}"
+        if text == NOT_CALCULATED:
             raise UsageError(
-                f"{self.where}: the column `{column}` contains {what}; correct that cell in a spreadsheet program, "
-                "and save the file"
+                f"{self.where}: the column `{column}` contains a formula without a result; open the file in a "
+                "spreadsheet program, and save it"
+            )
+        if _ERROR.fullmatch(text):
+            raise UsageError(
+                f"{self.where}: the column `{column}` contains the error {text}; correct that cell in a spreadsheet "
+                "program, and save the file"
             )
         return text
 
@@ -69,11 +76,13 @@ class SheetRow:
         where: the file and the line number, for messages: `late.csv, line 3`.
         cells: maps each name in `Table.columns` to the cell's text, stripped of white space.
         written: the cells exactly as they are in the file, in the order of the columns.
+        line: the row's number in the file or the sheet, from 1.
     """
 
     where: str
     cells: Mapping[str, str]
     written: tuple[str, ...] = ()
+    line: int = 0
 
     def first(self, columns: Collection[str]) -> str:
         """Returns the first non-empty cell among `columns`, or "" if all are empty."""
@@ -91,6 +100,7 @@ class Table:
         numbers: for a workbook, the position in the sheet of each of `columns`, from 1. The positions may have gaps,
             because empty columns are left out. Empty for a CSV file.
         above: the cells of the lines above the header.
+        separator: the character between the cells of a CSV file. Empty for a workbook.
     """
 
     columns: tuple[str, ...]
@@ -99,6 +109,7 @@ class Table:
     other_sheets: tuple[str, ...] = ()
     numbers: tuple[int, ...] = ()
     above: tuple[tuple[str, ...], ...] = ()
+    separator: str = ""
 
     def ignored(self, path: Path, is_known: Callable[[str], bool]) -> list[str]:
         """Returns a list with one warning that names the ignored sheets and columns, or [] if nothing was ignored.
@@ -133,10 +144,16 @@ def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bo
     Raises:
         UsageError: the file cannot be read, or has no header.
     """
-    data = list_bytes(path, option)
-    if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
-        sheet = read_workbook(path, data)
-        table = _table(path, [iter(sheet.lines.items())], is_header, expected)
+    yield from parse_tables(path, list_bytes(path, option), is_header, expected)
+
+
+def parse_tables(
+    path: Path, data: bytes, is_header: Callable[[Sequence[str]], bool], expected: str, *, is_exact: bool = False
+) -> Iterator[Table]:
+    """Does what `read_tables` does, given the file's content. With `is_exact`, a workbook's numbers are not rounded."""
+    if is_workbook(data):
+        sheet = read_workbook(path, data, is_exact=is_exact)
+        table = _table(path, [("", iter(sheet.lines.items()))], is_header, expected)
         yield replace(table, other_sheets=sheet.others, numbers=sheet.columns)
         return
     try:
@@ -167,23 +184,25 @@ def _read_pipe(path: Path, inode: int) -> bytes:
     return _read(path)
 
 
-def _from_csv(text: str) -> Iterator[_Lines]:
-    """Yields one lazy parse of `text` for each possible separator, such as a comma or a semicolon."""
-    declared = re.match(r"sep=(.)\r?\n", text, re.IGNORECASE)  # Excel's own line, which names the separator
+def _from_csv(text: str) -> Iterator[tuple[str, _Lines]]:
+    """Yields each possible separator, such as a comma or a semicolon, with a lazy parse of `text`."""
+    declared = SEPARATOR_LINE.match(text)
+    body = text[declared.end() :] if declared else text
     for separator in [declared[1]] if declared else _SEPARATORS:
-        yield enumerate(
-            csv.reader(io.StringIO(text[declared.end() :] if declared else text, newline=""), delimiter=separator), 1
-        )
+        yield separator, enumerate(csv.reader(io.StringIO(body, newline=""), delimiter=separator), 1)
 
 
-def _table(path: Path, parses: Iterable[_Lines], is_header: Callable[[Sequence[str]], bool], expected: str) -> Table:
-    for lines in parses:
+def _table(
+    path: Path, parses: Iterable[tuple[str, _Lines]], is_header: Callable[[Sequence[str]], bool], expected: str
+) -> Table:
+    for separator, lines in parses:
         above: list[tuple[str, ...]] = []
         with contextlib.suppress(csv.Error):
             for _, line in itertools.islice(lines, _HEADER_LINES):
                 columns = tuple(" ".join(re.sub(r"[\W_]+", " ", alike(cell)).split()) for cell in line)
                 if is_header(columns):
-                    return Table(columns, tuple(_rows(path, columns, lines)), tuple(line), above=tuple(above))
+                    rows = tuple(_rows(path, columns, lines))
+                    return Table(columns, rows, tuple(line), above=tuple(above), separator=separator)
                 if any(map(str.strip, line)):
                     above.append(tuple(line))
     raise UsageError(
@@ -207,4 +226,4 @@ def _rows(path: Path, columns: Sequence[str], lines: _Lines) -> Iterator[SheetRo
         written = (*line[: len(columns)], *[""] * (len(columns) - len(line)))
         named = _Cells({column: unescaped(cell) for column, cell in zip(columns, cells, strict=False) if column})
         named.where = where
-        yield SheetRow(where, named, written)
+        yield SheetRow(where, named, written, number)

@@ -1,7 +1,8 @@
 """Reads the first visible sheet of an Excel workbook as the text that it shows.
 
 - Hidden rows are read too, and a value in merged rows applies to each of them.
-- A number is rounded as displayed. A percentage such as `10%` is not accepted as a number of days or points.
+- A number is rounded as displayed, except in a gradebook.
+- A percentage such as `10%` is not accepted as a number of days or points.
 - Only the displayed part of a date or time is read, so a deadline must show its time of day.
 - A duration includes its whole days in the format `[h]:mm:ss`, but not in the format `h:mm:ss`.
 - A formula is read as its saved result. A command stops if a column that it needs has `#N/A` or no saved result.
@@ -20,9 +21,9 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from tester.instructor.lists.number_formats import formatted
+from tester.instructor.lists.number_formats import formatted, unrounded
 
-__all__ = ["NOT_CALCULATED", "Sheet", "read_workbook"]
+__all__ = ["NOT_CALCULATED", "Sheet", "is_workbook", "read_workbook", "sheets_in_order"]
 
 NOT_CALCULATED = "#UNCALCULATED!"
 """The text that stands in for a formula whose result was not saved in the workbook."""
@@ -49,8 +50,20 @@ class Sheet:
     others: tuple[str, ...]
 
 
-def read_workbook(path: Path, data: bytes) -> Sheet:
+def is_workbook(data: bytes) -> bool:
+    """Whether `data` begins like the file of a spreadsheet program, even in a format that we cannot read."""
+    return data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0"))
+
+
+def sheets_in_order(book: Any) -> list[Any]:
+    """Returns the sheets of an openpyxl workbook. The first is the one that is read."""
+    return sorted(book.worksheets, key=lambda sheet: sheet.sheet_state != "visible")
+
+
+def read_workbook(path: Path, data: bytes, *, is_exact: bool = False) -> Sheet:
     """Parses `data`, the content of the file at `path`. A merged cell's text is repeated in each row that it spans.
+
+    With `is_exact`, numbers also have the digits that their formats hide.
 
     Raises:
         UsageError: the file is not a readable workbook, or openpyxl is not installed.
@@ -70,8 +83,8 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     try:
         with warnings.catch_warnings(action="ignore"):  # about features that openpyxl could not save again
             book = openpyxl.load_workbook(io.BytesIO(data), read_only=True, keep_links=False)
-            first, *rest = sorted(book.worksheets, key=lambda sheet: sheet.sheet_state != "visible")
-            for row, column, text in _cells(first, merged):
+            first, *rest = sheets_in_order(book)
+            for row, column, text in _cells(first, merged, is_exact=is_exact):
                 rows.setdefault(row, {})[column] = text
             others = tuple(sheet.title for sheet in rest if next(_cells(sheet, []), None))
     except Exception as error:  # openpyxl raises many kinds of error for a file that is not a workbook
@@ -86,7 +99,7 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     return Sheet({row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}, columns, others)
 
 
-def _cells(sheet: Any, merged: list[Any]) -> Iterator[tuple[int, int, str]]:
+def _cells(sheet: Any, merged: list[Any], *, is_exact: bool = False) -> Iterator[tuple[int, int, str]]:
     """Yields (row, column, text) for each cell with content. At the end, adds the sheet's merged areas to `merged`.
 
     This calls openpyxl's parser directly, because the public interface has three drawbacks. It creates every cell up to
@@ -95,20 +108,32 @@ def _cells(sheet: Any, merged: list[Any]) -> Iterator[tuple[int, int, str]]:
     """
     from openpyxl.cell.read_only import ReadOnlyCell
     from openpyxl.worksheet._reader import FORMULA_TAG, WorkSheetParser
+    from openpyxl.worksheet.cell_range import CellRange
+
+    arrays: list[Any] = []  # the areas of array formulas without a result; only their first cells have the formula
 
     class Parser(WorkSheetParser):  # type: ignore[misc]
         def parse_cell(self, element: Any) -> Any:
             cell = super().parse_cell(element)
+            formula = element.find(FORMULA_TAG)
             # A formula of the type "str" without a value has the result "".
-            if cell["value"] is None and cell["data_type"] != "str" and element.find(FORMULA_TAG) is not None:
+            lacks_result = formula is not None and cell["value"] is None and cell["data_type"] != "str"
+            if lacks_result and formula.get("t") == "array" and ":" in formula.get("ref", ""):
+                arrays.append(CellRange(formula.get("ref")))
+            if lacks_result or any(_is_in(area, cell["row"], cell["column"]) for area in arrays):
                 cell.update(value=NOT_CALCULATED, data_type="e")
             return cell
 
     book = sheet.parent
+    as_text = unrounded if is_exact else formatted
     with sheet._get_source() as source:
         parser = Parser(source, sheet._shared_strings, True, book.epoch, book._date_formats, book._timedelta_formats)
         for _, row in parser.parse():
             for cell in (ReadOnlyCell(sheet, **fields) for fields in row if fields["value"] is not None):
-                text = cell.value if cell.data_type == "e" else formatted(cell.value, cell.number_format)
+                text = cell.value if cell.data_type == "e" else as_text(cell.value, cell.number_format)
                 yield cell.row, cell.column, text
     merged += parser.merged_cells.mergeCell if parser.merged_cells else ()
+
+
+def _is_in(area: Any, row: int, column: int) -> bool:
+    return bool(area.min_row <= row <= area.max_row and area.min_col <= column <= area.max_col)

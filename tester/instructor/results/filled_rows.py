@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
@@ -12,6 +11,7 @@ from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import Grade, Scale, SubmissionScore, shown
 from tester.instructor.intake.identity import owner_of, spellings
 from tester.instructor.intake.students_in_list import identity_in, name_in, numbers_in
+from tester.instructor.lists.number_formats import number_in
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, Table
 from tester.instructor.platforms import canvas, moodle
@@ -20,7 +20,7 @@ from tester.instructor.results.upload import Upload
 from tester.instructor.results.written_grades import Cell, Held, WrittenGrades
 from tester.instructor.term.roster import Student
 
-__all__ = ["FilledRows", "number_in"]
+__all__ = ["FilledRows"]
 
 _WHY_HELD = {
     Held.PRESENT: "these students are left out, because the gradebook already has their grades: {}",
@@ -238,12 +238,6 @@ class FilledRows:
         if why:
             self.left_out.append(f"{name}: no report, since {why}")
         return self._reports is not None and not why
-
-
-def number_in(text: str) -> Decimal | None:
-    """Parses a number, which may have a decimal comma. Returns None for any other text."""
-    found = re.fullmatch(r"-?\d*[.,]?\d+", text.strip())
-    return Decimal(found[0].replace(",", ".")) if found else None
 
 
 def _version_of(score: SubmissionScore) -> str:

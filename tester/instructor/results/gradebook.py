@@ -2,11 +2,16 @@
 
 worksheet.csv, grades.sqlite --fill--> Filled --write--> upload.csv: the columns that the system needs, and the points
                                    `--write_reports--> feedback.zip
+
+An instructor's own list is not reduced to an upload. It keeps its format, and only the cells of the points change.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import functools
+import itertools
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
 from pathlib import Path
@@ -31,12 +36,15 @@ from tester.course.runs.scores import Scale, shown
 from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.intake.students_in_list import WHO, staff_warning, students_of
 from tester.instructor.lists.archives import zipped
+from tester.instructor.lists.number_formats import number_in
+from tester.instructor.lists.own_list import CannotFill, OwnList
 from tester.instructor.lists.safe_text import csv_text
-from tester.instructor.lists.spreadsheet import SheetRow, Table, list_bytes, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, Table, list_bytes, parse_tables
+from tester.instructor.lists.workbook import is_workbook
 from tester.instructor.platforms import canvas, moodle
 from tester.instructor.results.class_page import REPORT
 from tester.instructor.results.feedback import Reports
-from tester.instructor.results.filled_rows import FilledRows, number_in
+from tester.instructor.results.filled_rows import FilledRows
 from tester.instructor.results.results_folder import edited, keep_copy
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.upload import Upload
@@ -45,6 +53,8 @@ from tester.instructor.term.facts import open_grading
 from tester.instructor.term.teams import best_reading
 
 __all__ = ["Filled", "fill", "register"]
+
+_WORKBOOK_SUFFIXES = (".xlsx", ".xlsm", ".xltx", ".xltm", ".xlsb", ".xls", ".ods", ".fods", ".numbers")
 
 
 @dataclass(frozen=True)
@@ -65,6 +75,7 @@ class Filled:
         steps: instructions that tell the instructor how to upload the files to the course system.
         earlier: messages that name the students whose grades are left out or repeated because of an earlier upload.
         above: the lines above the header of an instructor's own list, such as a title.
+        own_list: the file of an instructor's own list, or None for a list from Moodle or Canvas.
     """
 
     lines: tuple[tuple[str, ...], ...]
@@ -78,21 +89,65 @@ class Filled:
     steps: tuple[str, ...] = ()
     earlier: tuple[str, ...] = ()
     above: tuple[tuple[str, ...], ...] = ()
+    own_list: OwnList | None = None
 
     def write(self, path: Path) -> Path | None:
-        """Writes the list as CSV, in the form that Moodle and Canvas read.
+        """Writes the list. An instructor's own list keeps its format, unless it is a workbook and `path` is not.
+
+        Any other list is written as CSV, in the form that Moodle and Canvas read.
 
         If `path` already has other content, such as the export itself, it is backed up first. Returns the path of the
         backup, or None if none was needed.
 
         Raises:
+            CannotFill: writing to `path` would lose something. Nothing was written.
             UsageError: the file cannot be written.
         """
-        return _write(path, csv_text((*self.above, *self.lines)).encode(), "--out")
+        return _write(path, self._content_for(path), "--out")
+
+    def write_beside(self, path: Path) -> Path:
+        """Writes the list as CSV into a file beside `path`, without replacing any file. Returns that file's path."""
+        content = self._as_csv()
+        endings = itertools.chain([""], (f"-{number}" for number in itertools.count(2)))
+        files = (path.with_name(f"{path.stem}-points{ending}.csv") for ending in endings)
+        with on_os_error(f"the points cannot be written beside {path}"):
+            beside = next(file for file in files if not file.exists() or file.read_bytes() == content)
+            write_output(beside, content)
+        return beside
+
+    def is_converted(self, path: Path) -> bool:
+        """Whether `path` gets only the values of an instructor's own workbook, as CSV."""
+        return self.own_list is not None and self.own_list.is_workbook and not _is_for_workbook(path)
+
+    def _content_for(self, path: Path) -> bytes:
+        own = self.own_list
+        if not _is_for_workbook(path):
+            return self._as_csv() if own is None or own.is_workbook else own.filled()
+        if own is None:
+            raise CannotFill("an upload for Moodle or Canvas must be a CSV file")
+        # Excel refuses to open a workbook with the wrong suffix, such as one with macros that ends in .xlsx.
+        if path.suffix.lower() not in (own.suffix, ""):
+            raise CannotFill(f"{own.path} cannot be converted to the format {path.suffix}")
+        # The suffix does not settle the format, because some course systems export text as .xls.
+        if not own.is_workbook and _holds_workbook(path):
+            raise CannotFill(f"it is a workbook, but {own.path} is a text file")
+        return own.filled()
+
+    def _as_csv(self) -> bytes:
+        return csv_text((*self.above, *self.lines)).encode()
 
     def write_reports(self, path: Path) -> Path | None:
         """Writes the reports as a zip archive. Backs up an existing file as `write` does."""
         return _write(path, zipped(self.reports), "--feedback")
+
+
+def _is_for_workbook(path: Path) -> bool:
+    return path.suffix.lower() in _WORKBOOK_SUFFIXES or _holds_workbook(path)
+
+
+def _holds_workbook(path: Path) -> bool:
+    with on_os_error(f"--out {path} cannot be written"):
+        return path != STDOUT and path.is_file() and is_workbook(path.read_bytes())
 
 
 def _write(path: Path, content: bytes, option: str) -> Path | None:
@@ -146,14 +201,9 @@ def fill(
                 f"part {', '.join(parts)} is worth 0 points, which cannot be scaled to {most:g}; leave out --of, or "
                 f"write `of = false` under [instructor.{parts[0]}] in course.toml"
             )
-        tables = read_tables(
-            gradebook,
-            "",
-            lambda columns: not WHO.isdisjoint(columns),
-            "one for the student and one for the points, such as name,2A",
-        )
+        data, parse = list_bytes(gradebook, ""), functools.partial(_tables_in, gradebook)
         with moodle.english_only(gradebook):
-            table = moodle.with_true_groups(best_reading(tables, upload.matcher))
+            table = moodle.with_true_groups(best_reading(parse(data), upload.matcher))
             rows = students_of(table.rows)
             keys_of_rows = upload.match(rows, teams)
             at = _column(table, column, parts, gradebook)
@@ -177,10 +227,13 @@ def fill(
         filled = FilledRows(
             store, upload, table, at, scale, reports,
             missing_as_zero=missing_as_zero, with_comments=with_comments, all_rows=all_rows,
-            is_written_file=is_written_file(store, list_bytes(gradebook, "")),
+            is_written_file=is_written_file(store, data),
         )  # fmt: skip
         filled.fill(rows, keys_of_rows)
+        own_list = None
         if filled.is_own_list:
+            points = {row.line: filled.lines[row.where][at] for row in rows if row.where in filled.lines}
+            own_list = OwnList(gradebook, data, table, parse, at, points)
             lines = [table.written, *(filled.lines.get(row.where, row.written) for row in table.rows)]
         else:
             kept = _columns_to_upload(table, at, with_comments=with_comments)
@@ -218,7 +271,14 @@ def fill(
         steps=tuple(_steps(table, at, filled, has_reports=with_reports, has_comments=with_comments)),
         earlier=tuple(filled.earlier),
         above=table.above if filled.is_own_list else (),
+        own_list=own_list,
     )
+
+
+def _tables_in(path: Path, data: bytes) -> Iterator[Table]:
+    expected = "one for the student and one for the points, such as name,2A"
+    # A cell that shows 12 may hold the grade 12.46, which must neither be copied as 12 nor be compared as 12.
+    return parse_tables(path, data, lambda columns: not WHO.isdisjoint(columns), expected, is_exact=True)
 
 
 def _columns_to_upload(table: Table, at: int, *, with_comments: bool) -> Sequence[int]:
@@ -269,7 +329,10 @@ def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal
         )
     texts = [row.written[at] for row in heads] or [row.cells.get(moodle.MAXIMUM, "") for row in table.rows[:1]]
     for text in texts:
+        # The maximum 1,200 can mean 1.2 or 1200, so it agrees with either.
         most = number_in(text)
+        if most != of and re.fullmatch(r"[1-9]\d{0,2},\d{3}", text.strip()):
+            most = number_in(text.replace(",", ""))
         if most is not None and most != of:
             raise UsageError(
                 f"the column {table.written[at]!r} is out of {shown(most)} points, but raftlab's points are out of "
@@ -285,8 +348,8 @@ def register(app: typer.Typer) -> None:
     app.command(
         "gradebook",
         epilog="Exit codes: 0 if all points were written or had been uploaded before, 1 if some students' points or "
-        "reports could not be written or it is unclear what you uploaded earlier, 2 for a usage error, and "
-        "3 for an internal error of raftlab.",
+        "reports could not be written, the points had to go into another file than --out, or it is unclear what you "
+        "uploaded earlier, 2 for a usage error, and 3 for an internal error of raftlab.",
     )(with_course_defaults(gradebook_command, *_FROM_COURSE, grades="results", out="upload"))
 
 
@@ -306,7 +369,10 @@ def gradebook_command(
     out: Annotated[
         Path,
         typer.Option(
-            parser=output_path, help=f"The CSV file to write, which you then upload. {DASH_HELP}", show_default=False
+            parser=output_path,
+            help="The CSV file to write, which you then upload. For a list of your own, this can also be the list "
+            f"itself, even if it is an Excel workbook. {DASH_HELP}",
+            show_default=False,
         ),
     ],
     column: Annotated[
@@ -383,9 +449,9 @@ def gradebook_command(
     team gets the team's points.
 
     For Moodle and Canvas, the new file lists only the students who get points,
-    so uploading it does not change anyone else's grade. Any other list keeps all
-    its rows and columns. A cell that contains text, such as EX for an excused
-    student, is not overwritten.
+    so uploading it does not change anyone else's grade. In any other list, only
+    the cells of the points change. A cell that contains text, such as EX for an
+    excused student, is not overwritten.
 
     Before you upload grades a second time, export the list of students again.
     The command then keeps any grade that somebody has changed since your upload.
@@ -422,9 +488,9 @@ def gradebook_command(
         all_rows=all_rows,
     )
     err = Console(stderr=True, highlight=False)
-    if copy := found.write(out):
-        warn(err, f"{out} was replaced; its previous content is now in {copy}")
-    say(err, f"{name_of(out)}: wrote the column {found.column!r} for {found.count} student{'s' * (found.count != 1)}")
+    written = _write_list(err, found, gradebook, out)
+    students = "1 student" if found.count == 1 else f"{found.count} students"
+    say(err, f"{name_of(written)}: wrote the column {found.column!r} for {students}")
     if feedback is not None:
         if copy := found.write_reports(feedback):
             warn(err, f"{feedback} was replaced; its previous content is now in {copy}")
@@ -441,4 +507,28 @@ def gradebook_command(
         say(err, line, "red")
     for step in found.steps:
         say(err, step)
-    raise typer.Exit(1 if found.left_out else 0)
+    raise typer.Exit(1 if found.left_out or written != out else 0)
+
+
+def _write_list(err: Console, found: Filled, gradebook: Path, out: Path) -> Path:
+    """Writes the list to `out`, or beside it if that would lose something. Returns the path of the written file."""
+    try:
+        copy = found.write(out)
+    except CannotFill as why:
+        beside = found.write_beside(out)
+        warn(err, f"{name_of(out)} was not written, because {why}; the list with the points is in {beside} instead")
+        return beside
+    own = found.own_list
+    if copy and not out.samefile(gradebook):
+        warn(err, f"{out} was replaced; its previous content is now in {copy}")
+    elif copy and own:
+        say(err, f"the previous version of {out} is saved as {copy}")
+    elif copy:  # with all its rows and columns, the upload would overwrite grades that have changed since the export
+        warn(err, f"{out} now has only the rows and columns to upload; the complete export is saved as {copy}")
+    if own and found.is_converted(out):
+        warn(
+            err,
+            f"{name_of(out)} has only the values of one sheet of {own.path}, and results of formulas do not include "
+            f"the new points; to get the whole workbook, give --out a name that ends in {own.suffix}",
+        )
+    return out
