@@ -49,7 +49,7 @@ def result_of(score: SubmissionScore, submission: Mapping[str, str]) -> dict[str
     tests = [
         {
             "test-name": f"{test.rule.part} {test.rule.test}",
-            "passed": test.is_success,
+            "passed": test.has_full_points,
             **_whole(test.points or Decimal(0), test.of),
         }
         for test in score.tests

@@ -268,13 +268,16 @@ def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) ->
     title = f"part {part.part}, {TITLES[part.part]}: {shown(part.points)} of {shown(part.of)} points"
     if pending := sum((test.of for test in part.unresolved), Decimal(0)):
         title += f" so far; {shown(pending)} points are not decided yet"
+    elif any(test.is_settled for test in part.tests):
+        title += " (provisional)"
     say(out, title, "bold")
     if all(test.absent for test in part.tests):
         say(out, f"  {part.tests[0].sentence}", "red")
         return
     firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
     verdicts = {str(first.verdict) for first in firsts if first is not None}
-    if len(part.tests) > 1 and None not in firsts and len(verdicts) == 1 and not part.points:  # it may be unwritten
+    fail_alike = len(part.tests) > 1 and None not in firsts and len(verdicts) == 1
+    if fail_alike and not part.points and not any(test.account for test in part.tests):  # it may be unwritten
         say(out, f"  every test fails in the same way: {verdicts.pop()}", "red")
         return
     for test in part.tests:
@@ -319,10 +322,12 @@ def _show(out: Console, test: TestScore, folder: Path) -> None:
     points = "" if test.points is None else f", {shown(test.points)} of {shown(test.of)} points"
     style = "green" if test.passed and not (test.failed or test.unresolved) else "red"
     say(out, f"  {rule.test}: {passed}{points}", style)
+    if test.account:
+        say(out, f"      {test.account}")
     first = _first(test)
     if first is not None:
         say(out, f"      {first.verdict}")
-        command = first.job.replay_command(_solution(folder))
+        command = first.replay_command(_solution(folder))
         say(out, f"      {command}", "bold")
         if cost := test.cost_of(first):
             say(out, f"      {cost}")

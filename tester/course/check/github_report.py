@@ -47,7 +47,11 @@ class GitHubReport:
 
     def write(self, score: SubmissionScore, secret_points: Decimal = Decimal(0)) -> None:
         """Writes the summary table and the step's outputs. Pending points count as zero."""
-        points = f"{shown(score.total)} of {shown(score.of)} points{'' if score.is_final else ' so far'}"
+        points = f"{shown(score.total)} of {shown(score.of)} points"
+        if score.unresolved:
+            points += " so far"
+        elif score.is_provisional:
+            points += " (provisional)"
         if secret_points:
             points += f"; secret tests, which only your instructor runs, are worth {shown(secret_points)} more"
         table = [f"## {points}", ""]
@@ -57,7 +61,7 @@ class GitHubReport:
         if lines := loss_lines(score):
             table += [*(f"- {_escaped(harmless(line, len(line)))}" for line in lines), ""]
         table += ["| test | points | result |", "|---|--:|---|", *map(_row, score.tests)]
-        is_full = all(test.is_success for test in score.tests)
+        is_full = all(test.has_full_points for test in score.tests)
         if self._in_classroom50 is None:
             tests = [_result(test) for test in score.tests]
             result = {
@@ -72,7 +76,7 @@ class GitHubReport:
         else:
             _write(Path("result.json"), "w", json.dumps(result_of(score, self._in_classroom50), indent=2))
             _write(Path("release-body.md"), "w", *table)  # the runner copies it to the page of the run
-        status = "success" if is_full else "failure" if score.is_final else "error"
+        status = "success" if is_full else "error" if score.unresolved else "failure"
         _write(self._output, "a", f"status={status}", f"summary={points}")
 
 
@@ -84,7 +88,7 @@ def _write(path: Path, mode: str, *lines: str) -> None:
 def _result(test: TestScore) -> dict[str, Any]:
     return {
         "name": f"{test.rule.part} {test.rule.test}",
-        "status": "error" if test.points is None else "pass" if test.is_success else "fail",
+        "status": "error" if test.points is None else "pass" if test.has_full_points else "fail",
         "score": float(test.points or 0),
         "message": _message(test),
         "line_no": 0,
@@ -94,10 +98,15 @@ def _result(test: TestScore) -> dict[str, Any]:
 def _message(test: TestScore) -> str:
     if not test.failed:
         return test.sentence
+    return _first_failure(test, test.tally.counts if test.tally else "")
+
+
+def _first_failure(test: TestScore, preface: str = "") -> str:
+    """Describes the first failed run in at most `_MOST_VERDICT` bytes, `preface` included, and adds its command."""
     first = test.failed[0]
     cost = _cut(test.cost_of(first), _MOST_VERDICT // 3)
-    verdict = _cut(str(first.verdict), _MOST_VERDICT - len(cost.encode()))
-    return "; ".join(filter(None, (verdict, cost, first.job.replay_command())))
+    verdict = _cut(str(first.verdict), _MOST_VERDICT - len((preface + cost).encode()))
+    return "; ".join(filter(None, (preface, verdict, cost, first.replay_command())))
 
 
 def _cut(text: str, most_bytes: int) -> str:
@@ -107,7 +116,10 @@ def _cut(text: str, most_bytes: int) -> str:
 
 def _row(test: TestScore) -> str:
     points = "pending" if test.points is None else f"{shown(test.points)} of {shown(test.of)}"
-    return f"| {test.rule.part} `{test.rule.test}` | {points} | {_escaped(_message(test))} |"
+    result = _escaped(test.account or test.sentence)
+    if test.failed:
+        result = f"{_escaped(_first_failure(test))}<br>{result}"
+    return f"| {test.rule.part} `{test.rule.test}` | {points} | {result} |"
 
 
 def _escaped(text: str) -> str:

@@ -17,7 +17,7 @@ _TREE = typer.Argument(
     metavar="DIR", help="The students' lab folder, which tester release created.", show_default=False
 )
 _RUNS = typer.Option(min=1, help="How many times to run each test after each push.", metavar="N")
-_SO_FAR = "Stop after this many minutes, and score each test by the runs that have finished."
+_SO_FAR = "Stop after this many minutes, and give provisional points for the runs that have finished."
 _MINUTES = typer.Option(min=1, max=355, help=_SO_FAR, metavar="N")
 _FORCE = typer.Option("--force", help="Overwrite the file if it already exists.")
 

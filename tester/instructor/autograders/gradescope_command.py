@@ -151,7 +151,8 @@ def _say_time_needed(console: Console, course: Course, minutes: int) -> None:
         warn(
             console,
             f"with the limit of {minutes} minutes, only the runs that finish will count, so rare failures may be "
-            f"missed; to finish all runs, use {remedy}",
+            f"missed and the points will be provisional; to finish all runs, use {remedy}, or get the final points by "
+            "running `tester grade` on Gradescope's export",
         )
 
 

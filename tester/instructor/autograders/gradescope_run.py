@@ -2,9 +2,9 @@
 
     submission/, submission_metadata.json --> tester grade, in a process with a time limit --> results/results.json
 
-Nobody can continue this grading, so no points stay pending: each test is scored by the runs that finished. If the
-autograder itself fails, results.json reports that failure. Gradescope shows this program's printed output only to the
-instructor.
+Nobody can continue this grading, so no points stay pending: each test is scored by the runs that finished, and such
+points are provisional. If the autograder itself fails, results.json reports that failure. Gradescope shows this
+program's printed output only to the instructor.
 """
 
 from __future__ import annotations
@@ -42,6 +42,10 @@ RESERVE_S = 60.0
 _STOPPING_S = 30.0
 _GRADED = (0, 1)
 _NOT_COPIED = {".git"}
+_FOR_FINAL_POINTS = (
+    'for the final points, choose "Export Submissions" on Gradescope and run `tester grade` on the export; see '
+    "docs/teaching/gradescope.md"
+)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -130,7 +134,7 @@ def _score_finished_runs(out: Path, course: Path, settings: dict[str, Any]) -> N
         points = write(store, load_course(course, parts=settings["parts"], runs=settings["runs"]), out, settle=True)
     for score in points.scores.values():
         if score.shortfall:
-            print(score.shortfall)
+            print(score.shortfall, _FOR_FINAL_POINTS, sep="\n")
 
 
 def _copy(folder: Path, to: Path) -> None:

@@ -129,15 +129,24 @@ def _without_dates(workbook: bytes) -> bytes:
 
 def _points(score: SubmissionScore) -> list[str]:
     low, high = score.bounds
-    status = _REFUSED if score.refused else _PENDING if score.unresolved else "partial" if score.is_partial else "final"
     total = ["", shown(score.of), "", ""] if score.refused else [
         shown(score.total), shown(score.of), shown(low), shown(high),
     ]  # fmt: skip
     return [
-        status, *total, f"{score.days_late:g}", shown(score.deduction),
+        _status(score), *total, f"{score.days_late:g}", shown(score.deduction),
         *(shown(part.points) if part.is_graded else "" for part in score.parts),
         *(_test(test) if part.is_graded else "" for part in score.parts for test in part.tests),
     ]  # fmt: skip
+
+
+def _status(score: SubmissionScore) -> str:
+    if score.refused:
+        return _REFUSED
+    if score.unresolved:
+        return _PENDING
+    if score.is_provisional:
+        return "provisional"
+    return "partial" if score.is_partial else "final"
 
 
 def _test(test: TestScore) -> str:

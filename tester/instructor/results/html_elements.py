@@ -87,7 +87,8 @@ def points(test: TestScore) -> Markup:
 def passes(test: TestScore) -> Markup:
     """Formats how many runs passed, with a bar for the confidence interval if there is one."""
     if test.interval is None:
-        return tag("small", f"{len(test.passed)} of {test.counted}, final") if test.counted else Markup("–")
+        state = "provisional" if test.is_settled else "final"
+        return tag("small", f"{len(test.passed)} of {test.counted}, {state}") if test.counted else Markup("–")
     if test.counted == 1:  # the interval would span 79 % of the bar, whatever the run showed
         return tag("small", f"{len(test.passed)} of 1")
     low, high = test.interval

@@ -7,7 +7,7 @@ text, so nothing that a submission printed is interpreted as markup.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from types import MappingProxyType
 from typing import Any
@@ -17,10 +17,10 @@ from tester.course.rules.days_late import shown_days
 from tester.course.runs.artefacts import NO_REPLAY
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.lost_points import loss_lines
-from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.course.runs.scores import HOW_TO_FINISH, SubmissionScore, TestScore, shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain, plain_lines
-from tester.instructor.results.similar_failures import kinds, kinds_of
+from tester.instructor.results.similar_failures import SimilarFailures, kinds, kinds_of
 
 __all__ = [
     "MOST_KINDS",
@@ -29,6 +29,7 @@ __all__ = [
     "exception_sentences",
     "fault_json",
     "grade_sentences",
+    "more_kinds",
     "pending_sentence",
     "points_sentence",
     "refusal_json",
@@ -57,7 +58,9 @@ _NOT_YET_SEEN = frozenset(VISIBILITIES) - {"visible"}
 Students always see the top-level `output`, so that text must not reveal these tests.
 """
 
-_HIDDEN_SHORTFALL = "some runs of tests that are not shown did not finish in time; only the finished runs count"
+_HIDDEN_SHORTFALL = (
+    f"some runs of tests that are not shown did not finish, so their points are provisional; {HOW_TO_FINISH}"
+)
 
 _FAULT = (
     "The autograder itself failed, so this 0 is not your score, and says nothing about your submission. "
@@ -148,7 +151,8 @@ def points_sentence(seen: SubmissionScore, score: SubmissionScore) -> str:
     `score` is the full score, and `seen` is the same score without the hidden tests.
     """
     which = "" if len(seen.tests) == len(score.tests) else " in the tests that are shown"
-    return f"{shown(seen.total)} of {shown(seen.of)} points{which}"
+    caveat = " (provisional)" if seen.is_provisional else ""
+    return f"{shown(seen.total)} of {shown(seen.of)} points{which}{caveat}"
 
 
 def why_no_points(score: SubmissionScore) -> str:
@@ -156,11 +160,23 @@ def why_no_points(score: SubmissionScore) -> str:
 
     Returns "" if some test earned points, or if no run failed.
     """
-    found = kinds(failure for test in score.tests for failure in test.failed)
-    if score.earned or not found:
+    failures = [failure for test in score.tests for failure in test.failed]
+    if score.earned or not failures:
         return ""
+    # A harmless run that costs less than other failures is not the reason for the 0, however often it occurs.
+    costly = [run for test in score.tests for run in test.failed if not (run.is_only_risk and test.tally)]
+    if 0 < len(costly) < len(failures):
+        return f"No test has earned points. The most common failure at full cost: {kinds(costly)[0].verdict}"
+    found = kinds(failures)
     which = "The runs failed like this" if len(found) == 1 else "The most common failure"
     return f"No test has earned points. {which}: {found[0].verdict}"
+
+
+def more_kinds(rest: Sequence[SimilarFailures]) -> str:
+    """Returns a text such as `2 more kinds of failure in 5 runs`, for the kinds that are not described."""
+    runs = sum(len(kind.failures) for kind in rest)
+    more = "1 more kind" if len(rest) == 1 else f"{len(rest)} more kinds"
+    return f"{more} of failure in {runs} {'run' if runs == 1 else 'runs'}"
 
 
 def exception_sentences(score: SubmissionScore) -> Iterator[str]:
@@ -219,6 +235,12 @@ def _is_hidden_at_first(test: TestScore) -> bool:
     return test.rule.visibility in _NOT_YET_SEEN
 
 
+def _is_passed(test: TestScore) -> bool:
+    if test.of:
+        return test.has_full_points
+    return bool(test.passed) and not test.failed  # a test that is worth nothing has full points even if it fails
+
+
 def _test_json(test: TestScore, number: str, reports: Mapping[Job, bytes]) -> dict[str, Any]:
     rule = test.rule
     data: dict[str, Any] = {}
@@ -226,7 +248,7 @@ def _test_json(test: TestScore, number: str, reports: Mapping[Job, bytes]) -> di
         data["score"] = float(test.points)
     data["max_score"] = float(test.of)
     if not test.unresolved:
-        data["status"] = "failed" if test.failed or not test.passed else "passed"
+        data["status"] = "passed" if _is_passed(test) else "failed"
     tags = [rule.part, *(["flaky"] if test.flaky else []), *(["unresolved"] if test.unresolved else [])]
     return {
         **data,
@@ -253,17 +275,18 @@ def _output(test: TestScore, reports: Mapping[Job, bytes]) -> Iterator[str]:
     yield test.sentence
     if test.failed:
         yield f"it {test.rule.condition}"
+    if test.account:
+        yield test.account
     found = kinds_of(test)
     for kind in found[:MOST_KINDS]:
-        count = len(kind.failures)
         yield ""
-        yield f"{count} {'run' if count == 1 else 'runs'}: {kind.verdict}"
+        yield f"{kind.runs}: {kind.verdict}"
         if cost := test.cost_of(kind.failures[0]):
             yield plain(cost)
-        command = kind.failures[0].job.replay_command()
+        command = kind.failures[0].replay_command()
         yield NO_REPLAY if test.rule.is_secret else f"replay: {command}"
     if len(found) > MOST_KINDS:
-        yield f"\nand {len(found) - MOST_KINDS} more kinds of failure"
+        yield f"\nand {more_kinds(found[MOST_KINDS:])}"
     job = next((failure.job for failure in test.failed if failure.job in reports), None)
     if job is not None:
         text, whole = plain_lines(reports[job], _MOST_REPORT)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import TestScore
@@ -21,10 +21,17 @@ class SimilarFailures:
     """Similar failures in their original order; the first serves as the example."""
 
     failures: tuple[Outcome, ...]
+    are_harmless: bool = False
 
     @property
     def verdict(self) -> str:
         return verdict_of(self.failures[0])
+
+    @property
+    def runs(self) -> str:
+        """A text such as "3 runs" or "1 harmless run"."""
+        noun = "harmless run" if self.are_harmless else "run"
+        return f"1 {noun}" if len(self.failures) == 1 else f"{len(self.failures)} {noun}s"
 
 
 def kinds(failures: Iterable[Outcome]) -> list[SimilarFailures]:
@@ -33,22 +40,26 @@ def kinds(failures: Iterable[Outcome]) -> list[SimilarFailures]:
 
 
 def kinds_of(test: TestScore) -> list[SimilarFailures]:
-    """Groups a test's failures like `kinds`, but the groups that have only risked harm come last."""
-    return sorted(kinds(test.failed), key=lambda kind: kind.failures[0].is_only_risk)
+    """Groups a test's failures like `kinds`. If harmless runs cost less, they come last, in groups of their own."""
+    if test.tally is None:
+        return kinds(test.failed)
+    costly = [failure for failure in test.failed if not failure.is_only_risk]
+    harmless = [failure for failure in test.failed if failure.is_only_risk]
+    return [*kinds(costly), *(replace(kind, are_harmless=True) for kind in kinds(harmless))]
 
 
 def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
     """Groups the failing tests, so that a failure which many tests share can be shown once.
 
-    Tests share a group if every run of each of them fails with the same kind of verdict. For example, if the code does
-    not even start, all tests form one group. Any other failing test is alone in its group.
+    Tests share a group if every run of each of them fails with the same kind of verdict, and at the same cost. For
+    example, if the code does not even start, all tests form one group. Any other failing test is alone in its group.
     """
     found: dict[object, list[TestScore]] = {}
     for test in tests:
         if test.failed:
-            verdict_kinds = {failure.verdict and failure.verdict.kind for failure in test.failed}
-            is_always = not test.passed and len(verdict_kinds) == 1
-            shared = verdict_kinds.pop(), risk_of(test.failed[0].verdict)
+            is_always = not test.passed and len(kinds_of(test)) == 1
+            verdict = test.failed[0].verdict
+            shared = verdict and verdict.kind, risk_of(verdict)
             found.setdefault(shared if is_always else test.rule.test, []).append(test)
     return list(found.values())
 

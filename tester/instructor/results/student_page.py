@@ -16,6 +16,7 @@ from tester.instructor.results.results_json import (
     MOST_KINDS,
     exception_sentences,
     grade_sentences,
+    more_kinds,
     pending_sentence,
     points_sentence,
     why_no_points,
@@ -120,6 +121,8 @@ def _notes(score: SubmissionScore) -> Iterator[Markup]:
         yield tag("p", why, " ", tag("a", "What failed", href="#failed"), class_="note bad")
     for sentence in (*exception_sentences(score), *grade_sentences(score)):
         yield tag("p", sentence, class_="note")
+    if score.is_provisional:
+        yield tag("p", score.shortfall, class_="note doubt")
     if score.unresolved:
         yield tag("p", pending_sentence(score), class_="note doubt")
     for note in score.notes:
@@ -187,13 +190,15 @@ def _tests_table(part: PartScore) -> Markup:
 def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
     yield tag("h3", f"{test.rule.part} ", code(test.rule.test), id=anchor(test))
     yield tag("p", test.sentence)
+    if test.account:
+        yield tag("p", test.account)
     found = kinds_of(test)
     for kind in found[:MOST_KINDS]:
         yield _kind(test, kind, artefacts)
     if len(found) > MOST_KINDS:
         rest = [failure for kind in found[MOST_KINDS:] for failure in kind.failures]
         seeds = ", ".join(str(failure.job.seed) for failure in rest[:10])
-        yield tag("p", f"And {len(found) - MOST_KINDS} more kinds of failure, with seeds {seeds}.", class_="soft")
+        yield tag("p", f"And {more_kinds(found[MOST_KINDS:])}, with seeds {seeds}.", class_="soft")
 
 
 def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
@@ -205,14 +210,13 @@ def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[s
 
 
 def _kind(test: TestScore, kind: SimilarFailures, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Markup:
-    count = len(kind.failures)
     kept = [failure for failure in kind.failures if artefacts.get(failure.job)]
     example = kept[0] if kept else kind.failures[0]
-    command = tag("code", example.job.replay_command(), class_="command", tabindex=0)
+    command = tag("code", example.replay_command(), class_="command", tabindex=0)
     pieces = [
         tag("p", kind.verdict, class_="verdict"),
         *([tag("p", plain(cost))] if (cost := test.cost_of(example)) else []),
-        tag("p", "1 run" if count == 1 else f"{count} runs that fail in the same way", class_="soft"),
+        tag("p", kind.runs if len(kind.failures) == 1 else f"{kind.runs} that fail in the same way", class_="soft"),
         tag("p", NO_REPLAY, class_="soft") if test.rule.is_secret else command,
     ]
     for place, failure in enumerate(kept):

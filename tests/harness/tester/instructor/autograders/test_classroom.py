@@ -178,5 +178,5 @@ def test_a_push_that_runs_out_of_time_is_scored_by_one_run_of_each_test_of_each_
 
     assert command("check", "class/ann", "--course", "course.toml", "--github", "--runs", 5, "--workers", 1).exit_code
 
-    assert outputs(step)["summary"] == "200 of 200 points; time ran out"
+    assert outputs(step)["summary"] == "200 of 200 points (provisional); time ran out"
     assert "after 4 of 20 runs" in (step / "summary").read_text()

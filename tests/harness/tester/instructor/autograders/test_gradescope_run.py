@@ -60,11 +60,14 @@ def results_after(tmp_path, monkeypatch):
     ],
     ids=["time limit", "harness errors"],
 )
-def test_an_unfinished_grading_is_scored_by_its_finished_runs(results_after, code, statuses, why):
+def test_an_unfinished_grading_is_scored_by_its_finished_runs(results_after, capsys, code, statuses, why):
     results = results_after(code, statuses)
     assert (results["score"], [test["score"] for test in results["tests"]]) == (10, [10, 0])
     assert why in results["output"]
     assert "1 test had no finished run" in results["output"]
+    assert results["extra_data"]["raftlab"]["final"] is False
+    assert "provisional" in results["output"]
+    assert "`tester grade` on the export" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
