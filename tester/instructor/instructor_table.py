@@ -73,7 +73,9 @@ class InstructorTable:
 
     def __init__(self, path: Path) -> None:
         self._path, top = path, CourseTable(use_course(path), f"{path}: ")
-        for name, other in {"": top, **{f".{part}": section for part, section in top.tables("part").items()}}.items():
+        of_course = [("", table) for table in (top, top.table("late"), *top.tables("test").values())]
+        of_parts = [(f".{part}", table) for part, table in top.tables("part").items()]
+        for name, other in (*of_course, *of_parts):
             for key in filter(other.data.__contains__, KEYS):
                 raise other.wrong(key, f"belongs under [{INSTRUCTOR}{name}]; move it there")
         table = top.table(INSTRUCTOR)

@@ -16,6 +16,14 @@ __all__ = ["INSTRUCTOR", "CourseTable", "suggestion"]
 INSTRUCTOR = "instructor"
 """The name of the table in course.toml that only the instructor's commands read."""
 
+_AT_THE_TOP = ("name", "parts", "runs", "policy", "threshold", "visibility", "timezone", "due", "risk_cost", "races")
+_UNDER_LATE = ("percent_per_day", "most_percent", "grace_hours", "slip_days")
+_PLACES = {
+    **dict.fromkeys(_AT_THE_TOP, "at the top of the file, above the first [table]"),
+    **dict.fromkeys(_UNDER_LATE, "under [late]"),
+}
+"""Where each of the course's keys belongs. A line that is appended to the file lands in whichever table comes last."""
+
 
 def suggestion(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
     """Returns the end of an error message about an unknown `key`. It suggests a similar name, or lists all names."""
@@ -133,4 +141,11 @@ class CourseTable:
         self._asked |= dict.fromkeys(read_elsewhere)
         for key in self.data:
             if key not in self._asked:
-                raise self.wrong(key, f"is not a key of course.toml{suggestion(key, list(self._asked))}")
+                raise self._unknown(key)
+
+    def _unknown(self, key: str) -> UsageError:
+        if key not in _PLACES:
+            return self.wrong(key, f"is not a key of course.toml{suggestion(key, list(self._asked))}")
+        # It may also be a misspelling, as `name` is for `names` under [instructor].
+        near = "".join(f", unless you meant {other}" for other in difflib.get_close_matches(key, list(self._asked), 1))
+        return self.wrong(key, f"belongs {_PLACES[key]}; move it there{near}")

@@ -16,6 +16,7 @@ import pytest
 from labrpc.errors import UsageError
 from tester.course.rules import course_rules
 from tester.course.rules.course_rules import Course, LateRule, TestRule, course_from, load_course
+from tester.course.rules.course_table import CourseTable
 from tester.course.rules.days_late import days_in
 from tester.course.rules.grading_options import graded_here
 from tester.course.rules.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
@@ -125,6 +126,9 @@ def test_policies_are_exact():
         ("due = 2026-10-01T10:00:00", "not a time with an offset from UTC, such as"),
         ("[late]\npercent_per_day = 101", "late.percent_per_day is 101, not a number in 0..100"),
         ("[late]\nper_day = 1", "late.per_day is not a key of course.toml; did you mean percent_per_day?"),
+        ("[late]\nrisk_cost = 1", "late.risk_cost belongs at the top of the file"),
+        ('[part.2A]\ntimezone = "UTC"', "part.2A.timezone belongs at the top of the file"),
+        ("slip_days = 2", "slip_days belongs under [late]"),
         ("late = 5", "late is 5, not a table"),
     ],
 )
@@ -132,6 +136,13 @@ def test_a_mistake_is_told_with_the_keys_path(text, expected):
     with pytest.raises(UsageError) as caught:
         course(text)
     assert expected in str(caught.value)
+
+
+def test_each_key_of_the_example_is_sent_back_to_its_place():
+    example = tomllib.loads((ROOT / "docs/course.toml").read_text(encoding="utf-8"))
+    for key in [*example["late"], *example.keys() - {"part", "test", "late"}]:
+        with pytest.raises(UsageError, match="belongs"):
+            CourseTable({key: 1}, "", "other.").done()
 
 
 def test_parts_by_other_rules_than_before_are_known():
