@@ -47,13 +47,13 @@ from tester.instructor.results.terminal_tables import points_table, submissions_
 from tester.instructor.results.unrun_work import foreseen_causes, unrun_causes, unrun_lines
 from tester.instructor.results.write_results import check_place, write
 from tester.instructor.similar.similar_code import similar_line
-from tester.instructor.term.changed_tests import record_tests
+from tester.instructor.term.changed_tests import record_tests, without_partial_credit
 from tester.instructor.term.changes import changes, days_that_stay, recall_shown
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.points import Points, derive, without_work
 from tester.instructor.term.read_class import ClassInput, read_class
 from tester.instructor.term.slip_days import overspent
-from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
+from tester.instructor.term.todays_rules import CourseFile, record_policies, with_todays_rules
 
 __all__ = ["GradeRequest", "grade", "register"]
 
@@ -308,6 +308,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
                     is_recorded=True,
                 )
                 file.save(store)
+                record_policies(store, course)
                 record_tests(store, course.parts, [submission.digest for submission in submissions])
             _print_kept(err, facts, course, download, course.changed_since(earlier))
             _do(err, store, course, request, submissions, inputs)
@@ -316,6 +317,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             return STOPPED
         points = _show(out, err, store, whole, request)
         warn(err, *changes(facts, points, course.parts), *_missing(facts, course), *_overspent(facts, whole, points))
+        warn(err, *without_partial_credit(whole.parts, points.scores.values()))
         warn(
             err,
             *["the students' lab differs from the files that `tester grade` used; the differences are listed above"]
@@ -455,7 +457,7 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
             err,
             "breaking a rule without causing a wrong result costs all of a test's points in this results folder, "
             "which an older raftlab created, but only a fifth in students' updated labs; to deduct the same in both "
-            f"places, write `risk_cost = 1` or `risk_cost = 0.2` in {FILE}",
+            f"places, write `risk_cost = 1` or `risk_cost = 0.2` at the top of {FILE}",
         )
     return course.as_begun(earlier)
 

@@ -7,16 +7,19 @@ import json
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 
+from labrpc.base.verdict import RULES, Verdict
 from tester.base.text import some
 from tester.course.runs.grades_database import Store
-from tester.course.runs.scores import SubmissionScore
+from tester.course.runs.scores import PartScore, SubmissionScore
 from tester.course.update.content_hash import content_hash
 from tester.engine.code_fingerprint import file_of_tests
 from tester.engine.graded import all_tests
+from tester.engine.risks import risk_of
 from tester.engine.run_inputs import data_of_tests
 from tester.instructor.lists.safe_text import plain
+from tester.judge.old_verdicts import OLD
 
-__all__ = ["outdated_results", "record_tests"]
+__all__ = ["outdated_results", "record_tests", "without_partial_credit"]
 
 _FACT = "tests"
 """The name of the stored fact: {part: {a submission's digest: the version of the part's tests}}."""
@@ -30,11 +33,11 @@ def record_tests(store: Store, parts: Iterable[str], digests: Collection[str]) -
     store.set_fact(_FACT, json.dumps(versions))
 
 
-def outdated_results(store: Store, parts: Iterable[str], scores: Collection[SubmissionScore]) -> list[str]:
+def outdated_results(store: Store, parts: Collection[str], scores: Collection[SubmissionScore]) -> list[str]:
     """Returns a warning for each of `parts` whose tests have changed since some of the `scores` were earned.
 
-    The course of these parts must be the current one. Releases up to 0.5.0 stored no version, so their results never
-    count as outdated.
+    The course of these parts must be the current one. Releases up to 0.5.0 stored no version, so their tests never
+    count as changed. The warnings of `without_partial_credit` are included.
     """
     versions, warnings = json.loads(store.fact(_FACT, "{}")), []
     for part in (part for part in parts if part in versions):
@@ -46,7 +49,36 @@ def outdated_results(store: Store, parts: Iterable[str], scores: Collection[Subm
                 f"the tests of {part}, or their data, have changed since the work of {some(names)} was graded, so "
                 f"these points come from the old tests; to use the new tests, grade {part} again before you upload"
             )
+    return [*warnings, *without_partial_credit(parts, scores)]
+
+
+def without_partial_credit(parts: Iterable[str], scores: Collection[SubmissionScore]) -> list[str]:
+    """Returns a warning for each of `parts` in which `risk_cost` cannot apply to a student's stored runs.
+
+    Releases up to 0.6.0 did not find out whether a risk does harm, so their failed runs cost all points.
+    """
+    warnings = []
+    for part in parts:
+        of_part = ((score, scored) for score in scores for scored in score.parts if scored.part == part)
+        if names := [plain(score.original) for score, scored in of_part if _may_lack_credit(scored)]:
+            warnings.append(
+                f"{part} was graded without partial credit for runs that break a rule but cause no wrong result, which "
+                f"may cost {some(names)} points; to apply the setting `risk_cost`, grade {part} again before you upload"
+            )
     return warnings
+
+
+def _may_lack_credit(part: PartScore) -> bool:
+    with_credit = [test for test in part.tests if test.rule.risk_cost < 1]
+    return any(_is_unassessed_risk(run.verdict) for test in with_credit for run in test.failed)
+
+
+def _is_unassessed_risk(verdict: Verdict | None) -> bool:
+    if verdict is None or risk_of(verdict):
+        return False
+    if verdict.breaks(OLD) or verdict.rule not in RULES:  # nothing is known about the rule, so it may show a risk
+        return True
+    return RULES[verdict.rule].shows == "risk"
 
 
 def _version(part: str) -> Sequence[str]:

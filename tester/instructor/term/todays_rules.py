@@ -8,20 +8,22 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from pathlib import Path
 
 import msgspec
 
-from tester.course.rules.course_rules import Course, load_course
+from tester.course.rules.course_rules import Course, TestRule, load_course
 from tester.course.runs.grades_database import Store
 from tester.engine.graded import graded_parts
 from tester.instructor.term.facts import stored_course
 
-__all__ = ["CourseFile", "with_todays_rules"]
+__all__ = ["CourseFile", "record_policies", "with_todays_rules"]
 
 _FACT = "course file"
+_POLICIES = "policies"
+"""The name of the stored fact {test: its policy when it was graded}. The stored rules follow each edit of the file."""
 
 
 class CourseFile(msgspec.Struct):
@@ -98,23 +100,28 @@ def with_todays_rules(
         for part in parts
         if is_one and part in due and due[part] != today.due.get(part, due[part])
     ]
-    too_few = {
-        rule.part: None
-        for rule in whole.tests
-        if (now := rules.get(rule.test, rule)).policy not in ("all", rule.policy) and rule.runs < now.runs
-    }
     warnings += (
         f"{part} has a new scoring policy, but was graded with fewer runs than {path} now asks for; grade {part} again"
-        for part in too_few
-    )
-    at_full_cost = {rule.part for rule in stored.tests} - {rule.part for rule in stored.tests if rule.risk_cost < 1}
-    warnings += (
-        f"{part} was graded without partial credit for runs that break a rule but cause no wrong result; to apply the "
-        f"setting `risk_cost` to all students, grade {part} again"
-        for part in parts
-        if part in at_full_cost and any(rule.risk_cost < 1 for rule in today.of_part(part))
+        for part in _parts_with_too_few_runs(store, whole, rules)
     )
     late = {**whole.late_before, **dict.fromkeys(parts, today.late)}
     slip_days = whole.slip_days if today.slip_days is None and {*whole.parts} - {*governed} else today.slip_days
     zone = today.timezone or whole.timezone
     return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), warnings
+
+
+def record_policies(store: Store, graded: Course) -> None:
+    """Records the policies with which the tests of `graded` are being graded."""
+    policies = json.loads(store.fact(_POLICIES, "{}")) | {rule.test: rule.policy for rule in graded.tests}
+    store.set_fact(_POLICIES, json.dumps(policies))
+
+
+def _parts_with_too_few_runs(store: Store, whole: Course, today: Mapping[str, TestRule]) -> list[str]:
+    """Returns the parts in which a test has a new policy that measures a share, and has had too few runs for it."""
+    policies, parts = json.loads(store.fact(_POLICIES, "{}")), []
+    for rule in whole.tests:
+        now = today.get(rule.test, rule)
+        graded_by = policies.get(rule.test, rule.policy)  # releases up to 0.7.0 did not record it
+        if now.policy not in ("all", graded_by) and rule.runs < now.runs and rule.part not in parts:
+            parts.append(rule.part)
+    return parts

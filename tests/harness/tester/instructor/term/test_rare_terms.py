@@ -68,7 +68,7 @@ def test_a_members_own_points_can_be_adjusted(course: QuickCourse) -> None:
 
 def test_a_new_policy_that_wants_more_runs_asks_for_another_grading(course: QuickCourse) -> None:
     course.grade("2A", [File("ann.zip")])
-    for policy, is_asked in (("all", False), ("fraction", True)):
+    for policy, is_asked in (("all", False), ("fraction", True), ("fraction", True)):
         course.write("course.toml", f'runs = "tuned-1"\npolicy = "{policy}"\npart.2B.runs = 1')
         said = course.grade("2B", [File("ann.zip")])
         assert any(each.startswith("2A has a new scoring policy") for each in said) == is_asked
