@@ -5,13 +5,15 @@ Nothing is run, so the decision rests on the strings in the tests:
     a public test spells out the file's path                  given, unless a secret test's strings fit the file too
     a public test has a pattern for it, or lists its folder   given only if no secret test reads any file
     anything else                                             withheld
+
+A call such as `load("small")` spells out the name that the helper builds from its argument with an f-string.
 """
 
 from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
@@ -20,6 +22,7 @@ from tester.base.course_parts import course_files, files_of_tests
 from tester.base.material import LABS, is_test_data, material_root
 from tester.base.text import some
 from tester.engine.run_inputs import MAY_READ_FILES, data_of_tests
+from tester.instructor.release.literal_calls import literal_arguments
 from tester.instructor.release.secret_tests import secret_code, without_secret_tests
 
 __all__ = ["StudentsData", "students_data"]
@@ -57,7 +60,10 @@ def students_data() -> StudentsData:
     files = {path: file for path, file in data_of_tests() if file != material_root() / path}
     if not files:
         return found
-    public = [_Strings(ast.parse(without_secret_tests(file)).body) for file in course_files(LABS).values()]
+    public = [
+        _Strings(ast.parse(without_secret_tests(file)).body, keeps_patterns=True)
+        for file in course_files(LABS).values()
+    ]
     secret = _Strings(statement for file in files_of_tests() for statement in secret_code(file))
     for path, file in files.items():
         if not path.startswith("tests/"):  # the course's folder also has the solutions, the grades and the secret
@@ -80,14 +86,22 @@ def students_data() -> StudentsData:
 
 
 class _Strings:
-    """The strings in some code, read as names of files and folders."""
+    """The strings in some code, read as names of files and folders.
 
-    def __init__(self, code: Iterable[ast.stmt]) -> None:
+    Args:
+        keeps_patterns: whether a helper's f-string also counts as a pattern if all its arguments are known.
+    """
+
+    def __init__(self, code: Iterable[ast.stmt], *, keeps_patterns: bool = False) -> None:
         module = ast.Module([*code], [])
         text = ast.unparse(module)
         self.may_read_files = MAY_READ_FILES.search(text.encode()) is not None
         self._lists_a_folder = _LISTS_A_FOLDER.search(text) is not None
-        self._names = {name for string in _strings_in(module) for name in re.split(r"[/\\]", string)}
+        strings = _strings_in(module, {}) if keeps_patterns else []
+        for statement in module.body:
+            for arguments in literal_arguments(statement, module):
+                strings += _strings_in(statement, arguments)
+        self._names = {name for string in strings for name in re.split(r"[/\\]", string)}
         self._patterns = [re.sub(r"^\.", "*.", name) for name in self._names if _PATTERN.fullmatch(name)]
 
     def spell_out(self, path: str) -> bool:
@@ -105,13 +119,23 @@ def _parts(path: str) -> tuple[str, ...]:
     return PurePosixPath(path.removeprefix("tests/").removeprefix("labs/")).parts
 
 
-def _strings_in(node: ast.AST) -> list[str]:
-    """Returns the strings below `node`, except docstrings. The computed parts of an f-string become `*`."""
+def _strings_in(node: ast.AST, arguments: Mapping[str, str]) -> list[str]:
+    """Returns the strings below `node`, except docstrings. The `arguments` are filled into f-strings."""
     match node:
         case ast.Expr(value=ast.Constant()):
             return []
         case ast.Constant(value=str(text)):
             return [text]
         case ast.JoinedStr():
-            return ["".join(str(part.value) if isinstance(part, ast.Constant) else "*" for part in node.values)]
-    return [string for child in ast.iter_child_nodes(node) for string in _strings_in(child)]
+            return ["".join(_text_of(part, arguments) for part in node.values)]
+    return [string for child in ast.iter_child_nodes(node) for string in _strings_in(child, arguments)]
+
+
+def _text_of(part: ast.expr, arguments: Mapping[str, str]) -> str:
+    """Returns the text of one part of an f-string, or `*` if it is computed."""
+    match part:
+        case ast.Constant(value=text):
+            return str(text)
+        case ast.FormattedValue(value=ast.Name(id=name), conversion=-1, format_spec=None):
+            return arguments.get(name, "*")
+    return "*"

@@ -67,7 +67,13 @@ def add_tests(public: str, secret: str) -> None:
         ("pass", "SHARED", []),
         ('HERE / "a.txt"', 'HERE.glob("*.txt")', []),
         ('HERE / "cases/1.json"', '(HERE / "cases").iterdir()', []),
-        ("load(1)", "load(2)", []),
+        ("load(1)", "load(2)", ["cases/1.json"]),
+        ('load(name="1")', 'load(name="2")', ["cases/1.json"]),
+        ("load(1), load(2)", "load(2)", ["cases/1.json"]),
+        ("load(1)", "load(2), load(lab_run.name)", []),
+        ("load(1)", "load(2), map(load, [1])", []),
+        ("load(1)", "load(*[1])", []),
+        ("load(lab_run.name)", "load(2)", []),
         ("load(1)", "pass", ["cases/1.json", "cases/2.json"]),
         ('(HERE / "other").iterdir()', "pass", ["other/a.txt"]),
         ('HERE.glob("*.txt")', "open(lab_run.name)", []),
@@ -78,6 +84,22 @@ def test_a_file_is_given_only_if_it_is_certainly_public_and_is_named_otherwise(p
     data = students_data()
     assert [*data.given] == [f"tests/labs/{name}" for name in given]
     assert [name for name in DATA if f"tests/labs/{name}" not in " ".join(data.warnings())] == given
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("def load(name):", "def load(name):\n    name = 3 - name"),
+        ("def load(name):", "@(lambda inner: lambda name: inner(3 - name))\ndef load(name):"),
+        ("{name}", "{name:.0f}"),
+    ],
+    ids=["assignment", "decorator", "format"],
+)
+def test_a_shared_loader_that_may_change_its_argument_releases_nothing(before, after):
+    add_tests('load(1), HERE / "cases/1.json"', "load(2)")
+    file = Path("tests/labs/test_7a_data.py")
+    file.write_text(file.read_text().replace(before, after))
+    assert students_data().given == {}
 
 
 def test_a_string_that_happens_to_name_the_courses_secret_does_not_release_it():
