@@ -16,6 +16,7 @@ from tester.base.shell_words import command_line, relative
 from tester.base.text import some
 from tester.course.update.content_hash import decides_points
 from tester.course.update.marker import Marker, marker_in
+from tester.course.update.released_copies import copy_in
 from tester.parts import part_of
 
 __all__ = ["edited_files", "edits_warning", "from_a_fresh_copy", "released_version"]
@@ -66,13 +67,15 @@ def from_a_fresh_copy(lab: Path) -> str:
 
 
 def released_version(lab: Path, marker: Marker, path: str) -> bytes | None:
-    """Returns the released content of a file, from the running harness or the history of `lab`, or else None."""
+    """Returns the released content of a file, from the harness, the last update or the history of git, or None."""
     return next((content for content in _versions(lab, path) if marker.matches(path, content)), None)
 
 
 def _versions(lab: Path, path: str) -> Iterator[bytes]:
     if (own := place_of(HARNESS_ROOT, path)).is_file():
         yield own.read_bytes()
+    if (copy := copy_in(lab, path)) is not None:
+        yield copy
     # The student may have committed the edit.
     for commit in _git(lab, "log", f"-{_MOST_COMMITS}", "--format=%h", "--", path).decode(errors="replace").split():
         yield _git(lab, "show", f"{commit}:./{path}")

@@ -39,9 +39,10 @@ def restore_command(
     your versions in kept-edits/. Your solution and your own files stay as they
     are.
 
-    The released files come from the installed raftlab or from your lab's git
-    history. If neither has them, go to a fresh copy of the lab that your course
-    handed out, and run the command there:
+    The released files come from the installed raftlab, from your last
+    `tester update`, or from your lab's git history. If they are in none of these
+    places, go to a fresh copy of the lab that your course handed out, and run the
+    command there:
 
       python -m tester restore ../my-lab
 

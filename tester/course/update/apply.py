@@ -2,7 +2,7 @@
 
 1. write the release's files to .raftlab/update     a full disk does no harm
 2. copy what the student edited to kept-edits/
-3. remove, and move the files into their places
+3. remove, and move the files into their places    a second copy of the tests is kept for `tester restore`
 4. write release.json                               until then the tree counts as not updated
 """
 
@@ -14,7 +14,9 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.update.changes import BESIDE, Release, TreeChanges
+from tester.course.update.content_hash import decides_points
 from tester.course.update.marker import MARKER, Marker, marker_in, marker_of
+from tester.course.update.released_copies import COPIES, packed_copies
 from tester.course.update.student_tree import StudentTree
 
 __all__ = ["KEPT", "apply", "check_links", "keep", "kept_folder", "new_marker", "remove"]
@@ -35,6 +37,9 @@ def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
     stage = tree.folder / _STAGE
     written = changes.written | {f"{file}{BESIDE}": content for file, content in changes.beside.items()}
     check_links(tree.folder, [*written, *changes.removed])
+    if any(map(decides_points, changes.written)):
+        # The tree's files include the course's own tests, which a release without the course lacks.
+        written = {COPIES: packed_copies({**tree.files, **release.files})} | written
     try:
         shutil.rmtree(stage, ignore_errors=True)  # left by an update that was killed
         for file, content in {**written, MARKER: new_marker(tree, release, changes).text()}.items():

@@ -17,6 +17,7 @@ from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.update.changes import Release
 from tester.course.update.marker import MARKER, marker_of
+from tester.course.update.released_copies import COPIES
 from tests.harness.verdicts import golden_error
 
 RAFT = '''class Raft:
@@ -71,6 +72,7 @@ def write(folder: Path, files: Mapping[str, str]) -> None:
 
 def contents(folder: Path) -> dict[str, str]:
     files = (path for path in folder.rglob("*") if path.is_file() and ".git" not in path.parts)
+    files = (path for path in files if path != folder / COPIES)
     return {path.relative_to(folder).as_posix(): path.read_text() for path in files}
 
 
@@ -117,8 +119,22 @@ def test_a_tree_in_which_nothing_is_written_becomes_the_release(tree, newest):
         "removed  labrpc/old/clock.py",
     ]
     assert not (tree / "labrpc" / "old").exists()
-    assert not (tree / ".raftlab").exists()
+    assert [*(tree / ".raftlab").iterdir()] == [tree / COPIES]
     assert "is up to date with the lab in" in update(tree)
+
+
+@pytest.mark.parametrize("file", ["tests/labs/test_2a_election.py", "tests/labs/test_2e_slow.py", "labrpc/network.py"])
+def test_an_edit_can_be_undone_before_the_update_is_committed(tree, file):
+    update(tree)
+    write(tree, {file: "edited = 1"})
+    assert CliRunner().invoke(app, ["restore", str(tree)]).exit_code == 0
+    assert contents(tree)[file] == NEXT[file]
+
+
+def test_damaged_copies_restore_nothing(tree):
+    update(tree)
+    write(tree, {"tests/labs/test_2e_slow.py": "edited = 1", COPIES: "damaged"})
+    assert isinstance(CliRunner().invoke(app, ["restore", str(tree)]).exception, UsageError)
 
 
 def test_what_the_student_wrote_stays(tree):
