@@ -75,6 +75,7 @@ jobs:
           $PYTHON install.py
       - name: The starter code fails, and the report says what to write
         run: |
+          # shellcheck source=/dev/null
           source "$ACTIVATE"
           cd ../lab
           code=0
@@ -83,15 +84,18 @@ jobs:
           grep "Raft.get_state is not implemented yet" "$RUNNER_TEMP/report.txt"
       - name: Write the code from handout 0
         run: |
+          # shellcheck source=/dev/null
           source "$ACTIVATE"
           python -m tests.harness.raftlab.handout_0 ../lab
       - name: The first test passes
         run: |
+          # shellcheck source=/dev/null
           source "$ACTIVATE"
           cd ../lab
           pytest -k test_initial_election --seed 1 -s
       - name: The autograder gives points for that test, but not for the whole part
         run: |
+          # shellcheck source=/dev/null
           source "$ACTIVATE"
           cd ../lab
           code=0
