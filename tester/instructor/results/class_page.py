@@ -318,7 +318,8 @@ def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) ->
         empty = [""] * (len(parts) + 1 + len(grades))
         rows[refusal.name] = [_link(refusal), badge("refused", "bad"), *empty, plain(refusal.reason)]
     columns = [Column("submission"), Column("total", "number"), *(Column(part.part, "number") for part in parts),
-               Column("late", "number"), *(Column(grade, "number") for grade in grades), Column("notes")]  # fmt: skip
+               Column("late", "number"), *(Column(grade, "number") for grade in grades),
+               Column("notes", "words")]  # fmt: skip
     of = ", ".join(f"{part.part} {shown(part.of)}" for part in parts)
     caption = f"A line for each submission. Maximum points: {of}." if of else "A line for each submission."
     return [table(caption, columns, [row for _, row in sorted(rows.items())])] if rows else []
