@@ -18,6 +18,7 @@ from tester.judge.convergence import Convergence
 from tester.judge.durability import DurabilityProbe
 from tester.judge.election_timers import ElectionTimers
 from tester.judge.elections import Elections
+from tester.judge.floods import Floods
 from tester.judge.following import Following
 from tester.judge.log_matching import LogMatching
 from tester.judge.raft_check import RaftGroup
@@ -69,6 +70,7 @@ class RaftJudge:
         ]
         self.convergence = Convergence(raft, self.applied)
         self.trace.listen(self._checks)
+        Floods(coordinator, [f"{raft.prefix}{server}" for server in range(size)])
 
     def begin_storm(self, draws: Stream) -> None:
         """Adds the checks for a storm: convergence, and recovery from a sample of the saves.

@@ -5,21 +5,14 @@ from __future__ import annotations
 from collections import Counter
 
 from labrpc.base.host_names import host_title, is_clerk
-from labrpc.base.verdict import Rule
 from labrpc.wire.journal import Sent
 from labrpc.wire.journal_search import Search, latest, naming
 from tester.clusters.cluster import Cluster
+from tester.judge.floods import COMES_TO_REST, MOST_PER_SECOND
 
 __all__ = ["COMES_TO_REST", "converge", "demand_answers", "demand_rest"]
 
 __tracebackhide__ = True
-
-COMES_TO_REST = Rule(
-    "comes-to-rest",
-    "When nothing fails and no client is active, no server keeps sending more than 200 requests of one kind per second "
-    "to another server.",
-    kind="advice",
-)
 
 PATIENCE = 30.0
 """Seconds that a check may wait.
@@ -27,7 +20,6 @@ PATIENCE = 30.0
 That is enough to repair any log, even if a leader backs up one entry per heartbeat.
 """
 
-_MOST_REQUESTS = 50
 _WINDOW = 0.25
 
 
@@ -76,13 +68,12 @@ def demand_rest(cluster: Cluster) -> None:
     for _ in range(round(5 / _WINDOW)):
         sent.clear()
         cluster.sleep(_WINDOW)
-        if max(sent.values(), default=0) <= _MOST_REQUESTS:
+        if max(sent.values(), default=0) <= MOST_PER_SECOND * _WINDOW:
             return
     [((source, target, method), times)] = sent.most_common(1)
     text = (
         f"{host_title(source)} sends {method} to {host_title(target)} {times / _WINDOW:.0f} times a second, though "
-        f"nothing has failed and no client has been active for 5 s; the limit is {_MOST_REQUESTS / _WINDOW:.0f} times "
-        "a second"
+        f"nothing has failed and no client has been active for 5 s; the limit is {MOST_PER_SECOND} times a second"
     )
     with cluster.examining(latest(Sent, source=source, target=target, method=method, reply_to=0)):
         raise COMES_TO_REST.broken(text, source, target).error()
