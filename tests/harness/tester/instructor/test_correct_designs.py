@@ -18,6 +18,7 @@ from tester.engine.graded import graded_tests
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import CORRECT
 from tester.judge.graded_rules import FAST_PUTS, FEW_RPCS
+from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.payload_decoding import message_body
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT, FixedDisturbance
@@ -69,7 +70,9 @@ def test_a_correct_solution_of_another_design_passes(planted, name, test):
 )
 def test_what_a_variant_lacks_is_demanded(planted, name, test):
     error = attempt(test, 1, solution=planted(name))
-    assert Verdict.of(error).breaks(FEW_RPCS, FAST_PUTS)
+    # One step for each heartbeat needs few requests per second, but does not finish in time.
+    rules = [APPLIED_IN_TIME] if name == "one-step-a-heartbeat" else [FEW_RPCS, FAST_PUTS]
+    assert Verdict.of(error).breaks(*rules)
 
 
 @pytest.mark.parametrize(
