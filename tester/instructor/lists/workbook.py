@@ -68,7 +68,7 @@ def read_workbook(path: Path, data: bytes, *, is_exact: bool = False) -> Sheet:
     Raises:
         UsageError: the file is not a readable workbook, or openpyxl is not installed.
     """
-    how = "save it as CSV UTF-8"
+    how = "save it as CSV UTF-8 or as .xlsx"
     if not data.startswith(b"PK"):
         raise UsageError(f"{path} is in an old Excel format; {how}")
     try:

@@ -115,10 +115,6 @@ class Filled:
             write_output(beside, content)
         return beside
 
-    def is_converted(self, path: Path) -> bool:
-        """Whether `path` gets only the values of an instructor's own workbook, as CSV."""
-        return self.own_list is not None and self.own_list.is_workbook and not _is_for_workbook(path)
-
     def _content_for(self, path: Path) -> bytes:
         own = self.own_list
         if not _is_for_workbook(path):
@@ -512,23 +508,22 @@ def gradebook_command(
 
 def _write_list(err: Console, found: Filled, gradebook: Path, out: Path) -> Path:
     """Writes the list to `out`, or beside it if that would lose something. Returns the path of the written file."""
+    own = found.own_list
+    only_values = f"has only the values of one sheet of {gradebook}, and results of formulas do not include the points"
     try:
         copy = found.write(out)
     except CannotFill as why:
         beside = found.write_beside(out)
         warn(err, f"{name_of(out)} was not written, because {why}; the list with the points is in {beside} instead")
+        if own and own.is_workbook:
+            warn(err, f"{beside} {only_values}")
         return beside
-    own = found.own_list
     if copy and not out.samefile(gradebook):
         warn(err, f"{out} was replaced; its previous content is now in {copy}")
     elif copy and own:
         say(err, f"the previous version of {out} is saved as {copy}")
     elif copy:  # with all its rows and columns, the upload would overwrite grades that have changed since the export
         warn(err, f"{out} now has only the rows and columns to upload; the complete export is saved as {copy}")
-    if own and found.is_converted(out):
-        warn(
-            err,
-            f"{name_of(out)} has only the values of one sheet of {own.path}, and results of formulas do not include "
-            f"the new points; to get the whole workbook, give --out a name that ends in {own.suffix}",
-        )
+    if own and own.is_workbook and not _is_for_workbook(out):
+        warn(err, f"{name_of(out)} {only_values}; to get the whole workbook, end the name of --out with {own.suffix}")
     return out
