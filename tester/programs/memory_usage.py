@@ -13,6 +13,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Iterator
 from enum import Enum
 from itertools import chain
+from queue import Queue, SimpleQueue
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
@@ -30,8 +31,8 @@ _NO_DATA = (type, type(None), bool, BuiltinFunctionType, Enum, FunctionType, Mod
 def kept_bytes(server: object) -> int:
     """Returns the bytes of all objects reachable from `server` and from the classes and globals of its package.
 
-    The lab's own objects do not count, nor do objects that are reachable only through them. Neither do the items of a
-    deque with a `maxlen`.
+    The lab's own objects do not count, and of their contents only the items of queues do. A deque with a `maxlen` and
+    a queue with a `maxsize` cannot keep growing, so their items do not count. Local and closure variables are not seen.
     """
     return _sizes(server).total()
 
@@ -53,6 +54,8 @@ def _sizes(server: object) -> Counter[str]:
     while todo:
         field, values, are_items = todo.pop()
         for kind, group in _by_type(values).items():
+            if _is_the_labs(kind) and issubclass(kind, (Queue, SimpleQueue)):
+                todo.append((field, _queued(_unseen(kind, group, seen[kind])), True))
             if not _is_data(kind):
                 continue
             new = _unseen(kind, group, seen[kind])
@@ -120,6 +123,17 @@ def _content(kind: type, values: list[Any]) -> tuple[int, list[Any]]:
     if issubclass(kind, functools.partial):
         return size, [part for call in values for part in (call.func, call.args, call.keywords)]
     return size, [method.__self__ for method in values] if kind is MethodType else []
+
+
+def _queued(queues: list[Any]) -> list[Any]:
+    """Returns the containers in which the lab's unbounded `queues` hold their items. Empty ones are left out."""
+    containers = []
+    for queue in queues:
+        if not isinstance(queue, Queue):  # a `SimpleQueue`, which has no bound
+            containers.append(getattr(queue, "_lab_items", ()))
+        elif getattr(queue, "maxsize", 0) <= 0:
+            containers.append(getattr(queue, "queue", ()))  # a subclass may keep its items under another name
+    return [items for items in containers if items]
 
 
 def _attributes(kind: Any, values: list[Any]) -> list[dict[str, Any]]:

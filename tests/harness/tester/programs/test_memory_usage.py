@@ -6,6 +6,8 @@ from collections import deque
 import pytest
 
 from labrpc.hosts.code.deterministic_builtins import OrderedSet
+from tester.clusters.cluster import Cluster
+from tester.clusters.run import Options, Run
 from tester.programs.memory_usage import kept_bytes
 
 
@@ -48,3 +50,35 @@ def test_a_long_value_counts_once_for_each_copy():
 
     assert kept_bytes(Server([value, value])) < 11_000
     assert kept_bytes(Server([value, value.encode().decode()])) > 20_000
+
+
+WITH_A_QUEUE = """
+import queue
+from labrpc import rpc
+class KVServer:
+    def __init__(self):
+        self.unread = queue.%s
+        for number in range(%d):
+            self.unread.put(number)
+    @rpc
+    def get(self, args): ...
+"""
+
+
+def bytes_on_a_host(solution, source):
+    for package, text in {"raft": "", "kvraft": source}.items():
+        (solution / package).mkdir(parents=True)
+        (solution / package / "__init__.py").write_text(text)
+    with Cluster(Run(1, Options(solution=solution)), 1, program="tester.programs.kv_server") as cluster:
+        cluster.start_all()
+        return cluster.server(0).call("kept_bytes")
+
+
+@pytest.mark.parametrize(
+    ("queue", "bytes_per_item"),
+    [("Queue()", 40), ("PriorityQueue()", 40), ("SimpleQueue()", 40), ("Queue(500)", 0)],
+)
+def test_the_items_of_a_hosts_queue_count_unless_it_is_bounded(tmp_path, queue, bytes_per_item):
+    few, many = (bytes_on_a_host(tmp_path / str(items), WITH_A_QUEUE % (queue, items)) for items in (100, 200))
+
+    assert (many - few) / 100 == bytes_per_item
