@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
+from typing import NamedTuple
 
+from tester.course.rules.rounding import rounded
+from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import SubmissionScore, TestScore, shown
 from tester.judge.old_verdicts import OLD
 from tester.report.failures.failure_kinds import rule_title
@@ -13,16 +16,22 @@ from tester.report.failures.failure_kinds import rule_title
 __all__ = ["Loss", "loss_lines", "losses"]
 
 
+class _Share(NamedTuple):
+    """Points that `test` has lost by runs like `failure`."""
+
+    test: TestScore
+    failure: Outcome
+    points: Decimal
+
+
 @dataclass(frozen=True)
 class Loss:
-    """The tests whose reported run violates one rule, with the costliest test first."""
+    """The tests that lose points by one rule, with the costliest test first. `example` is a run of that test."""
 
     rule: str
     tests: tuple[TestScore, ...]
-
-    @property
-    def points(self) -> Decimal:
-        return sum(map(_lost, self.tests), Decimal(0))
+    points: Decimal
+    example: Outcome
 
     @property
     def extent(self) -> str:
@@ -35,13 +44,33 @@ class Loss:
 
 
 def losses(tests: Iterable[TestScore]) -> list[Loss]:
-    """Returns the losses, largest first. Each test counts once, and not at all if its rule was not stored."""
-    by_rule: dict[str, list[TestScore]] = {}
-    for test in sorted(filter(_lost, tests), key=_lost, reverse=True):
-        verdict = test.failed[0].verdict if test.failed else None
-        if verdict is not None and not verdict.breaks(OLD):
-            by_rule.setdefault(rule_title(verdict), []).append(test)
-    return sorted((Loss(rule, tuple(same)) for rule, same in by_rule.items()), key=lambda loss: -loss.points)
+    """Returns the losses, largest first. A failure does not count if its rule was not stored."""
+    shares = sorted((share for test in tests for share in _shares(test)), key=lambda share: -share.points)
+    by_rule: dict[str, list[_Share]] = {}
+    for share in shares:
+        verdict = share.failure.verdict
+        if share.points and verdict is not None and not verdict.breaks(OLD):
+            by_rule.setdefault(rule_title(verdict), []).append(share)
+    found = [_loss(rule, same) for rule, same in by_rule.items()]
+    return sorted(found, key=lambda loss: -loss.points)
+
+
+def _loss(rule: str, shares: Sequence[_Share]) -> Loss:
+    tests = {share.test.rule.test: share.test for share in shares}
+    return Loss(rule, tuple(tests.values()), sum((share.points for share in shares), Decimal(0)), shares[0].failure)
+
+
+def _shares(test: TestScore) -> list[_Share]:
+    """Divides what `test` has lost between its reported failure and, if it also has harmless runs, their rule."""
+    if test.points is None or not test.failed:
+        return []
+    lost, reported = test.of - test.points, test.failed[0]
+    if reported.is_only_risk or test.tally is None or test.is_settled:
+        return [_Share(test, reported, lost)]
+    # The harmless runs cost what the test would still lose if all its other runs passed.
+    remaining = test.of - rounded(test.rule.earned(test.rule.runs - test.risked, test.risked))
+    harmless = next(failure for failure in test.failed if failure.is_only_risk)
+    return [_Share(test, reported, lost - remaining), _Share(test, harmless, remaining)]
 
 
 def loss_lines(score: SubmissionScore) -> list[str]:
@@ -54,7 +83,3 @@ def loss_lines(score: SubmissionScore) -> list[str]:
         f"{loss.extent}"
         for loss in found
     ]
-
-
-def _lost(test: TestScore) -> Decimal:
-    return Decimal(0) if test.points is None else test.of - test.points

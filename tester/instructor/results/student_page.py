@@ -152,14 +152,12 @@ def _parts_table(score: SubmissionScore) -> Markup:
 def _losses(score: SubmissionScore) -> Iterator[Markup]:
     rows = []
     for loss in losses(score.tests):
-        example = loss.tests[0]
-        name = tag("a", code(plain(loss.rule)), href=f"#{anchor(example)}")
-        verdict = tag("p", verdict_of(example.failed[0]), class_="soft")
+        name = tag("a", code(plain(loss.rule)), href=f"#{anchor(loss.tests[0])}")
+        verdict = tag("p", verdict_of(loss.example), class_="soft")
         rows.append([join([name, f" in {loss.extent}", verdict]), shown(loss.points)])
     if rows:
         caption = (
-            "One bug often fails many tests, so the failed tests are grouped by the rule that was violated in each "
-            "test's report."
+            "One bug often fails many tests, so the lost points are grouped by the rule whose violation has cost them."
         )
         yield tag("h2", "Where points were lost")
         columns = [Column("rule, with an example", "test"), Column("points lost", "number worth")]

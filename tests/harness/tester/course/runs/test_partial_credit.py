@@ -17,7 +17,7 @@ from tester.course.runs.lost_points import losses
 from tester.course.runs.scores import score_submission
 from tester.instructor.results.results_json import submission_json
 from tester.instructor.results.student_page import student_page
-from tester.judge.elections import ONE_VOTE
+from tester.judge.elections import ONE_LEADER, ONE_VOTE
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
 
 ANN = submission("ann")
@@ -69,6 +69,16 @@ def test_a_risky_run_promises_partial_credit_only_if_the_test_gets_it(runs, keep
 def test_lost_points_are_grouped_by_rule():
     [loss] = losses(scored(made_up("r", "test_a"), made_up("H", "test_b"), made_up(".", "test_c")).tests)
     assert (loss.rule, loss.points, [test.rule.test for test in loss.tests]) == ("one-vote", 12, ["test_b", "test_a"])
+
+
+@pytest.mark.parametrize(("policy", "lost"), [("fraction", (4, 0.4)), ("all", (8, 2)), ("threshold", (10, 0))])
+def test_harmless_runs_are_booked_on_their_own_rule(monkeypatch, policy, lost):
+    monkeypatch.setitem(VERDICTS, "H", ONE_LEADER.broken("two leaders", risk="harmful", earlier_rule="one-vote"))
+
+    found = losses(scored(made_up(".rH.H", policy=policy)).tests)
+
+    expected = {rule: points for rule, points in zip(("one-leader", "one-vote"), lost, strict=True) if points}
+    assert {loss.rule: float(loss.points) for loss in found} == expected
 
 
 @pytest.mark.parametrize(("runs", "said", "unsaid"), [("rr", "keeps 80 %", "boom"), ("rrH", "boom", "keeps 80 %")])
