@@ -39,7 +39,9 @@ class Summary:
         for group in (*(kind.runs for kind in (*self._unwritten, *kinds)), *self._bugs):
             for run in group[1:]:
                 mark_as_shown(run.source)
-        self._points = list(points.summary(reporter.stats, settings.options.clock))
+        self._points = list(
+            points.summary(reporter.stats, settings.options.clock, with_time=config.get_verbosity() > 0)
+        )
         self._last_screen = None
         if runs and has_reports and self._columns is not None:
             first = bugs[0][0] if bugs else self._unwritten[0].runs[0]

@@ -133,7 +133,7 @@ function bandText(band) {
 const SIGNS = {
   boot: ["▲", "good", "starts"], crash: ["✖", "bad", "crashes"], shutdown: ["■", "soft", "is shut down"],
   save: ["▿", "soft", "begins to save its state"], saved: ["▾", "soft", "its state is durable"],
-  apply: ["●", "append", "applies an entry"], snapshot: ["◆", "snapshot", "takes a snapshot"],
+  apply: ["●", "append", "applies an entry"], snapshot: ["◆", "snapshot", "gives its service a snapshot"],
   print: ["»", "text", "prints"], annotate: ["¶", "accent", "annotates"], report: ["!", "bad", "is reported"],
   call: ["▸", "other", "the test calls it"],
 };
