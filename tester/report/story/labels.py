@@ -41,11 +41,19 @@ def label(message: Message, request: Message | None, detail: Detail = BRIEF) -> 
         return _append_reply(exchange, detail)
     if isinstance(exchange, Append) and exchange.is_whole:
         return _append_request(exchange, detail)
-    return label_of(message, kind_of(message, request))
+    return ", ".join([label_of(message, kind_of(message, request)), *_flags(message)])
 
 
 def indices(first: int, last: int) -> str:
     return str(first) if first == last else f"{first}–{last}"
+
+
+def _flags(message: Message) -> list[str]:
+    """Returns the boolean fields of a clerk's request, such as "commits=False", since they change what it asks for."""
+    if message.reply_to or not (message.is_of_the_lab and isinstance(message.body, Record)):
+        return []
+    flags = [f"{name}={value}" for name, value in message.body.fields.items() if isinstance(value, bool)]
+    return flags[:_MOST_ADDED_FIELDS]
 
 
 def _vote_request(vote: Vote, detail: Detail) -> str:
@@ -61,7 +69,9 @@ def _vote_reply(vote: Vote) -> str:
     # A vote counts for the term of its request, whatever the reply says. A refusal tells the voter's own term.
     if not vote.granted:
         return f"no, term {vote.reply_term}"
-    if vote.reply_term != vote.term and not vote.is_pre_vote:
+    if vote.is_pre_vote:  # it binds nobody, so two of them must not look like two votes
+        return f"yes to a pre-vote, term {vote.term}"
+    if vote.reply_term != vote.term:
         return f"yes to term {vote.term}, in term {vote.reply_term}"
     return f"yes, term {vote.term}"
 

@@ -48,6 +48,8 @@ _LEAST_LABEL = 24
 """Narrow lanes leave at least this many columns for the labels."""
 _BESIDE_A_LABEL = 2
 """The spaces that separate a label from the shaft of its arrow."""
+_MOST_LINES_ON_AN_ARROW = 3
+"""A label that needs more lines stands below its arrow, where it may use the whole width."""
 
 _AFTER_A_WORD = re.compile(r"(?<= )(?!\d)")
 """A number stays with the word before it."""
@@ -249,11 +251,17 @@ class _Wide(_Drawing):
     def _arrow(self, row: Row) -> Iterator[_Line]:
         label, style = self.layout.label(row), _style_of(row.event)
         room = self._shaft(row)
-        for number, part in enumerate(_wrapped(label, len(room) - _BESIDE_A_LABEL)):
+        middle = (room.start + room.stop) // 2
+        parts = _wrapped(label, len(room) - _BESIDE_A_LABEL)
+        if len(parts) > _MOST_LINES_ON_AN_ARROW:
+            room = range(_GUTTER, self.width)
+            parts = ["", *_wrapped(label, len(room) - _BESIDE_A_LABEL)]
+        for number, part in enumerate(parts):
             line = self.with_lanes(row, "" if number else row.time)
             if not number:
                 self.draw_arrow(line, row)
-            line.centre(f" {part} ", style, (room.start + room.stop) // 2, room)
+            if part:
+                line.centre(f" {part} ", style, middle, room)
             yield line
 
     def _shaft(self, row: Row) -> range:

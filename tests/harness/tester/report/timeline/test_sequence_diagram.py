@@ -78,6 +78,16 @@ def test_a_note_leaves_the_other_lanes_whole():
     assert {(row.index("│"), row.rindex("│"), row.count("│")) for row in rows} == {(20, 68, 2)}
 
 
+def test_a_label_that_is_far_longer_than_its_arrow_stands_below_it_in_one_piece():
+    label = "put('configurations', '[1, 1, 2, 2, 3, 3]', 7)"
+    story = Story([Lane(host) for host in "0123"], [StoryEvent(Kind.MESSAGE, 0, 1, "1", label, "2")])
+
+    _, arrow, below = drawn(story, 80)
+
+    assert "│────────────────►│" in arrow
+    assert label in below
+
+
 def test_the_least_important_of_seven_servers_share_a_lane_and_their_rows_name_them():
     events = [StoryEvent(Kind.MESSAGE, MS, number, "6", "vote?", voter) for number, voter in enumerate("01234")]
     events += [StoryEvent(Kind.MESSAGE, 2 * MS, 9, voter, "no", "6") for voter in "34"]
