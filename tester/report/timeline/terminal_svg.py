@@ -1,7 +1,8 @@
 """Draws terminal output as an SVG picture, for documents.
 
 The picture has its own background, follows the reader's light or dark scheme, and loads nothing. It looks right in any
-monospaced font, because every piece of text has a fixed position, and long pieces also have a fixed width.
+monospaced font, because every piece of text has a fixed position, and long pieces also have a fixed width. Lanes and
+arrows are shapes, because a font's own lines would leave a gap between two rows.
 """
 
 from __future__ import annotations
@@ -23,8 +24,14 @@ _MARGIN = 12
 _LONG = 4
 """Pieces of text with more characters than this get a fixed width."""
 
-_WORDS = re.compile(r"\S+(?: \S+)*")
-"""Words with single spaces between them. Wider gaps are not drawn, since their width would depend on the font."""
+_LANES = {"│": (1, 1), "┃": (3, 1), "╏": (3, 2), "┊": (1, 4)}
+"""The thickness of each kind of lane, and the number of its dashes in one row. One dash is a solid line."""
+_SHAFT = 1.2
+_DASH = 0.6
+"""The part of a dashed line that is drawn."""
+
+_PARTS = re.compile(r"(?P<shape>─+|╌+|[│┃╏┊►◄])|[^\s─╌│┃╏┊►◄]+(?: [^\s─╌│┃╏┊►◄]+)*")
+"""A shape, or words with single spaces between them. The width of a wider gap would depend on the font."""
 
 _HEAD = """<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" width="{width}" height="{height}">
 <title>{title}</title>
@@ -34,9 +41,9 @@ svg {{ --paper: #ffffff; --edge: #d0d7de; --ink: #1f2328; --red: #c01c28; --gree
 @media (prefers-color-scheme: dark) {{ svg {{ --paper: #0d1117; --edge: #30363d; --ink: #e6edf3; --red: #ff7b72;
   --green: #7ee787; --yellow: #e3b341; --cyan: #79c0ff; --magenta: #d2a8ff; }} }}
 text {{ font: 13px ui-monospace, SFMono-Regular, Menlo, Consolas, "DejaVu Sans Mono", monospace; fill: var(--ink); }}
+path {{ fill: var(--ink); }}
 .b {{ font-weight: 700; }} .d {{ opacity: .6; }}
 {colours}
-.reverse {{ fill: var(--paper); }}
 </style>
 <rect x=".5" y=".5" width="{inner_width}" height="{inner_height}" rx="6" style="fill: var(--paper); \
 stroke: var(--edge)"/>
@@ -67,16 +74,36 @@ def _line(line: Text, number: int, console: Console) -> Iterator[str]:
     top = _MARGIN + number * _LINE
     column = 0
     for text, style in _pieces(line, console):
-        if style.reverse:
-            yield (
-                f'<rect x="{_x(column)}" y="{top}" width="{len(text) * _CHARACTER:.1f}" height="{_LINE - 2}" '
-                f'style="fill: var(--{_colour(style) or "ink"})"/>'
-            )
-        for words in _WORDS.finditer(text):
-            shown, place = words[0], _x(column + words.start())
+        for part in _PARTS.finditer(text):
+            shown, left = part[0], _MARGIN + (column + part.start()) * _CHARACTER
+            if part["shape"]:
+                yield f'<path d="{_outline(shown, left, top)}"{_classes(style)}/>'
+                continue
             length = f' textLength="{len(shown) * _CHARACTER:.1f}"' if len(shown) > _LONG else ""
-            yield f'<text x="{place}" y="{top + 13}"{_classes(style)}{length}>{escape(shown, quote=False)}</text>'
+            yield f'<text x="{left:.1f}" y="{top + 13}"{_classes(style)}{length}>{escape(shown, quote=False)}</text>'
         column += len(text)
+
+
+def _outline(shape: str, left: float, top: int) -> str:
+    """Returns the path of one row of a lane, of a whole shaft, or of an arrow's head."""
+    middle = top + _LINE / 2
+    if shape == "►":
+        return f"M{left:.1f} {middle - 4:g}l{_CHARACTER} 4l-{_CHARACTER} 4z"
+    if shape == "◄":
+        return f"M{left + _CHARACTER:.1f} {middle - 4:g}l-{_CHARACTER} 4l{_CHARACTER} 4z"
+    if shape in _LANES:
+        thickness, dashes = _LANES[shape]
+        x, step = left + (_CHARACTER - thickness) / 2, _LINE / dashes
+        length = step if dashes == 1 else step * _DASH
+        return "".join(_rectangle(x, top + dash * step, thickness, length) for dash in range(dashes))
+    y = middle - _SHAFT / 2
+    if shape.startswith("─"):
+        return _rectangle(left, y, len(shape) * _CHARACTER, _SHAFT)
+    return "".join(_rectangle(left + dash * _CHARACTER, y, _CHARACTER * _DASH, _SHAFT) for dash in range(len(shape)))
+
+
+def _rectangle(x: float, y: float, width: float, height: float) -> str:
+    return f"M{x:.1f} {y:.1f}h{width:.1f}v{height:.1f}h-{width:.1f}z"
 
 
 def _pieces(line: Text, console: Console) -> Iterator[tuple[str, Style]]:
@@ -91,15 +118,11 @@ def _pieces(line: Text, console: Console) -> Iterator[tuple[str, Style]]:
         yield piece, last
 
 
-def _x(column: int) -> str:
-    return f"{_MARGIN + column * _CHARACTER:.1f}"
-
-
 def _colour(style: Style) -> str:
     return style.color.name if style.color is not None and style.color.name in _COLOURS else ""
 
 
 def _classes(style: Style) -> str:
-    colour = "reverse" if style.reverse else _colour(style)
+    colour = _colour(style)
     names = [name for name, wanted in ((colour, bool(colour)), ("b", style.bold), ("d", style.dim)) if wanted]
     return f' class="{" ".join(names)}"' if names else ""

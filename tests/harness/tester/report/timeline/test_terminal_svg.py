@@ -1,0 +1,31 @@
+"""Terminal output as an SVG picture: its text stays in place, and its lanes and arrows are shapes."""
+
+from __future__ import annotations
+
+from xml.etree import ElementTree
+
+import pytest
+from rich.text import Text
+
+from tester.report.timeline.terminal_svg import svg
+
+
+def drawn(tag: str, *lines: Text) -> list[ElementTree.Element]:
+    root = ElementTree.fromstring(svg(lines, width=40, title="a < b"))
+    return list(root.iter(f"{{http://www.w3.org/2000/svg}}{tag}"))
+
+
+def test_a_label_keeps_its_column_between_the_shapes_of_its_arrow():
+    [label] = drawn("text", Text("┃─── yes, term 2 ──►│"))
+    assert label.text == "yes, term 2"
+    assert float(label.attrib["x"]) == pytest.approx(12 + 5 * 7.8)
+
+
+def test_each_kind_of_lane_and_arrow_has_a_shape_of_its_own():
+    outlines = [path.attrib["d"] for sign in "│┃╏┊─╌►◄" for path in drawn("path", Text(sign))]
+    assert len(set(outlines)) == len(outlines) == 8
+
+
+def test_a_shape_has_the_colour_of_its_text():
+    paths = drawn("path", Text.assemble(("┃", "green"), ("──►", "bold red"), ("│", "dim")))
+    assert [path.get("class") for path in paths] == ["green", "red b", "red b", "d"]
