@@ -10,7 +10,7 @@ from labrpc.analysis.recording.recording import Origin
 from labrpc.hosts.coroutines import waiting_tasks
 from labrpc.hosts.thread_states import site_of
 from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import SLEEPS, GreenThread
+from labrpc.virtual.green_thread import SLEEPS, STALLED, GreenThread
 from labrpc.virtual.host import Host
 
 __all__ = ["ThreadWaits", "Wait"]
@@ -36,8 +36,9 @@ class Wait(NamedTuple):
     log_index: int = 0
 
     @property
-    def sleeps(self) -> bool:
-        return self.state == SLEEPS
+    def goes_on_by_itself(self) -> bool:
+        """Whether the thread only sleeps, or is stalled by the test, and so needs no other thread to go on."""
+        return self.state in (SLEEPS, STALLED)
 
 
 class ThreadWaits:

@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from labrpc.analysis.recording.recording import Origin
 
-__all__ = ["MADE", "Handed", "Received", "Seen", "Trail", "Turn", "Yielded"]
+__all__ = ["MADE", "Handed", "Received", "Seen", "Trail", "Turn", "Woke", "Yielded"]
 
 MADE = "<made>"
 """The key of the write that creates an object."""
@@ -55,6 +55,12 @@ class Yielded(NamedTuple):
     resumes: bool
 
 
+class Woke(NamedTuple):
+    """A trail entry: the running thread ended the wait of `thread`, for example with `Event.set` or `Queue.put`."""
+
+    thread: int
+
+
 class Turn(NamedTuple):
     """A thread switch: `thread` runs from trail entry `step` on. `asyncio` tasks get negative thread numbers."""
 
@@ -68,7 +74,7 @@ class Trail(list[Any]):
 
     - the key of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.hosts.code.recorded_lines`;
     - an access, as a plain tuple; see `Observer.list_accesses`;
-    - a `Change`, a `Handed`, a `Received`, a `Seen` or a `Yielded`.
+    - a `Change`, a `Handed`, a `Received`, a `Seen`, a `Woke` or a `Yielded`.
 
     Attributes:
         parents: for each thread, the length of the trail when another thread started it.

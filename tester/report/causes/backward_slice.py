@@ -53,7 +53,7 @@ def _shortest_chains(
 ) -> Iterator[tuple[int, Step]]:
     """Yields (distance from `starts`, step), the nearest first, by Dijkstra's algorithm.
 
-    The search does not follow a field back to its assignment in `__init__`.
+    The search does not follow a field back to its first value, which the server's first start gave it.
     """
     seen, visits, numbers = set[Question](), Counter[Code](), count()
     waiting = [(0, next(numbers), Question(step)) for step in starts]
@@ -67,7 +67,11 @@ def _shortest_chains(
         yield length, step
         for edge, answers in graph.of(question).items():
             for answer in answers:
-                if edge is not Edge.FIELD or not answer.step.code.function.endswith("__init__"):
-                    stays = (answer.step.of, answer.step.frame.thread) == (step.of, step.frame.thread)
-                    stays |= edge is Edge.CLOSURE and answer.step.of is step.of  # a reader sees one function there
-                    heapq.heappush(waiting, (length + (1 if stays else _TO_ANOTHER_THREAD), next(numbers), answer))
+                if edge is not Edge.FIELD or not answer.step.is_of_a_first_start:
+                    heapq.heappush(waiting, (length + _length(step, edge, answer.step), next(numbers), answer))
+
+
+def _length(step: Step, edge: Edge, earlier: Step) -> int:
+    # Through a closure, a reader sees one function, although another thread runs it.
+    is_in_one_place = earlier.frame.thread == step.frame.thread or edge is Edge.CLOSURE
+    return 1 if earlier.of is step.of and is_in_one_place else _TO_ANOTHER_THREAD

@@ -56,6 +56,8 @@ class Code:
     definition: ast.FunctionDef | ast.AsyncFunctionDef | None
     loops: tuple[Code, ...] = ()
     """The loops that enclose the statement. A `while` with a condition counts as enclosing itself."""
+    catches_for: Code | None = None
+    """If the statement is in an `except` clause, the innermost `try` statement of which that is so."""
 
     @cached_property
     def is_definition(self) -> bool:
@@ -132,6 +134,14 @@ class Code:
         """Whether the statement may skip the code after it: it is a `while`, or contains a jump such as `return`."""
         return isinstance(self.node, ast.While) or any(isinstance(node, _EXITS) for node in ast.walk(self.node))
 
+    @property
+    def returns(self) -> bool:
+        return isinstance(self.node, ast.Return)
+
+    @property
+    def raises(self) -> bool:
+        return isinstance(self.node, ast.Raise)
+
     @cached_property
     def may_return(self) -> bool:
         return any(isinstance(node, ast.Return) for node in ast.walk(self.node))
@@ -143,6 +153,11 @@ class Code:
         """Whether `other` is in the body of this block, and not in its `else`."""
         body: list[ast.stmt] = getattr(self.node, "body", [self.node])
         return self.contains(other) and other.node.lineno <= (body[-1].end_lineno or 0)
+
+    def has_in_a_handler(self, other: Code) -> bool:
+        """Whether this is a `try` statement, and `other` is in one of its `except` clauses."""
+        handlers = self.node.handlers if isinstance(self.node, ast.Try) else []
+        return any(handler.lineno <= other.node.lineno <= (handler.end_lineno or 0) for handler in handlers)
 
     def value_of(self, variable: str) -> ast.expr | None:
         """Returns the expression that a tuple assignment gives to `variable`: `y` for `b` in `a, b = x, y`.
@@ -205,8 +220,7 @@ class CodeFacts:
         for node, function in statements_of(text):
             code = Code(f"{file}:{node.lineno}", function, node, definitions.get(function))
             name = function.rpartition(".")[2]
-            earlier = (loop for loop in self._bodies.get(code.definition, ()) if loop.is_loop)
-            code.loops = (*(loop for loop in earlier if loop.has_in_body(code)), *[code] * code.tests_each_turn)
+            self._place_in_blocks(code)
             if isinstance(node, _FUNCTIONS):
                 definitions[f"{function}.{node.name}".lstrip(".")] = node
             elif code.definition is not None:
@@ -220,6 +234,15 @@ class CodeFacts:
             self.by_key[code.key] = code
             for site in code.sites:
                 self.at.setdefault(site, []).append(code)
+
+    def _place_in_blocks(self, code: Code) -> None:
+        for block in self.body_around(code):
+            if block.is_loop and block.has_in_body(code):
+                code.loops += (block,)
+            elif block.has_in_a_handler(code):
+                code.catches_for = block
+        if code.tests_each_turn:
+            code.loops += (code,)
 
     def body_around(self, code: Code) -> list[Code]:
         return self._bodies.get(code.definition, [])

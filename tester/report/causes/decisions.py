@@ -6,7 +6,6 @@ The event that breaks a rule usually only announces an earlier decision, often o
     an applied entry                  <--  the write of the commit index, or of that entry
     a lost or changed entry           <--  the last write of the log
     an applied snapshot               <--  the writes that installed it, and that made it
-    an exception                      <--  the writes of the fields that the failing line computed with
     a wait that never ends            <--  what the thread that should have ended it did instead
 
 The role, term, log, commit index and snapshot are recognised by their usual names. With other names, the report begins
@@ -21,7 +20,6 @@ from collections.abc import Callable, Iterator
 from itertools import islice, takewhile
 
 from labrpc.analysis.recording.recording import Change, Recording
-from labrpc.analysis.recording.trail import Handed
 from labrpc.base.verdict import Verdict
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
@@ -36,8 +34,9 @@ from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message, RunTrace
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import attribute_of
-from tester.report.causes.dependencies import Dependencies, Edge, Question
-from tester.report.causes.guards import guards_of
+from tester.report.causes.dependencies import Dependencies
+from tester.report.causes.guards import guards_of, last_whole_iteration
+from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
 from tester.report.clues.rule_groups import FALSE_LEADER
 
@@ -50,8 +49,7 @@ _LOG = re.compile(r"(logs?|entries)$", re.IGNORECASE)
 _SNAPSHOT = re.compile("snap|base|included", re.IGNORECASE)
 """The usual names of these fields."""
 
-_OF_VALUES = Edge.LOCAL, Edge.CLOSURE, Edge.RESULT, Edge.MESSAGE
-_MOST_QUESTIONS, _MOST_WRITES, _LONGEST_REACTION = 40, 4, 400
+_MOST_WRITES = 4
 
 
 class Decisions:
@@ -60,49 +58,48 @@ class Decisions:
 
     def of_raft(self, action: Step | None) -> list[Step]:
         """Returns the decisions behind a verdict on Raft. `action` is the step that made the blamed event."""
-        verdict, found = self._verdict, list[Step | None]()
+        verdict = self._verdict
         if verdict.breaks(LEADER_IN_TIME) and not verdict.facts.get("overdue"):  # else a server does not even try
-            found = [self._count_of_the_last_vote()]
-        elif action is None:
-            pass
-        elif verdict.breaks(*FALSE_LEADER) and not verdict.breaks(NEW_INDEX):
-            found = [_last_write(action, _ROLE)]
-        elif verdict.breaks(OWN_VOTE_SAVED, TERM_SAVED, STEADY_TERM, NEW_TIMEOUT):
-            found = [_last_write(action, _TERM)]
-        elif verdict.breaks(TIMER_RESET):  # the action is the handling of a heartbeat, and the election came later
-            latest = action.of.before(len(action.of.trail))
-            found = [latest and _last_write(latest, _TERM)]
-        elif verdict.breaks(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, NEW_INDEX, ONE_ENTRY, SAME_PREFIX, TERMS_RISE):
-            found = [_last_write(action, _LOG)]
-        elif verdict.breaks(ON_A_MAJORITY, OWN_TERM, COMMIT_AFTER_CHECK):
-            found = [self._commit(action)]
-        elif verdict.breaks(SAME_COMMAND):
-            found = [self._write_of_the_entry(action), self._commit(action)]
-        elif verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
-            found = [action, self._commit(action)]
-        elif verdict.breaks(SNAPSHOT_STATE, SNAPSHOT_AHEAD):
-            installed = _last_write(action, _SNAPSHOT, _is_a_number)
-            request = installed and installed.frame.received
-            sent = self._graph.step_of(request.origin) if request else None
-            found = [installed, sent and _last_write(sent, _SNAPSHOT, _is_a_number)]
-            if verdict.breaks(SNAPSHOT_STATE):  # wrong contents come from the leader, but a wrong moment does not
-                found.reverse()
-            calls = [step.frame.steps for step in found[:1] if step]
-            found += (step for steps in calls for step in steps if any(map(_SNAPSHOT.search, step.code.changes)))
-        return list(filter(None, found))
+            return list(filter(None, [self._count_of_the_last_vote()]))
+        if action is None:
+            return []
+        return list(filter(None, (*self._of_an_election(action), *self._of_a_log(action))))
 
-    def of_exception(self, failing: Step) -> list[Step]:
-        """Returns the writes of the fields from which `failing`, or the condition of a `raise`, got its values."""
-        conditions = guards_of(failing)[-1:] if isinstance(failing.code.node, ast.Raise) else []
-        waiting, writes = [Question(step) for step in (*conditions, failing)], dict[Step, None]()
-        for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
-            for edge, answers in self._graph.of(question).items():
-                if edge is Edge.FIELD:  # a first start sets every field, and always in the same way
-                    steps = (answer.step for answer in answers)
-                    writes |= {step: None for step in steps if not (step.of.is_first and step.is_in_constructor)}
-                elif edge in _OF_VALUES:
-                    waiting += (answer for answer in answers if answer not in waiting)
-        return list(writes)[:_MOST_WRITES]
+    def _of_an_election(self, action: Step) -> list[Step | None]:
+        verdict = self._verdict
+        if verdict.breaks(*FALSE_LEADER) and not verdict.breaks(NEW_INDEX):
+            return [_last_write(action, _ROLE)]
+        if verdict.breaks(OWN_VOTE_SAVED, TERM_SAVED, STEADY_TERM, NEW_TIMEOUT):
+            return [_last_write(action, _TERM)]
+        if verdict.breaks(TIMER_RESET):  # the action is the handling of a heartbeat, and the election came later
+            latest = action.of.before(len(action.of.trail))
+            return [latest and _last_write(latest, _TERM)]
+        return []
+
+    def _of_a_log(self, action: Step) -> list[Step | None]:
+        verdict = self._verdict
+        if verdict.breaks(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, NEW_INDEX, ONE_ENTRY, SAME_PREFIX, TERMS_RISE):
+            return [_last_write(action, _LOG)]
+        if verdict.breaks(ON_A_MAJORITY, OWN_TERM, COMMIT_AFTER_CHECK):
+            return [self._commit(action)]
+        if verdict.breaks(SAME_COMMAND):
+            return [self._write_of_the_entry(action), self._commit(action)]
+        if verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
+            return [action, self._commit(action)]
+        if verdict.breaks(SNAPSHOT_STATE, SNAPSHOT_AHEAD):
+            return self._of_a_snapshot(action)
+        return []
+
+    def _of_a_snapshot(self, action: Step) -> list[Step | None]:
+        """Returns the writes with which the server installed the snapshot, and those with which its leader got it."""
+        installed = _last_write(action, _SNAPSHOT, _is_a_number)
+        request = installed and installed.frame.received
+        sent = self._graph.step_of(request.origin) if request else None
+        made = sent and _last_write(sent, _SNAPSHOT, _is_no_flag)
+        # Wrong contents come from the leader, but a wrong moment does not.
+        first, second = (made, installed) if self._verdict.breaks(SNAPSHOT_STATE) else (installed, made)
+        beside = first.frame.steps if first else []
+        return [first, second, *(step for step in beside if any(map(_SNAPSHOT.search, step.code.changes)))]
 
     def of_wait(self, finding: Finding) -> list[Step]:
         """If `finding` names a thread that has missed its wake-up, returns what the other thread did, and the wait."""
@@ -114,7 +111,8 @@ class Decisions:
             return []
         if not finding.log_index:
             return [*write, wait] if (write := _unnoticed_write(wait)) else []
-        return [*_handling_of(wait, finding.log_index), *islice(_registration(wait), _MOST_WRITES), wait]
+        registration = islice(_registration(wait), _MOST_WRITES)
+        return [*handling_of_index(wait.of, finding.log_index), *registration, *last_whole_iteration(wait)]
 
     def _commit(self, action: Step) -> Step | None:
         """Returns the write with which the commit index first reached the verdict's entry."""
@@ -177,24 +175,13 @@ def _is_a_number(change: Change) -> bool:
     return (change.value or "").isdecimal()
 
 
+def _is_no_flag(change: Change) -> bool:
+    return change.value not in (None, "None", "True", "False")
+
+
 def _last_write(step: Step, name: re.Pattern[str], fits: Callable[[Change], bool] = bool) -> Step | None:
     change = next(_changes_before(step, name, fits), None)
     return None if change is None else step.of.before(change.origin.step, change.origin.stack[0])
-
-
-def _handling_of(wait: Step, index: int) -> list[Step]:
-    """Returns the conditions that the service evaluated when it took log entry `index` out of `apply_ch`."""
-    steps, message = wait.of, 0
-    for position, entry in enumerate(steps.trail):
-        if type(entry) is Handed and not message and entry.log_index >= index:
-            message = entry.value
-        elif message and type(entry) is tuple and entry[0] == message:
-            reader = steps.before(position + 1)
-            if reader is not None and not reader.code.file.startswith("raft/"):
-                handling = [reader, *steps.rest_of_the_iteration(reader, _LONGEST_REACTION)]
-                conditions = [step for step in handling if step.code.decides and step.code.file == reader.code.file]
-                return [step for step in conditions if step is not reader] or conditions  # it tests the message's kind
-    return []
 
 
 def _registration(wait: Step) -> Iterator[Step]:

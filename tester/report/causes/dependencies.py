@@ -38,6 +38,7 @@ class Edge(enum.Enum):
     CALLER = "called its function, or started its thread"
     SENDER = "sent the request that it handles"
     UNCHANGED = "is a condition that has left a field unchanged which it reads"
+    WAKER = "woke its thread, which waited in it or before it"
     EFFECT = "changed the state in the same call"
 
 
@@ -203,20 +204,36 @@ class Dependencies:
     # -------------------------------------------------------------- control
 
     def _of_control(self, step: Step) -> Edges:
-        frame, seen = step.frame, {step.code}
-        for earlier in reversed(frame.steps[max(step.number - _FARTHEST, 0) : step.number]):
-            if (code := earlier.code) in seen:
-                continue
-            seen.add(code)
-            if code.decides:
-                yield Edge.CONDITION if code.contains(step.code) else Edge.PASSED, Question(earlier)
-            elif code.changes or (isinstance(code.node, ast.Expr) and earlier.callees):
-                yield Edge.EFFECT, Question(earlier)
+        yield from _of_a_wait(step)
+        yield from _of_the_same_call(step)
+        frame = step.frame
         if (caller := frame.caller or _starter(step)) is not None:
             yield Edge.CALLER, Question(caller, NO_VALUE)
         elif frame.received is not None and (sender := self.step_of(frame.received.origin)) is not None:
             # Data from a socket reaches a handler by paths that are not recorded, such as Flask's `request`.
             yield Edge.SENDER, Question(sender, NO_VALUE if frame.received.value else None)
+
+
+def _of_the_same_call(step: Step) -> Edges:
+    """Yields edges to the last execution of each condition, effect and wait that came before `step` in its call."""
+    seen = {step.code}
+    for earlier in reversed(step.frame.steps[max(step.number - _FARTHEST, 0) : step.number]):
+        if (code := earlier.code) in seen:
+            continue
+        seen.add(code)
+        yield from _of_a_wait(earlier)
+        if earlier.decides:
+            yield Edge.CONDITION if code.contains(step.code) else Edge.PASSED, Question(earlier)
+        elif code.function.endswith("__init__"):
+            continue  # a constructor's assignments are unrelated to each other
+        elif code.changes or (isinstance(code.node, ast.Expr) and earlier.callees):
+            yield Edge.EFFECT, Question(earlier)
+
+
+def _of_a_wait(step: Step) -> Edges:
+    # A thread that takes an item from a full queue only makes room for the `put`.
+    if step.code.calls and "put" not in step.code.calls and (waker := step.of.waker_of(step)) is not None:
+        yield Edge.WAKER, Question(waker)
 
 
 def _starter(step: Step) -> Step | None:

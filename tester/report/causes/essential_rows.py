@@ -16,6 +16,7 @@ from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.code_facts import Code, CodeFacts, uses_of
 from tester.report.causes.shown_calls import Call
 from tester.report.causes.steps import Frame, Step
+from tester.report.causes.writers import is_routine_write, sets_a_timer
 
 __all__ = ["EssentialRows"]
 
@@ -31,7 +32,8 @@ class EssentialRows:
     Args:
         reached: the steps of the backward slice.
         named: the `file:line` of each statement that the report's sentences name. Such a row always stays.
-        required: the decisions and their guards. These stay too, unless they only ask whether the server was killed.
+        required: the steps of the leads, such as a decision and its guards. These stay too, unless they only
+            ask whether the server was killed.
     """
 
     def __init__(
@@ -61,17 +63,31 @@ class EssentialRows:
         return call._replace(rows=rows or call.rows[-1:])
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
+        if _ends_a_shown_branch(step, shown):
+            return True
+        if step.decides and not self._named.isdisjoint(
+            step.code.loops
+        ):  # a way out of the loop in which a thread waits
+            return True
         if step in self._required:
-            return not self._is_idle(step.code)
+            return not self._is_idle(step.code) and not _repeats_a_value(step, shown)
         path = [caller for caller in step.callers() if caller in shown]
+        return self._matters(step) and not _repeats_a_value(step, shown) and not self._is_routine(path)
+
+    def _matters(self, step: Step) -> bool:
         # A condition that has skipped a save, or the wait for one, has no effect that the slice could follow.
         may_skip_a_save = self._is_about_saves and isinstance(step.code.node, ast.If)
-        matters = step in self._reached or _has_effect(step) or may_skip_a_save or "sleep" in step.code.calls
-        if not matters or _repeats_a_value(step, shown) or any(self._is_idle(each.code) for each in path):
+        if is_routine_write(step):
             return False
-        if not self._keeps_waits and any(self._only_waits(caller.code) for caller in path):
-            return False
-        return self._keeps_saves or not any(self._saves(caller.frame) for caller in path[:-1])
+        return step in self._reached or _has_effect(step) or may_skip_a_save or "sleep" in step.code.calls
+
+    def _is_routine(self, path: list[Step]) -> bool:
+        """Whether the first step of `path` locks, waits or saves to no purpose here. The others are its callers."""
+        if any(self._is_idle(step.code) for step in path):
+            return True
+        if not self._keeps_waits and any(self._only_waits(step.code) or sets_a_timer(step) for step in path):
+            return True
+        return not self._keeps_saves and any(self._saves(step.frame) for step in path[:-1])
 
     def _is_idle(self, code: Code) -> bool:
         """Whether the statement only takes or releases a lock, steers a loop, or asks whether the server was killed."""
@@ -104,8 +120,23 @@ class EssentialRows:
 def _has_effect(step: Step) -> bool:
     """Whether `step` changes a field, creates a thread, or calls a library for its effect, as `queue.put(…)` does."""
     code = step.code
+    if code.function.endswith("__init__") and not _reads_state(code):
+        return False
     calls_a_library = isinstance(code.node, ast.Expr) and not step.callees and _WAITING.isdisjoint(code.calls)
     return bool(code.changes) or "Thread" in code.calls or (calls_a_library and bool(code.calls))
+
+
+def _reads_state(code: Code) -> bool:
+    """Whether the statement uses its object or an argument's methods, unlike the usual line of a constructor."""
+    read = (node.value for node in code.nodes if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Load))
+    return any(isinstance(owner, ast.Name) and owner.id in ("self", *code.parameters) for owner in read)
+
+
+def _ends_a_shown_branch(step: Step, shown: list[Step]) -> bool:
+    """Whether `step` is a jump, such as `break`, right below a shown `if`, which would otherwise seem to do nothing."""
+    if not step.is_a_jump:
+        return False
+    return any(other.following is step and other.code.compares and other.code.contains(step.code) for other in shown)
 
 
 def _repeats_a_value(step: Step, shown: list[Step]) -> bool:

@@ -17,7 +17,7 @@ from operator import attrgetter
 from typing import Any
 
 from labrpc.analysis.recording.recording import Change, Origin
-from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail, Yielded
+from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail, Woke, Yielded
 from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
 from labrpc.hosts.code.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
@@ -50,6 +50,10 @@ class Frame:
         self.arguments: Values = {}
         self.turns: dict[Code, Values] = {}
         self.latest: dict[Code, Step] = {}
+
+    @property
+    def has_returned(self) -> bool:
+        return self.end != sys.maxsize
 
     def note(self, code: Code, seen: Seen) -> None:
         """Stores the recorded value `seen` where it belongs: in the arguments, in a loop's iteration, or in a step."""
@@ -104,6 +108,31 @@ class Step:
         """Whether the step ran while the server was being built, in `__init__` or in a function that it called."""
         return self.callers()[-1].code.function.endswith("__init__")
 
+    @property
+    def is_of_a_first_start(self) -> bool:
+        """Whether the step built a server that had never run before. That gives every field the same first value."""
+        return self.of.is_first and self.is_in_constructor
+
+    @property
+    def following(self) -> Step | None:
+        """The next step of the same call."""
+        return self.frame.steps[self.number + 1] if self.number + 1 < len(self.frame.steps) else None
+
+    @property
+    def has_raised(self) -> bool:
+        """Whether the statement raised an exception that its own function caught."""
+        attempt = self.following.code.catches_for if self.following else None
+        return attempt is not None and attempt.has_in_body(self.code)
+
+    @property
+    def decides(self) -> bool:
+        """Whether the step chose what ran next, as a condition or by an exception."""
+        return self.code.decides or self.has_raised
+
+    @property
+    def is_a_jump(self) -> bool:
+        return isinstance(self.code.node, ast.Break | ast.Continue | ast.Return)
+
     def callers(self) -> list[Step]:
         """Returns the call stack: this step, its caller, and so on outwards."""
         found = [self]
@@ -155,6 +184,12 @@ class Steps:
         `owner` is the `id` of the object, and `key` identifies the attribute or item.
         """
         return _last(self._index[0].get((owner, key), []), position)
+
+    def waker_of(self, step: Step) -> Step | None:
+        """If `step` waited until another thread woke it, as with `Event.set` or `Queue.put`, returns that step."""
+        end = step.following.position if step.following else step.frame.end
+        position = self.last_write(step.frame.thread, Woke, end)
+        return self.before(position + 1) if position > step.position else None
 
     def reaction_to(self, origin: Origin) -> list[Step]:
         """Returns the steps with which this incarnation handled the message that was made at `origin`.
@@ -208,20 +243,16 @@ class Steps:
 
     @cached_property
     def _index(self) -> tuple[dict[Any, list[int]], dict[str, list[int]]]:
+        """The trail positions of the writes to each slot, and those of the executions of each statement."""
         writes: dict[Any, list[int]] = {}
         runs: dict[str, list[int]] = {}
         for position, entry in enumerate(self.trail):
-            if type(entry) is tuple:
-                if entry[2]:
-                    writes.setdefault(entry[:2], []).append(position)
-                    if type(entry[1]) is tuple:
-                        writes.setdefault((entry[0], ANY_ITEM), []).append(position)
-            elif type(entry) is str:
+            kind = type(entry)
+            if kind is str:
                 runs.setdefault(entry, []).append(position)
-            elif type(entry) is Received:
-                writes.setdefault((entry.value, MADE), []).append(position)
-                if not entry.is_applied:
-                    writes.setdefault((entry.origin.trail, entry.origin.step), []).append(position)
+            elif (kind is tuple and entry[2]) or kind is Received or kind is Woke:
+                for slot in _slots_written_by(entry):
+                    writes.setdefault(slot, []).append(position)
         return writes, runs
 
     @cached_property
@@ -313,6 +344,17 @@ class _ThreadReader:
         if self.stack:
             self.stack.pop().end = position
         self.step = next((frame.steps[-1] for frame in reversed(self.stack) if frame.steps), None)
+
+
+def _slots_written_by(entry: Any) -> list[tuple[int, object]]:
+    """Returns the (owner, key) pairs under which `Steps.last_write` finds a write, an arrival or a wake-up."""
+    if type(entry) is Woke:
+        return [(entry.thread, Woke)]
+    if type(entry) is Received:
+        made = entry.value, MADE
+        return [made] if entry.is_applied else [made, (entry.origin.trail, entry.origin.step)]
+    owner, key, _ = entry
+    return [(owner, key), (owner, ANY_ITEM)] if type(key) is tuple else [(owner, key)]
 
 
 def _until_a_jump_back(steps: list[Step], start: Step | None) -> list[Step]:

@@ -121,19 +121,30 @@ def diverged_replicas(
         if not can_explain(trace, verdict, one.origin, other.origin):
             continue
         found = difference(field, one.fields[field], other.fields[field], verdict.facts.get("key"))
-        second = (
-            "after that server's restart"
-            if one.origin.host == other.origin.host
-            else f"on {host_title(other.origin.host)}"
-        )
         text = (
-            f"replicas differ at index {one.log_index}: {found.path} is {found.one} on "
-            f"{host_title(one.origin.host)}, and {found.other} {second}"
+            f"replicas differ at index {one.log_index}: {found.path} was {found.one} on "
+            f"{_incarnation(trace, one.origin)}, but {found.other} on {_incarnation(trace, other.origin)}"
         )
-        origins = tuple(_last_change(changes, field, state.origin) for state in (other, one))
-        events = (n for state in (one, other) for n in _latest(trace, state.origin, ("apply",), one.log_index))
-        return Finding(text, origins, tuple(events), _is_about_the_service(verdict))
+        return _divergence(text, field, (one, other), trace, changes)._replace(is_cause=_is_about_the_service(verdict))
     return None
+
+
+def _divergence(
+    text: str, field: str, states: Sequence[MachineState], trace: RunTrace, changes: Sequence[Change]
+) -> Finding:
+    origins = tuple(_last_change(changes, field, state.origin) for state in reversed(states))
+    events = (event for state in states for event in _latest(trace, state.origin, ("apply",), state.log_index))
+    return Finding(text, origins, tuple(events))
+
+
+def _incarnation(trace: RunTrace, state: Origin) -> str:
+    """Names the server that had `state`. If it restarted, says when, since it may have had another state at the end."""
+    restarts = [note.at for note in trace.notes if note.kind == "boot" and note.host == state.host and note.value > 1]
+    if later := [at for at in restarts if at > state.at]:
+        return f"{host_title(state.host)} before its restart at {seconds(later[0])}"
+    if restarts:
+        return f"{host_title(state.host)} after its restart at {seconds(restarts[-1])}"
+    return host_title(state.host)
 
 
 def _field_finder(states: MachineStates, source: SourceFacts) -> Callable[[MachineState, MachineState], str]:

@@ -355,7 +355,8 @@ class _EndOfRun:
                 f"{seconds(origin.at)}"
             )
             return Finding(f"{step}; {text}", (origin,), events, is_cause)
-        if wait.sleeps and not is_cause and not self._is_old(origin.at):  # every thread that polls is usually asleep
+        # A thread that polls is usually asleep, and a short stall is not what has kept the work from being done.
+        if wait.goes_on_by_itself and not is_cause and not self._is_old(origin.at):
             return Finding(step, (origin,), events)
         who = (
             origin.thread.replace(CALL, "call of ")

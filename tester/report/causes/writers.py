@@ -1,0 +1,101 @@
+"""Finds who wrote the values that a failing call used.
+
+The call that breaks a rule is often correct, and only acts on a field that an earlier call has spoiled:
+
+    the action, and its guards  --locals, arguments, results, messages-->  a field  -->  its last write
+                                --a wait-------------------------------------------->  the step that ended it
+
+A call reads many fields, so the writes are ranked. Those of the same host come first, because the judge has accepted
+the messages of the others. A wrong value seldom survives for long, and so the latest of those writes is the likeliest.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from typing import NamedTuple
+
+from tester.report.causes.dependencies import Dependencies, Edge, Question
+from tester.report.causes.steps import Step
+
+__all__ = ["Writer", "changes_state", "is_routine_write", "sets_a_timer", "writers_for"]
+
+_OF_VALUES = Edge.LOCAL, Edge.CLOSURE, Edge.RESULT, Edge.MESSAGE
+_MOST_QUESTIONS = 60
+
+
+class Writer(NamedTuple):
+    """A step that wrote a value, or woke a thread. `hops` counts the messages that carried the value to its user."""
+
+    step: Step
+    hops: int
+
+
+def writers_for(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> list[Writer]:
+    """Returns the steps that wrote what `users` read, or that woke them, the likeliest cause first."""
+    found: dict[Step, Writer] = {}
+    for writer in sorted(_last_writes(graph, users, is_suspect), key=_rank):
+        found.setdefault(writer.step, writer)
+    return list(found.values())
+
+
+def _rank(writer: Writer) -> tuple[int, int, int]:
+    return writer.hops, -writer.step.at, -writer.step.position
+
+
+def _last_writes(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> Iterator[Writer]:
+    hops = {Question(step): 0 for step in users}
+    waiting = list(hops)
+    for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
+        for edge, answer in _answers(graph, question, is_suspect, is_a_user=question.step in users):
+            if edge is Edge.WAKER or (edge is Edge.FIELD and changes_state(answer.step)):
+                yield Writer(answer.step, hops[question])
+            elif edge in _OF_VALUES and answer not in hops:
+                is_on_the_host = answer.step.of.trail.host == question.step.of.trail.host
+                hops[answer] = hops[question] if is_on_the_host else hops[question] + 1
+                waiting.append(answer)
+
+
+def _answers(
+    graph: Dependencies, question: Question, is_suspect: Callable[[Step], bool], *, is_a_user: bool
+) -> Iterator[tuple[Edge, Question]]:
+    edges = graph.of(question)
+    if not is_a_user and "call" in question.step.code.calls and Edge.MESSAGE in edges:
+        # The value of an RPC is the reply. The fields on its line only say who was asked.
+        edges = {Edge.MESSAGE: edges[Edge.MESSAGE]}
+    for edge, answers in edges.items():
+        yield from ((edge, answer) for answer in answers if is_suspect(answer.step))
+
+
+def changes_state(step: Step) -> bool:
+    """Whether `step` is a write that could have spoiled a field."""
+    if not step.code.changes:
+        return False
+    if step.is_of_a_first_start:
+        return _computes_a_setting(step)
+    return not sets_a_timer(step) and not is_routine_write(step)
+
+
+def _computes_a_setting(step: Step) -> bool:
+    """Whether a constructor computes a number or a text in `step`, such as a clerk's ID or the size of a majority."""
+    is_part_of_raft = step.frame.caller is not None and step.code.file.startswith("raft/")  # such as an empty log
+    is_simple = any(type(value) is int or str(value).startswith("'") for value in step.values.values())
+    return is_simple and not is_part_of_raft and (step.code.computes or bool(step.code.calls))
+
+
+def sets_a_timer(step: Step) -> bool:
+    """Whether `step` only stores a time, such as the deadline of an election, directly or through a helper."""
+    if step.code.changes:
+        return any(type(value) is float for value in step.values.values())
+    inner = [other for frame in step.callees for other in frame.steps]
+    return isinstance(step.code.node, ast.Expr) and bool(inner) and all(map(sets_a_timer, inner))
+
+
+def is_routine_write(step: Step) -> bool:
+    """Whether `step` gave a server's field the constant that it already had, as each heartbeat does to the role."""
+    match step.code.node:
+        case ast.Assign([ast.Attribute(ast.Name("self"))], value) if not step.code.function.endswith("__init__"):
+            is_constant = isinstance(value, ast.Constant) or ast.unparse(value).rpartition(".")[2].isupper()
+            return is_constant and not step.changes
+    return False
