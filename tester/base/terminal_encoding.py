@@ -3,7 +3,8 @@
     UTF-8     2.019  ╏◄── yes, term 1 ───│   (§5.2)
     ASCII     2.019  !<-- yes, term 1 ---|   (section 5.2)
 
-Columns stay aligned: if a replacement is wider than the character, the gap before the next column is narrowed.
+Columns stay aligned: if a replacement is wider than the character, the gap before the next column is narrowed. In a
+box or a diagram that has no such gap, the replacement is abbreviated.
 Letters become question marks, because a similar letter would spell a different name.
 """
 
@@ -31,6 +32,9 @@ _SIMILAR = {
 _GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃╏┊]))")
 """Matches the rest of a column's text, and the spaces before the next column."""
 
+_DRAWING = re.compile(r"[^\n]*?[│┃╏┊◄►✕╮]")
+"""Matches the rest of a line that has a lane, an arrow or the edge of a box."""
+
 
 def replace_what_cannot_be_shown() -> None:
     """Makes stdout and stderr replace each character that they cannot encode with ASCII that looks similar."""
@@ -49,12 +53,17 @@ def _replace(error: UnicodeError) -> tuple[str, int]:
     character = text[error.start]
     similar = _similar(character)
     excess = len(similar) - cell_len(character)
-    gap = _GAP.match(text, after) if excess > 0 else None
+    if excess <= 0:
+        return similar, after
+    gap, is_in_drawing = _GAP.match(text, after), _DRAWING.match(text, after) is not None
+    spare = len(gap[2]) - 1 if gap else 0
+    if character == "…" and (gap or is_in_drawing):
+        similar = similar[: 1 + spare]
+    elif character == "§" and is_in_drawing and spare < excess:
+        similar = "S"
     if gap is None:
         return similar, after
-    taken = min(excess, len(gap[2]) - 1)
-    if character == "…":
-        similar = similar[: 1 + taken]
+    taken = min(len(similar) - 1, spare)
     return similar + gap[1] + gap[2][taken:], gap.end()
 
 

@@ -10,6 +10,7 @@ Everything before that may have scrolled away by the time the student looks.
 
 from __future__ import annotations
 
+import re
 import shutil
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -19,14 +20,15 @@ import pytest
 from tester.base.shell_words import folded
 from tester.base.text import clauses, wrapped_lines
 from tester.report.failures.failure_kinds import FailedRun
+from tester.report.failures.log_lines import ESCAPES
 
 __all__ = ["LastScreen", "Opening"]
 
 _OF_PYTEST = 4
 """pytest ends with its totals and up to two lines about stopping early, and then the shell prints its prompt."""
 
-_HEADINGS = 3
-"""The lines of a sequence diagram above its first event."""
+_TIME = re.compile(r" {0,6}[\d…↻]")
+"""Matches the first line of an event in a sequence diagram. Headings have nothing in the column of times."""
 _FEWEST_ROWS = 4
 
 
@@ -62,7 +64,13 @@ def _fitted(story: list[str], room: int) -> list[str]:
     """Returns the diagram in at most `room` lines. If it is longer, its end stays, because that is the failure."""
     if len(story) <= room:
         return story
-    rows = room - _HEADINGS - 1
-    if rows < _FEWEST_ROWS:
+    starts = [number for number, line in enumerate(story) if _TIME.match(ESCAPES.sub("", line))]
+    if not starts:
         return []
-    return [*story[:_HEADINGS], "      … (the report above has the earlier events)", *story[-rows:]]
+    headings = story[: starts[0]]
+    rows = room - len(headings) - 1
+    # An event may take several lines, which must stay together.
+    fitting = [start for start in starts if len(story) - start <= rows]
+    if rows < _FEWEST_ROWS or not fitting:
+        return []
+    return [*headings, "      … (the report above has the earlier events)", *story[fitting[0] :]]

@@ -74,6 +74,7 @@ def _syntax() -> Syntax:
 def _highlighted(code: str) -> Text:
     text = _syntax().highlight(code)
     text.rstrip()
+    text.no_wrap = False  # rich would cut a long line, instead of wrapping it
     return text
 
 

@@ -41,7 +41,7 @@ def report_text(
     if report.trace is not None:
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))
     sections = [
-        parts.box([*map(Text, report.more), *parts.obstacles()]),
+        parts.box([*parts.more(), *parts.obstacles()]),
         list(_remarks(report)),
         parts.story(),
         parts.picture(),
@@ -49,6 +49,7 @@ def report_text(
         parts.code(is_whole=True),
         parts.shrunk(_MOST_DECISIONS),
         parts.output(_OUTPUT_LINES),
+        parts.unclipped(),
         parts.facts([*facts, *notes], places),
     ]
     return parts.text(sections)

@@ -8,5 +8,6 @@ earlier_events.py   what the verdict's event contradicts
 shown_calls.py      what the calls of the code section handled and changed
 futile_attempts.py  one round of the attempts that get nowhere
 background.py       roles, faults, and the time between the events
+listed_messages.py  the arrows of a listing
 wording.py          the text of each event
 """

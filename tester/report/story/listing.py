@@ -1,23 +1,27 @@
 """Lists the events of a run without regard to a failure, for `tester timeline` and `tester replay --until`.
 
-Unless all are asked for, it leaves out the routine ones: heartbeats, acknowledgements, saves, messages that a fault
-blocks, and the test's calls that only read state.
+Unless all are asked for, it leaves out the routine ones: heartbeats, acknowledgements, saves, the lab's messages that a
+fault blocks, and the test's calls that only read state.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from labrpc.base.host_names import group_of, host_order, is_clerk
+from labrpc.base.host_names import host_order, is_clerk
 from labrpc.base.verdict import Verdict
-from tester.judge.trace.message_text import kind_of
-from tester.judge.trace.packet_text import grpc_frame_of, packet_of
-from tester.judge.trace.raft_exchanges import Append, exchange_of
-from tester.judge.trace.run_elements import RAFT, Call, Message, Note, RunTrace
+from tester.base.text import listed, seconds
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL
+from tester.judge.trace.raft_run import MessageArrival
+from tester.judge.trace.run_elements import Call, Note, RunTrace
+from tester.report.causes.lock_holds import Hold, holds_of
 from tester.report.story import wording
 from tester.report.story.events import Kind, Story, StoryEvent, in_order
-from tester.report.story.labels import Detail, indices
+from tester.report.story.labels import indices
 from tester.report.story.lanes import LaneStates
+from tester.report.story.listed_messages import listed_messages
 
 __all__ = ["LAST_EVENTS", "commits", "events_of", "listing_of", "role_changes"]
 
@@ -39,7 +43,7 @@ _READ_ONLY_CALLS = frozenset(
     }
 )
 _AT_ONCE_NS = 10_000_000
-_USUAL, _ALL = Detail(term=True), Detail(term=True, log=True, commit=True)
+_LAST_OUTPUTS = 12
 
 
 def listing_of(
@@ -54,6 +58,8 @@ def listing_of(
 ) -> Story:
     """Returns the events from `start` to `end` (ns, inclusive), as a story with a lane for each host that takes part.
 
+    The faults that are already in force come first.
+
     Args:
         full, hosts: see `events_of`.
         verdict: its events are listed even if they are routine, and the one that it blames is marked.
@@ -64,15 +70,39 @@ def listing_of(
     events = sorted((event for event in found if start <= event.at and (end is None or event.at <= end)), key=in_order)
     if verdict is not None:
         _mark_failure(trace, events, verdict.blamed_event)
-    if most is not None and len(events) > most:
-        hidden = events[-most - 1]
-        events = [
-            StoryEvent(Kind.FOLD, hidden.at, hidden.order, "", f"{len(events) - most} earlier events"),
-            *events[-most:],
-        ]
-    taking_part = {host for event in events for host in event.hosts}
-    lanes = sorted(taking_part, key=lambda host: (host not in hosts, host_order(host)))
-    return LaneStates(trace).story(lanes, events)
+    if not events:
+        return Story()
+    shown = events if most is None else _last(events, most)
+    earlier = [*_faults_in_force(trace, shown[0]), *_fold(shown[0], len(events) - len(shown))]
+    taking_part = {host for event in (*earlier, *shown) for host in event.hosts}
+    story = LaneStates(trace).story(sorted(taking_part, key=lambda host: (host not in hosts, host_order(host))), shown)
+    # The headings of the lanes describe the time of the first listed event, and not that of an old fault.
+    for event in earlier:
+        event.shapes = {lane.host: lane.shape for lane in story.lanes}
+    return Story(story.lanes, [*earlier, *story.events])
+
+
+def _last(events: Sequence[StoryEvent], most: int) -> Sequence[StoryEvent]:
+    """Returns the last `most` events. Debugging output gets only a few of the places, because it would take all."""
+    if len(events) <= most:
+        return events
+    outputs = [place for place, event in enumerate(events) if event.kind == Kind.OUTPUT]
+    hidden = set(outputs[:-_LAST_OUTPUTS])
+    return [event for place, event in enumerate(events) if place not in hidden][-most:]
+
+
+def _fold(first: StoryEvent, count: int) -> Iterator[StoryEvent]:
+    if count:
+        text = "1 earlier event" if count == 1 else f"{count:,} earlier events"
+        yield StoryEvent(Kind.FOLD, first.at, first.order, "", text)
+
+
+def _faults_in_force(trace: RunTrace, first: StoryEvent) -> Iterator[StoryEvent]:
+    for band in trace.bands:
+        if band.is_in_force(first.order - 1):
+            event = wording.fault_begins(band)
+            event.text += " (still in force)"
+            yield event
 
 
 def _mark_failure(trace: RunTrace, events: Iterable[StoryEvent], blamed: int) -> None:
@@ -95,17 +125,17 @@ def events_of(
         named: the journal's numbers of routine events that are included all the same.
     """
     sources = (
-        role_changes(trace),
+        _roles(trace),
         commits(trace),
         _notes(trace, full, named),
-        _messages(trace, full, named),
+        listed_messages(trace, full=full, named=named),
         _calls(trace, full, named),
         _intervals(trace),
-        _faults(trace),
     )
     for event in (event for source in sources for event in source):
-        if not hosts or not event.host or any(host in hosts for host in event.hosts):
+        if not hosts or any(host in hosts for host in event.hosts):
             yield event
+    yield from _faults(trace)
 
 
 # ------------------------------------------------------------------ Raft's state
@@ -120,6 +150,31 @@ def role_changes(trace: RunTrace) -> Iterator[StoryEvent]:
         roles[span.lane] = span.role
         if span.order > trace.left_out and span.order not in boots and (span.role in ("C", "L") or steps_down):
             yield wording.role_event(trace, span)
+
+
+def _roles(trace: RunTrace) -> Iterator[StoryEvent]:
+    """A listing hides the heartbeats. So a candidate's event says when the last one came, to show an early election."""
+    arrivals = _arrivals_from_leaders(trace)
+    candidacies = {(span.lane, span.order) for span in trace.roles if span.role == "C"}
+    for event in role_changes(trace):
+        count = bisect_right(arrivals[event.host], event.order, key=lambda arrival: arrival.order)
+        if count and (event.host, event.order) in candidacies:
+            last = arrivals[event.host][count - 1]
+            event.text += f" ({seconds(event.at - last.at)} after hearing leader {last.message.source})"
+        yield event
+
+
+def _arrivals_from_leaders(trace: RunTrace) -> dict[str, list[MessageArrival]]:
+    """Maps each server to the requests that reached it from a leader whose term was not outdated, in order."""
+    arrivals: dict[str, list[MessageArrival]] = defaultdict(list)
+    for message in trace.messages.values():
+        is_from_a_leader = not message.reply_to and message.method in (APPEND, INSTALL)
+        if is_from_a_leader and message.sender_term >= message.receiver_term:
+            for order, at in zip(message.arrival_orders, message.arrivals, strict=True):
+                arrivals[message.target].append(MessageArrival(order, at, message))
+    for own in arrivals.values():
+        own.sort(key=lambda arrival: arrival.order)
+    return arrivals
 
 
 def commits(trace: RunTrace) -> Iterator[StoryEvent]:
@@ -141,13 +196,14 @@ def commits(trace: RunTrace) -> Iterator[StoryEvent]:
 
 def _notes(trace: RunTrace, full: bool, named: Collection[int]) -> Iterator[StoryEvent]:
     applied: list[Note] = []
+    repeated = _repeated_breaches(trace)
     for note in trace.notes:
         if applied and not _continues(applied[-1], note, named):
             yield wording.applies(applied)
             applied = []
         if note.kind == "apply" and not full:
             applied.append(note)
-        elif full or note.order in named or not _is_routine_note(note):
+        elif full or note.order in named or not _is_routine_note(note, repeated):
             yield wording.note_event(note)
     if applied:
         yield wording.applies(applied)
@@ -160,18 +216,39 @@ def _continues(last: Note, note: Note, named: Collection[int]) -> bool:
     return type(last.value) is int and note.value == last.value + 1 and note.at - last.at <= _AT_ONCE_NS
 
 
-def _is_routine_note(note: Note) -> bool:
-    return note.kind in ("save", "saved") or (note.kind == "boot" and note.value == 1)
+def _is_routine_note(note: Note, repeated: Collection[int]) -> bool:
+    return note.kind in ("save", "saved") or (note.kind == "boot" and note.value == 1) or note.order in repeated
+
+
+def _repeated_breaches(trace: RunTrace) -> set[int]:
+    """Returns the numbers of all violations of Figure 2, except the first and the last of each server."""
+    breaches: dict[str, list[int]] = defaultdict(list)
+    for note in trace.notes:
+        if note.kind == "report" and note.topic == "breach":
+            breaches[note.host].append(note.order)
+    return {order for orders in breaches.values() for order in orders[1:-1]}
 
 
 def _calls(trace: RunTrace, full: bool, named: Collection[int]) -> Iterator[StoryEvent]:
+    holds = {hold.order: hold for hold in holds_of(trace)}
     for call in trace.calls:
         if _is_routine_call(call) and not (full or call.end_order in named):
             continue
         if call.end is None or call.end - call.start > wording.LATE_NS:
             yield wording.call_begins(call)
         if call.end is not None:
-            yield wording.call_returns(call)
+            event = wording.call_returns(call)
+            if call.end_order in holds:
+                event.text += _holding(holds[call.end_order])
+            yield event
+
+
+def _holding(hold: Hold) -> str:
+    how_long = f"for {seconds(hold.end - hold.start)}" if hold.released else "from now on"
+    if not hold.others:
+        return f" (holds the lock {how_long})"
+    verb = "holds" if len(hold.others) == 1 else "hold"
+    return f" (holds the lock {how_long}, while {listed(hold.others)} {verb} it)"
 
 
 def _is_routine_call(call: Call) -> bool:
@@ -184,7 +261,8 @@ def _intervals(trace: RunTrace) -> Iterator[StoryEvent]:
         text = f"[{interval.topic}] {interval.text}"
         yield StoryEvent(Kind.OUTPUT, interval.start, interval.order, interval.lane, f"{text} begins")
         if interval.ended_by == "code":
-            yield StoryEvent(Kind.OUTPUT, interval.end, interval.end_order, interval.lane, f"{text} ends")
+            text += f" ends after {(interval.end - interval.start) / 1e9:.4f} s"
+            yield StoryEvent(Kind.OUTPUT, interval.end, interval.end_order, interval.lane, text)
 
 
 def _faults(trace: RunTrace) -> Iterator[StoryEvent]:
@@ -195,35 +273,3 @@ def _faults(trace: RunTrace) -> Iterator[StoryEvent]:
             yield wording.fault_begins(band)
         if band.end_order is not None and band.end_order != band.order:
             yield wording.fault_ends(band)
-
-
-# ------------------------------------------------------------------ messages
-
-
-def _messages(trace: RunTrace, full: bool, named: Collection[int]) -> Iterator[StoryEvent]:
-    for message in trace.messages.values():
-        request = trace.messages.get(message.reply_to)
-        is_named = any(number in named for number in (message.order, *message.arrival_orders))
-        if full or is_named or not _is_routine_message(trace, message, request):
-            for copy in range(max(len(message.arrivals), 1)):
-                yield wording.arrow(message, request, copy, _ALL if full or is_named else _USUAL)
-
-
-def _is_routine_message(trace: RunTrace, message: Message, request: Message | None) -> bool:
-    if not message.arrivals and message.dropped is not None and message.reason != "lost":
-        return True  # a fault blocks it, and that fault has an event
-    if message.service == RAFT:
-        return _is_routine_for_raft(message, request)
-    packet = packet_of(message.method, message.body)
-    if packet is not None and grpc_frame_of(packet[0], *packet[2:]):
-        return True  # gRPC's requests and replies are messages of their own, and a note shows each failed call
-    return message.is_retransmitted and bool(message.arrivals)
-
-
-def _is_routine_for_raft(message: Message, request: Message | None) -> bool:
-    if group_of(message.source):  # a sharded store has several Rafts, whose traffic would bury that of the store
-        return True
-    exchange = exchange_of(request, message)
-    if isinstance(exchange, Append):
-        return exchange.accepted
-    return kind_of(message, request) == "heartbeat"

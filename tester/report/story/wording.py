@@ -23,6 +23,7 @@ __all__ = [
     "fault_begins",
     "fault_ends",
     "is_late",
+    "labelled_arrow",
     "note_event",
     "role_event",
     "standing",
@@ -46,7 +47,10 @@ def is_late(message: Message, copy: int) -> bool:
 
 def arrow(message: Message, request: Message | None, copy: int = 0, detail: Detail = BRIEF) -> StoryEvent:
     """Returns the arrow for arrival number `copy` of `message`. A reply needs its `request`."""
-    text = label(message, request, detail)
+    return labelled_arrow(message, label(message, request, detail), copy)
+
+
+def labelled_arrow(message: Message, text: str, copy: int) -> StoryEvent:
     if not is_late(message, copy):
         return _as_sent(message, text)
     # Such an arrow is drawn where it arrives, because that is where it takes effect.
