@@ -16,6 +16,7 @@ from tester.report.failures.second_run import second_run
 from tester.report.failures.short_report import short_report
 from tests.harness.conftest import ROOT
 from tests.harness.debugging_code.generator import SNIPPETS, on_fewer_lines, with_snippets
+from tests.harness.report_reading import code_section
 from tests.harness.solutions import plant_mutant
 
 
@@ -43,7 +44,7 @@ def failure(request, tmp_path_factory):
         with execute(RunSpec(test, 2, Options(solution=folder, keeps_last_output=True))) as made:
             second = second_run(made)
             report = Report.of(Evidence(made.run, made.error, test, recorder=second.recorder), missing=second.omissions)
-            assert "code that led to the failure (" in short_report(report, place="")
+            assert code_section(short_report(report, place=""))
             assert report_page(report)
             assert not report.omissions
         code = [(link.function, link.text, [line[1:] for line in link.lines]) for link in report.causes.chain]

@@ -16,6 +16,7 @@ from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tests.harness.conftest import ROOT
 from tests.harness.mac.stand_in import Mac, make_mac
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import plant_mutant
 
 
@@ -35,7 +36,7 @@ def test_a_student_gets_from_a_new_lab_past_a_failure_to_all_points(mac, tmp_pat
     lab, failing = tmp_path / "my lab", ("test_many_elections", "--seed", "2")
     first = run(mac, lab, "pytest", "-k", "test_initial_election", expected=1).stdout
     assert "platform darwin" in first
-    assert "rule  is-implemented" in first
+    assert "rule is-implemented" in flattened(first)
 
     shutil.copytree(plant_mutant("double-vote", tmp_path) / "raft", lab / "raft", dirs_exist_ok=True)
     with attempt(graded_test(failing[0]), Run(2, Options(solution=lab))) as on_linux:

@@ -21,6 +21,7 @@ from tests.harness.docs.pasting import paste
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.raftlab.handout_0 import follow_handout_0
 from tests.harness.released.releases import check_out
+from tests.harness.report_reading import flattened
 
 UV = Path(sys.executable).with_name("uv")
 KINDS = ["course", "small"]
@@ -94,7 +95,7 @@ def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, 
 
     printed = paste("zsh", [*set_up, *failing], lab, variables)
     assert f"  {set_up[1]}\n  pytest -m 2A\n" in printed
-    assert "rule  is-implemented" in printed
+    assert "rule is-implemented" in flattened(printed)
 
     follow_handout_0(lab)
     work = (lab / "raft/raft.py").read_bytes()
@@ -138,7 +139,7 @@ def test_make_finds_a_newer_python_and_repairs_what_homebrew_has_broken(old_then
     for python in list(lab.glob(".venv/bin/python*")):
         python.unlink()
         python.symlink_to(tmp_path / "Cellar" / "python")
-    assert "rule  is-implemented" in run(lab, "make", "2A", expected=2, PATH=old_then_new)
+    assert "rule is-implemented" in flattened(run(lab, "make", "2A", expected=2, PATH=old_then_new))
 
 
 @pytest.mark.usefixtures("index")

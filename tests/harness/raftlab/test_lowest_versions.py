@@ -24,6 +24,7 @@ from tester.judge.elections import ONE_VOTE
 from tests.harness.commands import all_commands
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
+from tests.harness.report_reading import flattened
 from tests.harness.skips import NotApplicable
 
 pytestmark = pytest.mark.exhaustive
@@ -123,16 +124,16 @@ def test_a_student_gets_from_a_new_lab_past_a_failure_to_all_points(tmp_path):
     def in_lab(program: str, *arguments: str, expected: int = 0) -> str:
         return run(lowest / program, *arguments, folder=lab, expected=expected)
 
-    assert "rule  is-implemented" in in_lab("pytest", "-m", "2A", "--seed", "1", expected=1)
+    assert "rule is-implemented" in flattened(in_lab("pytest", "-m", "2A", "--seed", "1", expected=1))
 
     run(lowest / "tester", "plant", "double-vote", tmp_path / "planted", folder=tmp_path)
     shutil.copytree(tmp_path / "planted" / "raft", lab / "raft", dirs_exist_ok=True)
     for workers in ("2", "0"):
         report = in_lab("pytest", "-k", test, "--seed", "2", "--runs", "9", "-x", "-n", workers, expected=1)
-        assert f"rule  {ONE_VOTE.name}" in report
+        assert f"rule {ONE_VOTE.name}" in flattened(report)
     seed = re.search(r"replay  .*--seed (\d+)", report)[1]
     replayed = in_lab("tester", "replay", test, "--seed", seed, expected=1)
-    assert f"rule  {ONE_VOTE.name}" in replayed
+    assert f"rule {ONE_VOTE.name}" in flattened(replayed)
     assert test in in_lab("tester", "timeline")
 
     shutil.copytree(ROOT / "raft", lab / "raft", dirs_exist_ok=True)

@@ -24,6 +24,7 @@ from tester.course.update.update_tree import update_tree
 from tester.course.update.write_tree import write_tree
 from tests.harness.docs.documents import ROOT, run
 from tests.harness.raftlab.handout_0 import follow_handout_0
+from tests.harness.report_reading import flattened
 
 
 @pytest.fixture(scope="module")
@@ -116,7 +117,9 @@ def test_students_commands_use_the_labs_code_and_tests_and_others_do_not(lab):
     checked, _ = run(ROOT, "tester check --parts 2A --runs 1 -n 1", folder=lab)
     assert "0 of 7 points" in checked
     assert "raft/raft.py" in checked
-    assert "rule  is-implemented" in run(ROOT, "python -m tester replay test_mine --seed 1", folder=lab / "docs")[0]
+    assert "rule is-implemented" in flattened(
+        run(ROOT, "python -m tester replay test_mine --seed 1", folder=lab / "docs")[0]
+    )
     assert run(ROOT, "python -m tester new ../second", folder=lab)[1] == 0
     assert "test_initial_election" in (lab.parent / "second/tests/labs/test_2a_election.py").read_text()
 

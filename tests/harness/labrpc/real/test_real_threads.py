@@ -26,7 +26,7 @@ from tester.clusters.run import Options, Run
 from tester.engine import interrupts
 from tester.engine.slow_machine import fair_verdict
 from tester.judge.trace.journal_reader import read
-from tester.report.timeline import terminal
+from tester.report.story.listing import listing_of
 from tests.harness.conftest import ROOT, FixedDisturbance, header_line
 from tests.harness.verdicts import assert_breaks
 
@@ -93,7 +93,7 @@ def test_the_journal_can_be_read_and_drawn(real_run):
     assert len(events) == len(cluster.journal)
     assert [event.at for event in events] == sorted(event.at for event in events)
     assert sum(isinstance(event, Applied) for event in events) >= 3
-    assert any("leads term" in str(row) for row in terminal.lines(read(cluster.journal), width=120))
+    assert any(event.text.startswith("leader, term") for event in listing_of(read(cluster.journal)).events)
 
 
 def test_a_sample_of_the_graded_tests_passes(run_pytest):

@@ -19,6 +19,7 @@ from tester.clusters.run import Options, Run
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
+from tests.harness.report_reading import flattened
 
 SOURCE = """\
 import asyncio, queue, threading, time
@@ -260,5 +261,5 @@ def test_a_breach_is_the_first_clue(acted):
     evidence, [breach] = Evidence(run, AssertionError("it failed"), "test"), run.breaches
     [clue] = Report.of(evidence).causes.clues
     assert (breach.hosts, clue.hosts, clue.place) == (("0",), ("1",), breach.place), "the clue is the latest breach"
-    assert report_text(Report.of(evidence), place="").count("which Figure 2 does not allow") == 1
+    assert flattened(report_text(Report.of(evidence), place="")).count("which Figure 2 does not allow") == 1
     assert OldEvidence(run, evidence.error, "test").report(place="") == report_text(Report.of(evidence), place="")

@@ -15,6 +15,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 TEST = str(ROOT / "tests" / "labs" / "test_2a_election.py") + "::test_many_elections"
+SHAPES = "─│┃╏◄►✕╭╮╰╯"
 PYTEST = ("pytest", TEST, "--seed=2", "--solution=double-vote", "--rootdir=.", "-p", "no:cacheprovider", "-n0", "-v")
 
 
@@ -58,7 +59,8 @@ def test_every_line_is_there_and_its_columns_are_where_they_were(folder, encodin
     drawn = [(line, other) for line, other in zip(lines, shown, strict=True) if {"─", "│", "►", "✕"} & set(line)]
     assert len(drawn) > 5
     for line, other in drawn:
-        assert all(after == before or after in "|-+<>#." for before, after in zip(line, other, strict=True)), other
+        shapes = (after for before, after in zip(line, other, strict=True) if before in SHAPES)
+        assert all(after in "|-+<>#!x" for after in shapes), other
 
 
 def test_a_verdict_names_its_section(folder):
@@ -71,13 +73,17 @@ def test_a_verdict_names_its_section(folder):
 @pytest.mark.parametrize(
     ("text", "shown"),
     [
-        ("F1◄──C1  L1x✕┄F1", b"F1<--C1  L1x#.F1"),
-        ("┏━┓│┃└┘", b"+-+||++"),
+        ("F1◄──C1  L1x✕┄F1", b"F1<--C1  L1xx.F1"),
+        ("┏━┓│┃└┘", b"+-+|#++"),
         ("(§5.2: “one vote”) – 3×, 5 µs …", b'(section 5.2: "one vote") - 3x, 5 us ...'),
         ("3…   leads", b"3... leads"),
         ("election-tim…  term 2", b"election-tim.. term 2"),
         ("election-ti… │ term 2", b"election-ti. | term 2"),
         ("(1, …)]       │", b"(1, ...)]     |"),
+        ("│ one vote (§5.2)         │", b"| one vote (section 5.2)  |"),
+        ("│ one vote (§5.2)  │", b"| one vote (S5.2)  |"),
+        ("┃── put('1…9') ──►│", b"#-- put('1.9') -->|"),
+        ("│ '1…9' – '2…8' │", b"| '1.9' - '2.8' |"),
         ("for 2 …\n   next", b"for 2 ...\n   next"),
         ("Zoë, 値 and a\N{COMBINING ACUTE ACCENT}", b"Zo?, ?? and a"),
         ("a file \udcff", b"a file ?"),

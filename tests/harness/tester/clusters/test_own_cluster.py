@@ -25,6 +25,8 @@ from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
 from tester.report.timeline.page_linearization import order_of
 from tests.harness.docs.documents import DOCS, ROOT, run
+from tests.harness.report_reading import fact
+from tests.harness.tester.report.story.made_up_runs import told
 from tests.harness.verdicts import assert_breaks
 
 NODES = """
@@ -200,7 +202,7 @@ def test_each_case_of_a_test_is_kept_and_replayed_apart(tmp_path):
     (tmp_path / "test_case.py").write_text(textwrap.dedent(source))
     printed, _ = run(ROOT, "pytest --seed 1 --runs 2", folder=tmp_path)
     assert len(list(tmp_path.glob(".raftlab/failures/*/failure.json"))) == 4
-    replay = printed.partition("replay  ")[2].partition("\n")[0]
+    replay = fact(printed, "replay")
     assert "it is a b" in run(ROOT, replay, folder=tmp_path)[0]
 
 
@@ -378,7 +380,7 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
     assert_breaks(evidence.verdict, LINEARIZABLE, "c0", events=events, called_ns=read.start, returned_ns=read.end)
     write_run(tmp_path, evidence, Report.of(evidence))
     report = report_text(Report.of(evidence), place="")
-    assert "0 answers c0's request_vote(Lease(term=7)): '0'" in report
+    assert {"c0>0 request_vote(Lease(term=7))", "0>c0 '0'"} <= set(told(Report.of(evidence).story))
     shown = report + open_in_browser(tmp_path / "timeline.html").locator("html[data-ready] body").inner_text()
     assert [word for word in ("follower", "leader", "votes", "commit", "term 7") if word in shown] == []
     assert (tmp_path / "history.html").exists()

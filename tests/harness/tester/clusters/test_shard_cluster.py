@@ -28,7 +28,6 @@ from tester.judge.shard_rules import (
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
-from tester.report.failures.report_text import report_text
 from tester.report.timeline import perfetto
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, plant_mutant
@@ -127,14 +126,8 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
     served, frozen, moved = (each for each in evidence.trace.holdings if each.shard == 7)
     assert [(each.group, each.is_frozen) for each in (served, frozen, moved)] == [("1", 0), ("1", 1), ("2", 0)]
     assert served.end == frozen.start < moved.start < frozen.end < moved.end
-    marked = [
-        line
-        for line in report_text(Report.of(evidence), place="").splitlines()
-        if line.startswith("*") and "k0's" in line
-    ]
-    assert [line.partition("k0's ")[2] for line in marked] == [
-        f"{kind}(shard 7, number 2): OK" for kind in ("freeze", "install", "delete")
-    ]
+    texts = [event.text for event in Report.of(evidence).story.events if "k0" in event.hosts and event.target]
+    assert texts == [text for kind in ("freeze", "install", "delete") for text in (f"{kind}(shard 7, number 2)", "OK")]
     assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.trace))
     write_run(tmp_path, evidence, Report.of(evidence))
     page = open_in_browser(tmp_path / "timeline.html")

@@ -10,7 +10,7 @@ from labrpc.wire.codec import encode
 from labrpc.wire.journal import Booted, Controlled, Faulted, Returned, Saved, Saving, Stopped
 from tester.judge.trace.journal_reader import Reader, read
 from tester.judge.trace.raft_run import RaftRun
-from tester.report.causes.event_rows import rows_of
+from tester.report.story.listing import listing_of
 from tests.harness.tester.judge.log_wire import LogWire
 from tests.harness.tester.judge.wire import MS, RaftWire
 
@@ -83,7 +83,7 @@ def test_a_leader_may_step_down_within_its_term(wire, sign):
 def test_the_timeline_points_out_a_second_vote_but_not_a_second_pre_vote(wire, pre_vote):
     for candidate in (0, 1):
         wire.answer_vote(wire.ask_vote(candidate, 2, 2, pre_vote=pre_vote), 2, candidate, 2)
-    assert ("voted for 0" in rows_of(read(wire.journal))[-1].text) != pre_vote
+    assert ("voted for 0" in listing_of(read(wire.journal)).events[-1].text) != pre_vote
 
 
 def test_late_and_duplicated_messages_take_nothing_back(wire):

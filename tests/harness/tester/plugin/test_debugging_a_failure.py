@@ -9,6 +9,7 @@ from tester.clusters.options import forget_compiled_code
 from tester.report.omissions import STRICT
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
+from tests.harness.report_reading import code_section, flattened
 
 TESTS = """
 def test_votes(raft_cluster):
@@ -20,6 +21,7 @@ def test_next():
 TOO_FEW_VOTES = "if self.tally > len(self.peers) // 2:", "if self.tally > 0:", "if reply.vote_granted:", "if True:"
 REFUSES = "RequestVoteReply(self.current_term, True)", "RequestVoteReply(self.current_term, False)"
 BUG = *TOO_FEW_VOTES, *REFUSES
+FIRST_CALL = "\n[1] server "
 SPAWN = "threading.Thread(target=function, args=(peer, self.current_term), daemon=True).start()"
 
 
@@ -47,9 +49,13 @@ def session(pytester):
     [
         ("labrpc.analysis.recording.fields.Fields.update", "the code that led to the failure", "timeline.html"),
         ("tester.report.causes.find_causes.backward_slice", "the code that led to the failure", "timeline.html"),
-        ("tester.report.failures.report.find_clues", "the clues", "code that led to the failure ("),
-        ("tester.report.timeline.terminal.legend", "the timeline", "code that led to the failure ("),
-        ("tester.report.failures.folder.report_page", "timeline.html", "code that led to the failure ("),
+        ("tester.report.failures.report.find_clues", "the clues", FIRST_CALL),
+        ("tester.report.failures.report.relevant_remarks", "the clues", "What happened"),
+        ("tester.report.failures.report.story_of", "the sequence diagram", FIRST_CALL),
+        ("tester.report.failures.report_sections.diagram_lines", "the sequence diagram", FIRST_CALL),
+        ("tester.report.failures.report_sections.code_lines", "the code that led to the failure", "What happened"),
+        ("tester.report.failures.report.picture_of", "the picture", FIRST_CALL),
+        ("tester.report.failures.folder.report_page", "timeline.html", FIRST_CALL),
         ("tester.plugin.report.short_report", "an explanation", "fails with seed 1"),
     ],
 )
@@ -83,12 +89,14 @@ def test_a_pass_after_a_name_error_comes_without_advice(session):
 
 def test_the_output_just_before_the_failure_is_kept(session):
     floods = "time.sleep(pause)", "print('x' * 300_000); time.sleep(pause)"
-    text = session(*BUG, *floods, "self.state = LEADER", "self.state = LEADER; print('I have won')").stdout.str()
-    assert re.search(r"(?s)code that led to the failure \(.*what the servers printed.*I have won", text)
+    wins = "self.state = LEADER", "self.state = LEADER; print('I have won')"
+    text = session(*BUG, *floods, *wins, options=["-v"]).stdout.str()
+    assert re.search(r"(?s)\n\[1\] server .*What the servers printed.*I have won", text)
 
 
 def test_a_line_without_an_end_is_shown(session):
-    assert "  tick" in session(*BUG, "time.sleep(pause)", "print('tick', end=''); time.sleep(pause)").stdout.str()
+    ticks = "time.sleep(pause)", "print('tick', end=''); time.sleep(pause)"
+    assert "  tick" in session(*BUG, *ticks, options=["-v"]).stdout.str()
 
 
 @pytest.mark.parametrize("is_retrieved", [False, True])
@@ -97,19 +105,19 @@ def test_the_exception_of_a_pools_task_is_a_clue_unless_it_was_retrieved(session
     submit += ".add_done_callback(lambda future: future.exception())" * is_retrieved
     pool = "import time", "import time; from concurrent.futures import ThreadPoolExecutor", SPAWN, submit
     text = session(*pool, "reply.vote_granted", "reply.granted").stdout.str()
-    assert bool(re.search(r"clue: .*AttributeError: .*'granted' at raft/raft.py:\d+", text)) != is_retrieved
+    assert bool(re.search(r"clue: .*AttributeError: .*'granted' at raft/raft.py:\d+", flattened(text))) != is_retrieved
 
 
 @pytest.mark.parametrize("args", ["(peer)", "(peer,)"])
 def test_wrong_arguments_of_a_thread_are_blamed_on_the_line_that_made_it(session, args):
     text = session("args=(peer, self.current_term)", f"args={args}").stdout.str()
-    assert re.search(r"TypeError: .* of the thread made at raft/raft.py:\d+", text)
+    assert re.search(r"TypeError: .* of the thread made at raft/raft.py:\d+", flattened(text))
     assert f"args={args}, daemon=True" in text
 
 
 def test_a_missing_init_file_is_named(session, pytester):
     (pytester.path / "mine" / "raft" / "__init__.py").unlink()
-    assert "raft/__init__.py is missing; restore it" in session().stdout.str()
+    assert flattened("raft/__init__.py is missing; restore it") in flattened(session().stdout.str())
 
 
 def test_a_generator_and_a_decorator_that_decides_keep_their_own_rows(session):
@@ -127,6 +135,6 @@ def counted(tally):
 class Raft:"""
     edits = "class Raft:", helpers, "    def send_", "    @if_alive\n    def send_"
     text = session(*BUG, *edits, "self.tally > 0", "list(counted(self.tally))", options=["-v"]).stdout.str()
-    assert "in Raft.send_request_vote(" in text
-    assert "in if_alive.wrapper" not in text
-    assert re.search(r"if list\(counted\(self.tally\)\):\s+→ true", text), text
+    assert ": send_request_vote(" in code_section(text)
+    assert ": wrapper(" not in code_section(text)
+    assert re.search(r"if list\(counted\(self.tally\)\):\s+└ true", text), text

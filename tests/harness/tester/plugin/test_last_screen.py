@@ -8,11 +8,16 @@ import pty
 import re
 import subprocess
 import sys
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
 
+from labrpc.base.verdict import ASSERTION
+from tester.plugin.last_screen import LastScreen
+from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
+from tests.harness.report_reading import code_section, flattened
 from tests.harness.solutions import changed_reference
 
 TESTS = """
@@ -46,7 +51,7 @@ def last_screen(columns, rows, *options):
     """Returns the rows above the shell's next prompt."""
     ours, theirs = pty.openpty()
     command, shown = [sys.executable, "-m", "pytest", *ARGUMENTS, "--color=yes", *options], b""
-    env = os.environ | {"COLUMNS": str(columns), "LINES": str(rows)}
+    env = os.environ | {"COLUMNS": str(columns), "LINES": str(rows), "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(command, env=env, stdin=theirs, stdout=theirs, stderr=theirs):
         os.close(theirs)
         with contextlib.suppress(OSError):  # Linux: the other end is closed
@@ -57,16 +62,16 @@ def last_screen(columns, rows, *options):
 
 
 @pytest.mark.parametrize(("columns", "rows", "workers"), [(80, 24, 0), (120, 40, 2)])
-def test_the_last_screen_has_a_whole_verdict_its_replay_and_the_points(pytester, columns, rows, workers):
+def test_the_last_screen_has_the_verdict_its_best_clue_the_diagram_and_the_points(pytester, columns, rows, workers):
     screen = last_screen(columns, rows, f"-n{workers}")
     block = "\n".join(screen).partition("start here: ")[2]
     saved = [file.read_text(encoding="utf-8") for file in pytester.path.rglob("report.txt")]
-    words = " ".join(block.replace("\\\n", "").split())
+    words = flattened(block.replace("\\\n", ""))
 
     assert max(map(len, block.splitlines())) <= columns
     assert re.search(r"server \d applied index 1.* at \d\.\d+ s .*pytest test_mine.py::test_\w+ --seed 1", words)
+    assert re.search(r"╮.* (clue|found|warning): .*╯ What happened .*server \d .*✗ applies 1", words), block
     assert "0 of 10 points" in words
-    assert rows == 24 or "the logs" in block
     assert ["\x1b" in text for text in saved] == [False, False]
 
 
@@ -75,7 +80,33 @@ def test_one_bug_prints_one_report_but_junit_has_all(pytester, options, reports)
     text = run_in_process(pytester, *ARGUMENTS, "-n0", "--junitxml=all.xml", *options).stdout.str()
     assert len(re.findall(r"(?m)^_+ test_\w+ _+$", text)) == reports
     assert ("also applies to test_" in text) == (reports == 1)
-    assert ["code that led to the failure (" in each.text for each in ElementTree.parse("all.xml").iter("failure")] == [
-        True,
-        True,
-    ]
+    assert [bool(code_section(each.text)) for each in ElementTree.parse("all.xml").iter("failure")] == [True, True]
+
+
+def block_of(story, rows, monkeypatch):
+    """Returns the lines of the block about a failure with this diagram, in a terminal of that height."""
+    monkeypatch.setenv("LINES", str(rows))
+    source = SimpleNamespace(raftlab_opening=["the box", "\n".join(story)])
+    run = SimpleNamespace(test="test_x", seed=1, verdict=ASSERTION.broken("wrong"), replay="pytest", source=source)
+    lines = []
+    LastScreen(run, [], 80).write(SimpleNamespace(write_line=lines.append, write_sep=lambda *args, **looks: None))
+    return lines
+
+
+EVENTS = [line for number in range(9) for line in (f"\x1b[2m  0.00{number}\x1b[0m   a label", "          goes on")]
+
+
+@pytest.mark.parametrize("count", [2, 3, 4], ids=["without roles", "with roles", "with a long scenario"])
+def test_a_low_terminal_keeps_the_headings_and_the_last_whole_events(monkeypatch, count):
+    headings = ["What happened", *[" " * 12 + "server 0"] * (count - 1)]
+
+    box, *story, replay = block_of([*headings, *EVENTS], 13 + count, monkeypatch)
+
+    assert (box, replay.split()) == ("the box", ["replay", "pytest"])
+    assert story == [*headings, "      … (the report above has the earlier events)", *EVENTS[-4:]]
+
+
+@pytest.mark.parametrize(("rows", "is_shown"), [(10, False), (26, True)])
+def test_a_diagram_is_whole_if_it_fits_and_is_left_out_if_hardly_any_of_it_does(monkeypatch, rows, is_shown):
+    story = ["What happened", *EVENTS]
+    assert block_of(story, rows, monkeypatch)[1:-1] == (story if is_shown else [])

@@ -16,6 +16,7 @@ from tester.engine.graded import graded_tests
 from tester.histories.history_file import load_history
 from tester.parts import PARTS
 from tests.harness.conftest import REACH, ROOT
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import changed_reference, plant_mutant
 
 LABS = ROOT / "tests" / "labs" / "test_2a_election.py"
@@ -95,20 +96,20 @@ def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest,
     text = result.stdout.str()
     verdict = re.search(
         r"server \d voted for \d and for \d in term \d+ \(§5\.2: at most one vote per term\) at [\d.]+ s",
-        text,
+        flattened(text),
     )
     assert verdict is not None, text
-    for expected in ("rule  one-vote at ", "timeline:", "what happens", "votes for"):
-        assert expected in text
+    for expected in ("rule one-vote at ", "What happened", "✗ yes, term"):
+        assert expected in flattened(text)
     assert "tests/labs/test_2a_election.py:" in text
     assert "Traceback" not in text
 
-    replay = re.search(r"replay  pytest (.+)", text)
+    replay = re.search(r"replay +pytest (.+)", text)
     assert replay is not None
     again = run_pytest(*shlex.split(replay.group(1))[1:], "--verbosity=1", tests=shlex.split(replay.group(1))[0])
     assert again.ret == 1
     assert ("virtual time  " in text, "virtual time  " in again.stdout.str()) == (False, True)
-    assert verdict.group(0) in again.stdout.str()
+    assert verdict.group(0) in flattened(again.stdout.str())
     [digest] = set(re.findall(r'name="journal_hash" value="(\w+)"', Path("out.xml").read_text()))
     assert (digest in text, f"hash {digest}" in again.stdout.str()) == (False, True)
 
@@ -124,8 +125,11 @@ def test_the_report_shows_what_servers_printed(run_pytest, double_vote, tmp_path
             "        self.role = Role.CANDIDATE\n        print('I stand for', self.current_term + 1)\n",
         )
     )
-    assert "I stand for" in failing(run_pytest, solution).stdout.str()
+    short = failing(run_pytest, solution).stdout.str()
+    assert re.search(r"printed lines?: add -v", short)
+    assert "I stand for" not in short
     silent, talkative = (failing(run_pytest, code, "-v").stdout.str() for code in (double_vote, solution))
+    assert "I stand for" in talkative
     assert re.search(r"hash (\w+)", silent).group(1) == re.search(r"hash (\w+)", talkative).group(1), (  # type: ignore[union-attr]
         "a print statement must not change the run"
     )
@@ -264,7 +268,8 @@ def test_wall_time_limits_end_a_run_that_bare_excepts_would_keep(run_pytest, tmp
     )
     result = run_pytest("-k", "initial", "--solution", str(tmp_path), "--timeout", "60", own_process=True)
     assert result.ret == 1
-    assert "the test took more than 60 s of real time; a server was executing raft/__init__.py:" in result.stdout.str()
+    verdict = "the test took more than 60 s of real time; a server was executing raft/__init__.py:"
+    assert flattened(verdict) in flattened(result.stdout.str())
 
 
 def test_the_header_names_the_world(run_pytest):

@@ -46,7 +46,7 @@ def test_a_race_fails_only_where_that_is_asked_for_and_changes_no_journal(racy):
 
 def test_the_option_is_part_of_the_replay_command(run_pytest, racy):
     result = run_pytest("--solution", str(racy), "--seed", "1", "-k", TEST, "--race")
-    result.stdout.fnmatch_lines(["data race on Raft.*Raft.mu*", "*replay*--race"])
+    result.stdout.fnmatch_lines(["│ data race on Raft.*Raft.mu*", "*replay*--race"])
 
 
 def test_a_failures_second_run_finds_the_race_unasked(racy):

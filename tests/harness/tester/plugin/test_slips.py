@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from tester.base.shell_words import quoted
+from tests.harness.report_reading import flattened
 
 
 @pytest.fixture(scope="module")
@@ -41,7 +42,7 @@ def test_a_slip_gets_one_line(new_lab, folder, arguments, line):
 
 def test_what_is_not_written_yet_is_reported_once(new_lab):
     said = said_by_pytest(new_lab, "-m", "2A")
-    assert said.count("rule  is-implemented") == 1
+    assert flattened(said).count("rule is-implemented") == 1
     assert "tests fail in the same way" in said
 
 

@@ -9,6 +9,7 @@ import pytest
 
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
+from tests.harness.report_reading import flattened
 
 TEST = """
 import os, signal, time
@@ -48,7 +49,7 @@ def test_a_failure_is_announced_while_its_report_is_being_made(tmp_path, workers
             (tmp_path / "seen").touch()
         printed, _ = process.communicate()
     assert (verdict, replay.startswith(REPLAY)) == ("test_lab fails with seed 1: it is wrong\n", True)
-    assert (process.returncode, "rule  assertion" in printed) == (1, True)
+    assert (process.returncode, "rule assertion" in flattened(printed)) == (1, True)
 
 
 def test_ctrl_c_during_the_report_leaves_the_verdict_and_no_traceback(tmp_path):

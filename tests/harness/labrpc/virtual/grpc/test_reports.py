@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from tester.judge.trace.journal_reader import read
-from tester.report.causes.event_rows import rows_of
+from tester.report.story.listing import listing_of
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
 from tests.harness.verdicts import golden
@@ -72,7 +72,8 @@ def test_the_timeline_shows_methods_fields_and_statuses(shop):
     customer.attempt(5000, 0.1)
     cluster.sleep(0.1)
 
-    rows = [f"{row.actor} {row.phrase}" for row in rows_of(read(cluster.journal)) if row.targets or "[" in row.text]
+    events = listing_of(read(cluster.journal), full=True).events
+    rows = [f"{'>'.join(event.hosts)} {event.text}" for event in events if event.target or "[" in event.text]
 
     golden("\n".join(rows))
 

@@ -12,7 +12,7 @@ from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
 from tester.judge.trace.journal_reader import read
-from tester.report.causes.event_rows import rows_of
+from tester.report.story.listing import listing_of
 
 HERE = Path(__file__).parent
 pytestmark = pytest.mark.filterwarnings("error")
@@ -255,14 +255,14 @@ def test_the_timeline_shows_connections_and_text(connected):
     for data in "größe {span}\n".encode(), b"\0\0\0\x09some json", bytes(range(200, 250)):
         client.do("send", data)
     client.do("close")
-    told = [row.text for row in rows_of(read(cluster.journal)) if row.kind.startswith("request")]
+    told = [event.text for event in listing_of(read(cluster.journal)).events if event.target]
     assert [text.rpartition(": ")[2] for text in told] == [
-        "connects to port 80 of {targets} (connection 1)",
-        "accepts connection 1 from {targets}",
+        "connects to port 80 of 0 (connection 1)",
+        "accepts connection 1 from 1",
         "'größe {span}\\n'",
         "13 bytes with 'some json'",
         "50 bytes",
-        "closes connection 1 to {targets}",
+        "closes connection 1 to 0",
     ]
 
 

@@ -26,6 +26,7 @@ from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Submission
 from tester.engine.interrupts import TIME_LIMIT
 from tester.engine.result import Result
+from tests.harness.report_reading import flattened
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.verdicts import assert_breaks, golden
 from tests.harness.waiting import eventually
@@ -109,7 +110,7 @@ def test_a_failing_run_is_explained_by_the_students_own_names(tmp_path):
     assert verdict.place.startswith("raft/raft.py:")
     assert "raft/raft.py:" in verdict.text
     report = artefacts["report.txt"].decode()
-    assert verdict.text in report
+    assert flattened(verdict.text) in flattened(report)
     assert str(tmp_path) not in repr(verdict)
     assert "tester replay test_initial_election --seed 3\n" in report
     assert "tests/labs/test_2a_election.py:" in report

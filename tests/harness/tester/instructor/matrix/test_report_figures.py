@@ -65,6 +65,22 @@ def test_a_change_is_cited_by_its_line_and_a_removal_by_its_function(
     assert figures_of(text, changed("            self.save()\n", "")).cites == cites_removal
 
 
+@pytest.mark.parametrize(
+    ("text", "cites"),
+    [
+        ("[1] server 0: vote()  raft/raft.py:2\n      6 return Reply(self.term, False)", True),
+        ("[1] server 0: vote() answers\n    raft/raft.py:2\n      6 return Reply(self.term, False)", True),
+        ("[1] server 0: ask()  kv.py:2\n      3 self.vote()\n        raft/raft.py\n      6   return Reply(", True),
+        ("[1] server 0: vote()  raft/raft.py:2\n      3 if term:\n        kv.py\n      6 return Reply(", False),
+        ("[1] server 0: vote()  raft/raft.py:2\n      3 if term > \n            6 + self.term:", False),
+        ("[1] server 0: vote()  raft/raft.py:2\n      3 if term:\n\nThe logs\n      6 7 8", False),
+    ],
+    ids=["margin", "wrapped heading", "into its file", "into another file", "wrapped code", "another section"],
+)
+def test_a_number_in_the_margin_cites_a_line_of_the_file_that_was_named_last(changed, text, cites):
+    assert figures_of(text, changed("True", "False")).cites == cites
+
+
 def test_long_lines_count_as_a_terminal_shows_them(changed):
     assert figures_of(f"{'x' * 110}\n\n{'word ' * 45}", changed("True", "False")).lines == 1 + 1 + 3
 

@@ -23,6 +23,7 @@ from tester.instructor.intake.read_download import take_all
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import attempt
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode, students_tree
 from tests.harness.verdicts import assert_breaks
@@ -284,7 +285,7 @@ def test_who_has_written_only_request_vote_can_check_it_in_dialogues(own):
     run(own, *command)
     file.write_text(file.read_text().replace(" and self.voted_for in (None, args.candidate_id)", ""))
     printed = run(own, *command, check=False)
-    assert "rule  one-vote" in printed
+    assert "rule one-vote" in flattened(printed)
     assert "return RequestVoteReply(self.current_term, granted)" in printed
 
 

@@ -31,7 +31,7 @@ from tester.report.clues.relevance import Relevance
 from tester.report.clues.sharding import what_it_keeps_asking
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
-from tester.report.failures.report_sections import Sections
+from tester.report.failures.report_text import report_text
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, Story, append, vote
 
 INSTALL = "Raft.install_snapshot"
@@ -214,8 +214,8 @@ def test_a_race_that_is_not_shown_is_counted(host, lines):
     with RaftCluster(run, 3):
         evidence = Evidence(run, ONE_VOTE.broken("it voted twice", "1").error(), "test")
         report = Report.of(evidence, races=[Race("Raft.log", access, access, host=host)])
-    shown_lines = Sections(report, colour=False, columns=None).races(1)
-    assert [line.plain.partition(": no lock")[0] for line in shown_lines] == lines
+    shown_lines = [line for line in report_text(report, place="").splitlines() if "data race" in line]
+    assert [line.partition(": no lock")[0] for line in shown_lines] == lines
 
 
 def test_the_clue_about_a_forgotten_attempt_is_about_the_put_that_the_verdict_names():

@@ -28,6 +28,7 @@ from tester.report.failures.second_run import second_run
 from tester.report.failures.short_report import short_report
 from tests.harness.conftest import ROOT
 from tests.harness.pages import settle
+from tests.harness.report_reading import code_section, flattened
 from tests.harness.solutions import plant_mutant
 
 
@@ -61,7 +62,7 @@ def functions(evidence):
 def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(failed, mutant, test, function):
     evidence = failed(mutant, test)
     assert function in functions(evidence)
-    section = report_text(Report.of(evidence), place="").partition("code that led to the failure (")[2]
+    section = code_section(report_text(Report.of(evidence), place=""))
     assert function.rpartition(".")[2] in section
     assert 5 < len(section.splitlines()) < 45
 
@@ -82,22 +83,22 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
 
 def test_a_verdict_about_logs_has_them_side_by_side(failed):
     evidence = failed("no-consistency-check", "test_rejoin")
-    rows = report_text(Report.of(evidence), place="").partition("\nthe logs: ")[2].splitlines()[1:9]
-    assert f"{evidence.verdict.index}*" in rows[0].split()
-    assert all(any(row.startswith(f"server {server}") for row in rows) for server in range(3))
+    rows = report_text(Report.of(evidence), place="").partition("\nThe logs ")[2].splitlines()[1:9]
+    assert str(evidence.verdict.index) in rows[0].split()
+    assert all(any(f"server {server}" in row[:12] for row in rows) for server in range(3))
 
 
 def test_code_in_another_process_is_not_run_in_this_one(failed):
     evidence = failed("double-vote", "test_many_elections", [2], servers="processes")
     assert evidence.recorder is None
-    assert "code that led to the failure (" not in report_text(Report.of(evidence), place="")
+    assert not code_section(report_text(Report.of(evidence), place=""))
 
 
 def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(failed):
     evidence = failed("log-not-restored", "test_persist_basic")
     head = report_text(Report.of(evidence), place="", columns=80).partition("\n\n")[0]
     assert max(map(len, head.splitlines())) <= 80
-    assert evidence.verdict.text in " ".join(head.split())
+    assert flattened(evidence.verdict.text) in flattened(head)
     command = "pytest tests/labs/test_2a_election.py::test_many_elections --seed 2 --solution 'a folder/with blanks'"
     lines = folded(command, 80, indent=14, is_windows=False)
     assert max(map(len, (" " * 14 + lines).splitlines())) <= 80
@@ -180,8 +181,8 @@ def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
 )
 def test_a_report_that_has_said_enough_shows_no_calls(failed, mutant, test, enough):
     text = short_report(Report.of(failed(mutant, test)), place="")
-    assert re.search(enough, text), text
-    assert "code that led to the failure (" not in text
+    assert re.search(enough, flattened(text)), text
+    assert not code_section(text)
 
 
 @pytest.mark.exhaustive

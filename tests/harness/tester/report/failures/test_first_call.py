@@ -19,6 +19,7 @@ from tests.harness.audit import calls
 from tests.harness.audit.checks import Audit
 from tests.harness.audit.failures import CATCHES, Failure, failure_of
 from tests.harness.solutions import changed_reference, plant_mutant
+from tests.harness.tester.report.story.made_up_runs import told
 
 
 @pytest.fixture
@@ -26,10 +27,6 @@ def failure(tmp_path):
     """A function that returns the failure of a mutant."""
     with contextlib.ExitStack() as stack:
         yield lambda name: stack.enter_context(failure_of(plant_mutant(name, tmp_path / name), *CATCHES[name]))
-
-
-def timeline_of(report):
-    return short_report(report, place="").partition("\ntimeline")[2]
 
 
 @pytest.mark.exhaustive(but=["repeated ids"])
@@ -46,7 +43,7 @@ def test_the_call_behind_the_verdicts_event_is_first_and_in_the_timeline(failure
     first = report.causes.chain[0]
     assert (first.function.partition("(")[0], first.event) == (function, report.verdict.blamed_event)
     assert row in [line.text.strip() for line in first.lines]
-    assert f"{first.at / 1e9:.4f}" in timeline_of(report)
+    assert first.event in [event.order for event in report.story.events]
 
 
 def test_a_message_of_a_deposed_leader_leads_to_the_call_that_made_it(failure):
@@ -56,18 +53,18 @@ def test_a_message_of_a_deposed_leader_leads_to_the_call_that_made_it(failure):
     assert (report.verdict.hosts[0], report.verdict.blamed_event) in [(call.host, call.event) for call in others]
 
 
-def test_the_timeline_keeps_both_events_that_contradict_each_other_however_little_room_it_has(failure):
+def test_the_timeline_keeps_both_events_that_contradict_each_other(failure):
     found = failure("late-snapshot-goes-back")
-    timeline = short_report(found.report, place="", footer=["more"] * 40).partition("\ntimeline")[2]
-    earlier, later = (f"{found.events[number - 1].at / 1e9:.4f}" for number in found.report.verdict.events)
-    assert timeline.index(earlier) < timeline.index(later)
+    earlier, later = found.report.verdict.events
+    orders = [event.order for event in found.report.story.events]
+    assert orders.index(earlier) < orders.index(later)
 
 
 def test_an_exception_has_its_traceback_the_calls_before_it_and_the_pause(failure):
     report = failure("reports-counted").report
     text = short_report(report, place="")
-    assert text.index("FileNotFoundError", text.index("where it happened")) < text.index("in Coordinator.ask")
-    assert "paused w0" in timeline_of(report)
+    assert text.index("FileNotFoundError", text.index("Where it happened")) < text.index(": ask(")
+    assert "w0 paused" in told(report.story)
 
 
 def test_the_audit_refutes_a_heading_of_another_call(failure):
@@ -262,9 +259,8 @@ class LostWrite:
 
 
 @pytest.mark.parametrize("client", ["OverRpc", "OverSockets"])
-@pytest.mark.parametrize("footer", [0, 40], ids=["with room", "without room"])
-def test_the_timeline_of_a_lost_write_has_the_restart_that_lost_it(tmp_path, client, footer):
+def test_the_timeline_of_a_lost_write_has_the_restart_that_lost_it(tmp_path, client):
     report = report_of(LostWrite(f"memory:{client}"), "memory", MEMORY, tmp_path)
-    timeline = short_report(report, place="", footer=["more"] * footer).partition("\ntimeline")[2]
+    timeline = told(report.story)
     assert "0 restarts" in timeline, timeline
     assert "1 restarts" not in timeline

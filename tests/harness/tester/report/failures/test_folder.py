@@ -149,18 +149,18 @@ def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_pat
         """
     )
     result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5")
-    result.stdout.fnmatch_lines(["  timeline  *.raftlab/failures/test_leader-seed-5/timeline.html"])
+    result.stdout.fnmatch_lines(["explore  *.raftlab/failures/test_leader-seed-5/timeline.html"])
     [found] = failures.kept(pytester.path)
     assert (found.failure.test, found.failure.seed, found.failure.text) == ("test_leader", 5, "there is a leader")
     (elsewhere := tmp_path / "elsewhere").mkdir()
     monkeypatch.chdir(elsewhere)
     file = f"{pytester.path}/test_pytest_keeps_failing_runs_and_says_where.py"
     result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5", "--rootdir", pytester.path, "-v", file)
-    [named] = re.findall(r"more  tester timeline (\S+) --full", result.stdout.str())
+    [named] = re.findall(r"more +tester timeline (\S+) --full", result.stdout.str())
     assert (elsewhere / named / "timeline.html").exists()
     monkeypatch.chdir(pytester.path)
     quiet = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "6", "--keep-no-failures")
-    quiet.stdout.no_fnmatch_line("  timeline  *")
+    quiet.stdout.no_fnmatch_line("explore  *")
     assert len(failures.kept(pytester.path)) == 1
 
 
@@ -178,8 +178,8 @@ def test_very_long_output_does_not_fill_the_terminal_and_all_of_it_is_kept(pytes
     result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed=5", f"--solution={solution}")
     text = result.stdout.str()
     assert len(text) < 30_000
-    result.stdout.fnmatch_lines(["     whole  *.raftlab/failures/test_long-seed-5/report.txt"])
-    result.stdout.fnmatch_lines(["    output  tester logs test_long-seed-5"])
+    result.stdout.fnmatch_lines(["whole  *.raftlab/failures/test_long-seed-5/report.txt"])
+    result.stdout.fnmatch_lines(["output   tester logs test_long-seed-5"])
     assert "x" * 1_000_000 in (pytester.path / failures.FOLDER / "test_long-seed-5" / "report.txt").read_text()
     monkeypatch.chdir(pytester.path)
     logs = CliRunner().invoke(app, ["logs", "test_long-seed-5"])
@@ -196,4 +196,4 @@ def test_pytest_names_the_history_of_clients(pytester):
         """
     )
     result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5", "-v")
-    result.stdout.fnmatch_lines(["   history  .raftlab/failures/test_put-seed-5/history.html"])
+    result.stdout.fnmatch_lines(["history  *.raftlab/failures/test_put-seed-5/history.html"])

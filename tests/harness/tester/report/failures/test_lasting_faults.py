@@ -9,8 +9,11 @@ from labrpc.wire.codec import encode
 from labrpc.wire.journal import Booted, Controlled, Faulted, Stopped
 from tester.judge.elections import ONE_VOTE
 from tester.judge.trace.journal_reader import read
-from tester.report.causes.lasting_faults import fault_rows, obstacle
+from tester.report.causes.lasting_faults import obstacle
+from tester.report.story.events import Shape
+from tester.report.story.listing import listing_of
 from tests.harness.journals import MS, sent
+from tests.harness.tester.report.story.made_up_runs import told
 from tests.harness.verdicts import golden
 
 
@@ -61,10 +64,14 @@ def test_a_fault_that_is_not_in_the_way_is_no_obstacle(events):
     assert not obstacle(run_with(events), CALLS_RETURN.broken("", "c0"))
 
 
-def test_faults_in_force_that_began_together_share_a_row():
+def test_a_listing_of_a_later_time_begins_with_the_faults_in_force():
     cuts = [f"cut {server}->{clerk}" for server in "01" for clerk in ("c0", "c1")]
     crashes = [Stopped(200 * MS, server, 1, "crash") for server in "012"]
     restart = Booted(250 * MS, "2", 2, 0, 0)
     trace = run_with([*faults(*cuts, "cut 2->0", "disconnect 0", "disconnect 2", "connect 0"), *crashes, restart])
-    golden("\n".join(row.phrase for row in fault_rows(trace, trace.events)))
-    assert fault_rows(trace, 5) == []
+
+    story = listing_of(trace, start=300 * MS)
+
+    golden("\n".join(line for line in told(story) if "still in force" in line))
+    assert [lane.host for lane in story.lanes if lane.shape == Shape.DOWN] == ["1"]
+    assert not any("still in force" in line for line in told(listing_of(trace)))

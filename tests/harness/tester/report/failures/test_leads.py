@@ -9,7 +9,6 @@ import pytest
 from tester.clusters.own_cluster import ClassCluster
 from tester.judge.elections import ONE_VOTE
 from tester.report.causes.named_events import changes_of_leader
-from tester.report.failures.short_report import short_report
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.solutions import changed_reference, plant_mutant
 from tests.harness.tester.report.failures.test_first_call import report_of
@@ -37,7 +36,7 @@ def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
     clue, second = found.causes.clues[0], found.causes.brief_chain[1]
     assert (found.verdict.rule, clue.hosts) == (ONE_VOTE.name, found.verdict.hosts[:1])
     assert clue.place in [line.site for line in second.lines]
-    assert "! voted_for changed" in short_report(found, place="")
+    assert any("voted_for changed" in event.text for event in found.story.events)
 
 
 def test_the_commit_that_allowed_an_apply_is_the_first_call(report):
@@ -63,7 +62,7 @@ def test_the_timeline_of_a_late_command_has_the_change_of_leader_after_its_submi
     found = report("leader-without-progress-steps-down")
     roles = {span.order: span.role for span in found.trace.roles}
     assert [roles[event] for event in changes_of_leader(found.trace, found.verdict)] == ["C", "F", "L"]
-    assert "leads term 2" in short_report(found, place="")
+    assert "leader, term 2" in [event.text for event in found.story.events]
 
 
 def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):

@@ -1,17 +1,19 @@
-"""The default report fits one screen, and the whole report has the rest. The causes here are made up."""
+"""The default report has what bears on the verdict, and the whole report has the rest. The causes here are made up."""
 
 from __future__ import annotations
 
-import math
 import re
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
+from rich.cells import cell_len
 
 from labrpc.analysis.recording.recording import Origin
 from labrpc.base.code_rules import FIGURE_2
 from labrpc.base.verdict import ASSERTION, Verdict
 from labrpc.wire.races import Access, Race
+from tester.base.terminal_encoding import replace_what_cannot_be_shown
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
@@ -19,16 +21,21 @@ from tester.engine.graded import graded_test
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
 from tester.report.causes.chain import ChainLine, Finding, Link
-from tester.report.causes.event_rows import rows_of
 from tester.report.causes.find_causes import Causes
 from tester.report.clues.clue import Clue
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.log_lines import ESCAPES
+from tester.report.failures.relevant_remarks import relevant_remarks
 from tester.report.failures.report import Report
 from tester.report.failures.report_page import report_page
 from tester.report.failures.report_text import report_text
-from tester.report.failures.short_report import SCREEN, short_report
-from tester.report.timeline import terminal
+from tester.report.failures.short_report import short_report
+from tester.report.story.events import Kind
+from tester.report.story.selection import story_of
+from tester.report.timeline.pictures.choice import picture_of
+from tests.harness.report_reading import code_section, flattened
 from tests.harness.solutions import plant_mutant
+from tests.harness.tester.report.story.made_up_runs import told
 
 LINE = ChainLine("raft/raft.py:7", f"self.x = {'long + ' * 30}end", "x = 3")
 LINK = Link("2", 0, "Raft.vote", 0, "answers " * 30, (LINE,) * 5)
@@ -46,40 +53,70 @@ def report(tmp_path_factory):
 
 def texts(report, columns=110, **causes):
     """The short report and the whole one."""
-    report = replace(report, causes=Causes(**causes, brief_chain=causes.get("chain", ())))
+    made_up = Causes(**causes, brief_chain=causes.get("chain", ()))
+    remarks = relevant_remarks(report.verdict, made_up, report.races, report.last_warnings)
+    story = story_of(report.trace, report.verdict, made_up, remarks.events)
+    report = replace(report, causes=made_up, remarks=remarks, story=story)
     return [render(report, place="test.py:1", columns=columns) for render in (short_report, report_text)]
 
 
 def times(text):
-    return re.findall(r"^[ *] +(\d+\.\d{4})  ", text, re.MULTILINE)
+    return re.findall(r"^ {0,3}(\d+\.\d{3}) ", text, re.MULTILINE)
 
 
 @pytest.mark.parametrize("columns", [80, 110])
-def test_a_long_chain_fits_one_screen_and_only_the_whole_report_has_whole_statements(report, columns):
-    short, whole = texts(report, columns, chain=[LINK] * 4, clues=[Clue("", tuple(range(report.events, 0, -1)))])
-    assert sum(max(1, math.ceil(len(line) / columns)) for line in short.splitlines()) <= SCREEN
-    assert len(re.findall(r"raft/raft.py:7 .*…  → x = 3\n", short)) == len(re.findall(r" end\b", whole)) == 20
-    assert short.count("in Raft.vote\n") == 4
-    assert {"0.8708", "0.8712"} <= set(times(short)), "the verdict's events come first"
+def test_a_report_of_seven_servers_and_a_long_chain_fits_the_width_and_cuts_no_statement(report, columns):
+    assert len(report.trace.servers) == 7
+    for text in texts(report, columns, chain=[LINK] * 4, clues=[Clue("a guess " * 30, tuple(range(report.events)))]):
+        assert max(map(cell_len, text.splitlines())) <= columns
+        assert flattened(code_section(text)).count(f"7 {LINE.text} └ x = 3") == 20
+        assert re.findall(r"(?m)^\[(\d)\] server 2: vote\(\)", text) == ["1", "2", "3", "4"]
+        assert "0.871" in times(text)
 
 
-def test_the_timeline_has_only_the_events_of_the_verdict_and_the_clue_and_the_faults_in_force(report):
-    leads = next(row for row in rows_of(report.trace) if row.text == "leads term 1")
-    short, whole = texts(report, chain=[LINK._replace(event=leads.order - 1)], clues=[Clue("a guess", (leads.order,))])
-    assert times(short) == [f"{leads.at / 1e9:.4f}", f"{report.trace.bands[-1].start / 1e9:.4f}", "0.8708", "0.8712"]
-    assert "== disconnected 0, 3, 4 (still in force)" in short
-    assert set(times(short)) < set(times(whole))
+def test_colours_only_add_to_the_text(report):
+    report = replace(report, causes=Causes(chain=[LINK], brief_chain=[LINK]))
+    plain, coloured = (short_report(report, place="", columns=80, colour=colour) for colour in (False, True))
+    assert ("\x1b" in plain, "\x1b" in coloured) == (False, True)
+    assert ESCAPES.sub("", coloured) == plain
 
 
-def test_without_any_code_the_timeline_has_the_last_events_and_still_the_faults_in_force(report):
-    short, _ = texts(report)
-    assert len(times(short)) > 6
-    assert "== disconnected 0, 3, 4" in short
+@pytest.mark.parametrize("columns", range(60, 100, 3))
+def test_without_unicode_the_box_and_the_lanes_keep_their_columns(report, columns):
+    replace_what_cannot_be_shown()
+    verdict = structs.replace(report.verdict, text=f"{report.verdict.text} – '12…89' (§5.4) and '34…67' " * 3)
+    lines = short_report(replace(report, verdict=verdict), place="", columns=columns).splitlines()
+    drawn = [line for line in lines if set("│┃╏►") & set(line)]
+    assert len(drawn) > 5
+    for line in drawn:
+        plain = line.encode("ascii", "raftlab.similar").decode()
+        assert all(plain[place] in "|#!>" for place, shape in enumerate(line) if shape in "│┃╏►"), plain
 
 
-def test_a_verdict_without_events_still_has_a_timeline(report):
+def test_the_story_has_the_events_of_the_verdict_and_the_clue_and_none_of_the_others(report):
+    leads = next(span for span in report.trace.roles if span.role == "L")
+    without, _ = texts(report)
+    short, whole = texts(report, clues=[Clue("a guess", (leads.order,))])
+    at = f"{leads.start / 1e9:.3f}"
+    assert (at in times(without), at in times(short)) == (False, True)
+    assert times(short)[-1] == "0.871"
+    assert times(short) == times(whole)
+
+
+def test_without_any_code_the_story_still_has_both_votes(report):
+    assert [line for line in told(report.story) if "2>" in line] == ["2>1 yes, term 2", "x 2>6 yes, term 2"]
+
+
+def test_a_verdict_without_events_still_has_a_story(report):
     short, _ = texts(replace(report, verdict=ASSERTION.broken("it failed")), chain=[LINK])
-    assert "0.8712" in times(short)
+    assert "0.871" in times(short)
+
+
+def test_the_box_clips_a_huge_line_and_only_the_whole_report_has_all_of_it(report):
+    report = replace(report, verdict=ASSERTION.broken("x" * 50_000), more=["y" * 50_000])
+    short, whole = texts(report)
+    assert len(short) < 20_000
+    assert ("x" * 50_000 in whole, "y" * 50_000 in whole) == (True, True)
 
 
 @pytest.mark.parametrize(
@@ -91,7 +128,8 @@ def test_a_race_is_a_clue_only_if_its_line_is_shown_or_writes_what_is_shown(repo
         Access("raft/raft.py", line, "Raft.g", writes),
         Access("raft/raft.py", 7, "Raft.f", True, ("Raft.mu",)),
     )
-    short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[LINK], variables={used})
+    link = LINK._replace(lines=(LINE._replace(text=f"if self.{used}:"),))
+    short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[link])
     assert ("data race" in short, "data race" in whole) == (is_shown, True)
 
 
@@ -113,7 +151,7 @@ def test_one_warning_is_shown_about_a_relevant_field_or_else_about_the_verdicts_
     ]
     report = replace(report, warnings=[*map(str, warnings)], last_warnings=warnings)
     short, whole = texts(report, chain=[LINK], variables=variables)
-    assert (re.findall("warning: (.*)", short), whole.count("warning: ")) == ([shown], 4)
+    assert (re.findall("warning: (.*?) *│", short), whole.count("warning: ")) == ([shown], 4)
     assert all(warning.text in report_page(report) for warning in warnings)
 
 
@@ -123,7 +161,7 @@ def test_the_warnings_of_an_earlier_cluster_name_it_and_are_not_in_the_short_rep
         first.coordinator.warnings.append("early")
         second.coordinator.warnings.append("late")
         short, whole = texts(Report.of(Evidence(run, AssertionError("it failed"), "test")))
-    assert re.findall("warning: (.*)", short) == ["late"]
+    assert re.findall("warning: (.*?) *│", short) == ["late"]
     assert re.findall("warning: (.*)", whole) == ["in cluster 1 of the test: early", "late"]
 
 
@@ -136,14 +174,14 @@ def test_a_finding_that_repeats_the_verdicts_line_is_left_out(report, site, is_s
 
 
 def test_only_the_whole_report_and_the_page_have_the_probe_and_the_hash(report):
-    report = replace(report, probe="a made-up request")
+    report = replace(report, verdict=structs.replace(report.verdict, facts={"probe": "a made-up request"}))
     for cut in (report.probe, report.journal_hash):
         assert [cut in text for text in (*texts(report), report_page(report))] == [False, True, True]
 
 
 def test_without_a_chain_the_report_shows_the_verdicts_events_and_the_threads(report):
     short, whole = texts(replace(report, detail="\n".join(f"thread {number}." for number in range(99))))
-    assert times(short)[-2:] == ["0.8708", "0.8712"]
+    assert times(short)[-1] == "0.871"
     assert ["thread 0." in short, "thread 50." in short, "thread 98." in short] == [True, False, True]
     assert "thread 50." in whole
 
@@ -168,17 +206,12 @@ def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it
     calls = [call for call in trace.calls if call.host in trace.clerks and call.end]
     early, late = calls[len(calls) // 3], calls[-1]
 
-    def shown(rule):
-        verdict = rule.broken("", early.host, events=(early.end_order, late.end_order), returned_ns=early.end)
-        return "\n".join(line.plain for line in terminal.lines(trace, width=160, verdict=verdict))
-
-    of_raft = re.compile("appends index|commits index|votes for|starts an election")
-    assert of_raft.search(shown(LEADER_IN_TIME))
-    assert not of_raft.search(shown(LINEARIZABLE))
-    assert all(f"*{call.end / 1e9:8.4f}" in shown(LINEARIZABLE) for call in (early, late))
+    verdict = LINEARIZABLE.broken("", early.host, events=(early.end_order, late.end_order), returned_ns=early.end)
+    story = story_of(trace, verdict)
+    assert not re.search(r"\d (append|commits|vote|heartbeat)", "\n".join(told(story)))
+    assert {early.end, late.end} <= {event.at for event in story.events if event.kind == Kind.ACTION}
 
     verdict = LINEARIZABLE.broken("", late.host, index=1, events=[late.end_order])
-    short, whole = texts(replace(report, verdict=verdict))
-    assert f"*{late.end / 1e9:8.4f}" in short
-    assert len(re.findall(r"c\d+ (?:get|put)\(", short)) == 6
-    assert "the logs" not in short + whole
+    assert [event.at for event in story_of(trace, verdict).events if event.is_failure] == [late.end]
+    picture = picture_of(trace, verdict)
+    assert picture is None or "logs" not in picture.title.lower()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from collections.abc import Callable
@@ -16,11 +17,11 @@ from labrpc.wire.journal import Booted, Faulted
 from tester.judge.trace.faults import FAULTS, fault_of
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import RunTrace
-from tester.report.causes.event_rows import rows_of
+from tester.report.story.listing import listing_of
 from tester.report.timeline.decisions_in_words import describe
 from tester.report.timeline.page_data import data_of
 from tester.report.timeline.perfetto import trace_events
-from tester.report.timeline.terminal import lines
+from tests.harness.tester.report.story.made_up_runs import told
 
 ROOT = Path(__file__).parents[5]
 
@@ -36,9 +37,9 @@ def lasting(text: str) -> list[str]:
 
 
 ACTS: dict[str, tuple[Act, Act | None, list[str]]] = {  # kind -> begins it, ends it, its rows
-    "disconnect": (lambda n: n.disconnect(0), lambda n: n.connect(0), ["disconnected 0", "connected 0"]),
+    "disconnect": (lambda n: n.disconnect(0), lambda n: n.connect(0), ["0 disconnected", "0 connected"]),
     "cut": (lambda n: n.cut(0, 1), lambda n: n.mend(0, 1), lasting("no message gets from server 0 to server 1")),
-    "partition": (lambda n: n.partition([0], [1]), Network.heal, ["partition 0 | 1", "end of partition 0 | 1"]),
+    "partition": (lambda n: n.partition([0], [1]), Network.heal, lasting("partition 0 | 1")),
     "unreliable": (
         setting("reliable", False),
         setting("reliable", True),
@@ -54,7 +55,7 @@ ACTS: dict[str, tuple[Act, Act | None, list[str]]] = {  # kind -> begins it, end
         lambda n: n.duplicate(0),
         lasting("the network delivers 5 of 1000 messages twice"),
     ),
-    "pause": (lambda n: n.pause(0), lambda n: n.resume(0), ["paused 0", "resumed 0"]),
+    "pause": (lambda n: n.pause(0), lambda n: n.resume(0), ["0 paused", "0 resumed"]),
     "clock": (lambda n: n.set_clock(0, offset=2), None, ["the clock of server 0 is set: offset 2 s, drift 0"]),
     "lag": (
         lambda n: n.lag(0, 2, to=1),
@@ -81,13 +82,13 @@ def spans(trace: RunTrace) -> list[tuple[str, str, int, int | None]]:
 def test_a_fault_of_the_network_is_declared_and_drawn_from_its_beginning_to_its_end(kind):
     begin, end, rows = ACTS[kind]
     assert kind in [fault.kind for fault in FAULTS]
-    assert [row.phrase for row in rows_of(after(begin, end))] == rows
+    assert told(listing_of(after(begin, end))) == rows
 
 
-@pytest.mark.parametrize("kind", sorted({each.kind for each in FAULTS} - {"disconnect", "partition", "pause"}))
-def test_a_fault_that_no_legend_explains_has_the_same_sentence_in_every_timeline(kind):
+@pytest.mark.parametrize("kind", sorted(each.kind for each in FAULTS if not each.note and each.kind != "partition"))
+def test_a_fault_across_all_lanes_has_the_same_sentence_in_every_timeline(kind):
     trace = read([Booted(0, "0", 1, 0, 0), Booted(0, "1", 1, 0, 0), Faulted(5_000, kind, "0->1 2 s")])
-    sentence = rows_of(trace)[-1].phrase
+    sentence = listing_of(trace).events[-1].text
     assert sentence == fault_of(kind).describe("0->1 2 s")
     assert [band["text"] for band in data_of(trace)["bands"]] == [sentence]
     assert sentence in [each.get("name") for each in trace_events(trace)]
@@ -119,7 +120,7 @@ def test_ends_without_a_fault_and_deleted_servers_are_not_drawn():
 def test_an_unknown_kind_is_drawn_as_it_is():
     trace = read([Booted(0, "0", 1, 0, 0), Faulted(5_000, "flood", "rack 7"), Booted(9_000, "1", 1, 0, 0)])
 
-    assert any("flood rack 7" in line.plain for line in lines(trace, width=100))
+    assert told(listing_of(trace)) == ["flood rack 7"]
     assert [(band["kind"], band["detail"], band["start"], band["end"]) for band in data_of(trace)["bands"]] == [
         ("flood", "rack 7", 5_000, 5_000)
     ]
@@ -139,7 +140,7 @@ sys.modules["tester.judge.trace.faults"] = faults = type(sys)("faults")
 vars(faults).update(runpy.run_path("tester/judge/trace/faults.py"))
 from labrpc.wire.journal import Faulted
 from labrpc.base.random_streams import Streams
-from tester.report.causes.event_rows import rows_of
+from tester.report.story.listing import listing_of
 from tester.judge.trace.journal_reader import read
 
 network, events = runpy.run_path("labrpc/simulation/network.py")["Network"](Streams(1)), []
@@ -147,7 +148,7 @@ network.listeners.append(lambda kind, detail: events.append(Faulted(1, kind, det
 network.slow(2, 0.03)
 network.fast(2)
 start = faults.fault_of("slow").describe_start(events[0].detail)
-print(*(row.phrase for row in rows_of(read(events))), start, sep="\\n")
+print(*(event.text for event in listing_of(read(events)).events), start, sep="\\n")
 """
 
 
@@ -157,10 +158,11 @@ def test_the_fault_of_the_worked_example_reaches_the_timeline_and_the_story(tmp_
         (tmp_path / name).write_bytes((ROOT / name).read_bytes())
     subprocess.run(["git", "apply", ROOT / "docs/examples/slow_links.diff"], cwd=tmp_path, check=True)
 
-    told = subprocess.check_output([sys.executable, "-P", "-c", _WITH_THE_EXAMPLE], cwd=tmp_path, text=True)
+    command, env = [sys.executable, "-P", "-c", _WITH_THE_EXAMPLE], os.environ | {"PYTHONPATH": str(ROOT)}
+    printed = subprocess.check_output(command, cwd=tmp_path, env=env, text=True)
 
-    assert told.splitlines() == [
-        "slow 2 by 0.03 s",
-        "end of slow 2 by 0.03 s",
+    assert printed.splitlines() == [
+        "slow server 2 by 0.03 s",
+        "ended: slow server 2 by 0.03 s",
         "the test slows what server 2 sends by 0.03 s",
     ]

@@ -1,4 +1,4 @@
-"""The operations and locks that a verdict names: the terminal timeline marks them, and folds what is alike."""
+"""The operations and locks that a verdict names: its story tells them, and folds the others."""
 
 from __future__ import annotations
 
@@ -14,8 +14,10 @@ from tester.judge.shard_rules import NO_LOST_PUT
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Operation, kv_model
 from tester.report.causes.lock_holds import holds_of
-from tester.report.timeline.terminal import lines
+from tester.report.story.listing import listing_of
+from tester.report.story.selection import story_of
 from tests.harness.journals import MS, sent
+from tests.harness.tester.report.story.made_up_runs import told
 
 
 def done(at_ms: int, took_ms: int, host: str, name: str, *args: Any, result: Any = None) -> list[Any]:
@@ -63,15 +65,14 @@ def stale(events: list[Any]):
     return refutation_of(kv_model(), history).verdict(read(events))
 
 
-def test_the_operations_that_a_verdict_names_are_marked_and_the_others_folded():
-    shown = [str(line) for line in lines(read(GETS), width=160, verdict=stale(GETS))]
-    marked = [line for line in shown if line.startswith("*  ")]
-    assert ["c1 put('k', '1', 1) -> 'OK'" in marked[0], "c0 get('k') -> ('0', 1, 'OK')" in marked[1]] == [True, True]
-    assert len(marked) == 2
-    assert "0.6150" in marked[1]
-    folded = [line.partition("; ")[2] for line in shown if "more like it" in line]
-    assert folded == ["… 18 more like it up to 0.5850 s", "… 8 more like it up to 0.8850 s"]
-    assert len(shown) < 10
+def test_the_operations_that_a_verdict_names_are_told_and_the_others_folded():
+    story = story_of(read(GETS), stale(GETS))
+    assert told(story) == [
+        "c1 put('k', '1', 1) returns OK",
+        "0.6 s later",
+        "x c0 get('k') returns '0', version 1",
+    ]
+    assert story.events[-1].at == 615 * MS
 
 
 def test_the_failure_was_when_the_operation_returned_that_has_no_place():
@@ -79,20 +80,26 @@ def test_the_failure_was_when_the_operation_returned_that_has_no_place():
     assert time_of_failure(ASSERTION.broken("returned at 0.615")) is None
 
 
-def test_a_lock_s_holder_and_who_wrote_over_it_are_marked():
+def test_a_lock_s_holder_and_who_wrote_over_it_are_told():
     journal = Journal()
     rules = ClerkRules(SimpleNamespace(journal=journal))
     journal.listeners.append(rules.observe)
     for event in LOCKS:
         journal.append(event)
-    shown = [str(line) for line in lines(read(LOCKS), width=160, verdict=rules.lock_taken("", "c0", "l", "c1"))]
-    assert [line.split("  ")[-1].strip() for line in shown if line.startswith("*  ")] == [
-        "c0 holds lock 'l' from now on",
-        "c1 asks 0: put('l', '', 3)",
-        "0 answers c1's put('l', '', 3): OK",
-        "c1 holds lock 'l' from now on, while c0 holds it",
+    story = story_of(read(LOCKS), rules.lock_taken("", "c0", "l", "c1"))
+    assert [line.removeprefix("x ") for line in told(story) if "acquire" in line or "'', 3" in line] == [
+        "c0 acquire('l') returns",
+        "c1>0 put('l', '', 3)",
+        "c1 acquire('l') returns",
     ]
-    assert any("c1 holds lock 'l' for 0.010 s" in line for line in shown)
+
+
+def test_a_listing_says_who_holds_a_lock():
+    assert [line for line in told(listing_of(read(LOCKS))) if "acquire" in line] == [
+        "c1 acquire('l') returns (holds the lock for 0.010 s)",
+        "c0 acquire('l') returns (holds the lock from now on)",
+        "c1 acquire('l') returns (holds the lock from now on, while c0 holds it)",
+    ]
 
 
 def test_the_answer_of_a_group_that_a_verdict_blames_is_shown_and_marked():
@@ -112,10 +119,9 @@ def test_the_answer_of_a_group_that_a_verdict_blames_is_shown_and_marked():
     )
     verdict = NO_LOST_PUT.broken("", "2.0", "c1", events=[read(run).messages[4].order])
 
-    [marked] = [str(line) for line in lines(read(run), width=160, verdict=verdict) if str(line).startswith("*  ")]
-
-    assert "0.0220" in marked
-    assert "2.0 answers c1's get('k')" in marked
+    for story in story_of(read(run), verdict), listing_of(read(run), verdict=verdict):
+        [marked] = [event for event in story.events if event.is_failure]
+        assert (marked.at, marked.hosts, marked.text) == (22 * MS, ("2.0", "c1"), "NO_KEY")
 
 
 def test_a_lock_is_held_from_the_return_of_acquire_to_the_call_of_release():

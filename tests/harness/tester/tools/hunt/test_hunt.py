@@ -27,6 +27,7 @@ from tester.tools.hunt.trials import Target, Trial, TrialResult
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import changed_reference, plant, plant_mutant
 from tests.harness.tester.tools.hunt.fixed_cost import charge_each_run
 
@@ -211,7 +212,7 @@ def project(pytester):
 def assert_replays(pytester, printed):
     """The report's command must repeat the run that the hunt has kept."""
     digest = kept(pytester.path)[0].failure.journal_hash
-    command = shlex.split(re.search(r"replay  pytest (.*)", printed)[1])
+    command = shlex.split(re.search(r"replay +pytest (.*)", printed)[1])
     result = run_in_process(pytester, *command, "-v")
     result.assert_outcomes(failed=1)
     assert f"hash {digest}" in result.stdout.str()
@@ -326,7 +327,7 @@ def test_a_hunt_can_ignore_breaches(falling_index):
 def test_a_shrunk_run_can_end_at_a_breach(falling_index, run_pytest, tmp_path):
     ShrunkRun("test_initial_election", 1, {}, breaches_fail=True).save(file := tmp_path / "run.json")
     result = run_pytest("-k", "test_initial_election", "--shrunk", str(file), "--solution", falling_index)
-    assert f"rule  {FIGURE_2.name}" in result.stdout.str()
+    assert f"rule {FIGURE_2.name}" in flattened(result.stdout.str())
 
 
 def test_a_harmless_warning_gets_ever_less_of_the_work():

@@ -16,6 +16,7 @@ import pytest
 from tester.tools.play.server import _Handler, _Http
 from tests.harness.conftest import ROOT
 from tests.harness.pages import chart_texts, overlaps
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import plant_mutant
 
 
@@ -114,7 +115,9 @@ def test_figure_8_is_played_by_clicks_and_saved_as_a_test(browser, tmp_path):
     assert (complaints, asked) == ([], {address})
 
     on_the_mutant = run_pytest(tmp_path, "test_figure_8.py", f"--solution={solution}")
-    assert (on_the_mutant.returncode, "rule  own-term" in on_the_mutant.stdout) == (1, True), on_the_mutant.stdout
+    assert (on_the_mutant.returncode, "rule own-term" in flattened(on_the_mutant.stdout)) == (1, True), (
+        on_the_mutant.stdout
+    )
     on_the_reference = run_pytest(tmp_path, "test_figure_8.py", f"--solution={ROOT}")
     assert (on_the_reference.returncode, "warning" in on_the_reference.stdout) == (0, False), on_the_reference.stdout
 
@@ -134,7 +137,7 @@ def test_a_kept_failure_opens_and_what_is_done_there_is_saved(tmp_path):
         ask(do="act", step={"name": "deliver", "args": [flight["kind"], 1], "options": {"to": 2}})
         assert "voted for" in ask(do="advance", seconds=0.1)["view"]["verdict"]
         assert "saved" in ask(do="save", name="votes")["said"]
-    assert "rule  one-vote" in run_pytest(tmp_path, "test_votes.py", solution).stdout
+    assert "rule one-vote" in flattened(run_pytest(tmp_path, "test_votes.py", solution).stdout)
     assert run_pytest(tmp_path, "test_votes.py", f"--solution={ROOT}").returncode == 0
 
 

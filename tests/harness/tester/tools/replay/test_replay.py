@@ -23,6 +23,7 @@ from tester.tools.replay.breakpoints import parse_break
 from tester.tools.replay.server_trace import both_in_words
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest, run_tester
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import plant_mutant
 
 RAFT = ROOT / "raft" / "raft.py"
@@ -102,7 +103,7 @@ def test_a_run_without_end_is_stopped_as_under_pytest(replay, tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\ntimeout = 2\n")
     code, text = replay("test_lab.py::test_endless", "--seed", "7", own_process=True)
     assert code == 1
-    assert "the test took more than 2 s of real time;" in text
+    assert "the test took more than 2 s of real time" in flattened(text)
 
 
 def test_a_graded_test_is_found_by_its_name_and_is_the_same_run_in_both_worlds(replay):
@@ -114,8 +115,8 @@ def test_a_graded_test_is_found_by_its_name_and_is_the_same_run_in_both_worlds(r
 def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path):
     code, text = replay("test_lab.py::test_fails", "--seed", "7", "-v", "--until", "90")
     assert code == 1
-    assert text.startswith("too early")
-    assert "leads term 1" in text
+    assert text.splitlines()[1].startswith("│ too early")
+    assert "leader, term 1" in text
     assert "before it reached --until 90" in text
     assert (tmp_path / ".raftlab" / "failures" / "test_fails-seed-7" / "timeline.html").exists()
 
@@ -172,9 +173,9 @@ def test_a_mistake_that_only_the_run_shows_has_exit_code_2(replay, arguments, ex
 def test_until_shows_every_server_as_its_messages_tell_and_asks_it_nothing(replay):
     code, text = replay(SHORT, "--seed", "7", "--until", "0.6")
     assert code == 0
-    assert "timeline up to 0.6 s" in text
-    assert re.search(r"server \d: up, leader in term 1 according to its messages ", text)
-    assert re.search(r"server \d: down ", text)
+    assert "What happened up to 0.6 s" in text
+    assert re.search(r"server \d: up, leader in term 1 according to its messages\n", text)
+    assert re.search(r"server \d: down\n", text)
     assert "election timer sleeps" in text
     assert re.search(r"  Raft: me 0, .*current_term 1, voted_for \d, .*role LEADER|role LEADER", text)
     assert "raft/raft.py:" in text
@@ -307,7 +308,7 @@ def test_a_failing_run_stops_once_at_each_break_and_fails_as_it_does(replay, tmp
     assert code == 1
     assert text.count("server 2 at 0.4") == text.count("server 2 at 0.8") == 1
     assert "server 2 voted for 1 and for 6 in term 2" in text
-    assert re.findall(r"(?m)^ *rule  (\S+)", text) == [ONE_VOTE.name]
+    assert re.findall(r"(?m)^ *rule +(\S+)", text) == [ONE_VOTE.name]
 
 
 @pytest.mark.parametrize(

@@ -427,8 +427,8 @@ def test_a_failing_run_gets_small_and_replays(
     assert {result.ret for result in found} == {1}
     hashes = [re.search(r"hash (\w+)", text)[1] for text in texts]
     assert len(set(hashes)) == 1, "the same search finds the same run"
-    assert re.search(r"shrunk  in \d+ runs? and [\d.]+ s of CPU time\n", texts[0])
-    assert re.search(r"of \d+ (decisions )?remains?(, the latest first)?:", texts[0])
+    assert re.search(r"shrunk +in \d+ runs? and [\d.]+ s of CPU time\n", texts[0])
+    assert re.search(r"After shrinking .*of \d+ (decisions )?remains?(, the latest first)?\n", texts[0])
     for line in filter(None, found[0].errlines):  # a slow machine has time for some
         assert re.fullmatch(r"shrinking .* decisions left", line), "a log gets only plain lines of progress"
 
@@ -436,14 +436,14 @@ def test_a_failing_run_gets_small_and_replays(
     file = pytester.path / ".raftlab" / "shrunk" / f"{name}-{seed}.json"
     assert len(ShrunkRun.load(file).decisions) <= most
 
-    replay = shlex.split(re.search(r"replay  pytest (.+)", texts[0])[1])
+    replay = shlex.split(re.search(r"replay +pytest (.+)", texts[0])[1])
     assert "--solution" in replay
     named = [] if schedule == "mix" else ["--schedule", schedule]
     assert replay[-2 - len(named) :] == [*named, "--shrunk", f".raftlab/shrunk/{name}-{seed}.json"]
     assert ShrunkRun.load(file).schedule == schedule
     again = run_pytest(*replay, "-v", tests=None).stdout.str()
     assert re.search(r"hash (\w+)", again)[1] == hashes[0]
-    verdict = texts[0].partition("___\n")[2].partition("\n")[0]
+    verdict = re.search(r"(?m)^│ .*", texts[0])[0]
     assert verdict in again
 
 
