@@ -20,10 +20,9 @@ from tester.engine.graded import GradedTest, graded_test
 from tester.instructor.gallery.entries import GalleryEntry
 from tester.instructor.mutants import Mutant
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.second_run import later_symptoms
-from tester.report.story.selection import story_of
+from tester.report.failures.report import Report
+from tester.report.failures.second_run import second_run
 from tester.report.timeline.decisions_in_words import Sentence, describe, remaining_text
-from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.picture import Picture
 from tester.report.timeline.sequence_diagram import diagram_lines
 from tester.tools.shrink.delta_debugging import parse_budget
@@ -38,8 +37,8 @@ Progress = Callable[[str], None]
 SEEDS = 40
 """How many seeds are tried in the search for a failing run."""
 
-WIDTH = 112
-"""The width of the timeline in characters."""
+WIDTH = 100
+"""The width of the sequence diagram in characters."""
 
 _BUDGET = "300runs"
 
@@ -55,9 +54,9 @@ class Exhibit:
         kept: the shrunk run.
         detail: the traceback or the list of threads, if the code under test raised an error or got stuck.
         left: a phrase that says how much of the original run remains after shrinking.
-        story: a sentence for each fault or decision that remains after shrinking.
-        picture: the lines of the sequence diagram.
-        overview: the picture in the run's report.
+        decisions: a sentence for each fault or decision that remains after shrinking.
+        diagram: the lines of the report's sequence diagram.
+        picture: the report's picture of state, if it has one.
     """
 
     entry: GalleryEntry
@@ -69,9 +68,9 @@ class Exhibit:
     symptoms: Sequence[str]
     warnings: Sequence[str]
     left: str
-    story: Sequence[Sentence]
-    picture: Sequence[Text]
-    overview: Picture | None = None
+    decisions: Sequence[Sentence]
+    diagram: Sequence[Text]
+    picture: Picture | None
 
 
 def catch(entry: GalleryEntry, solution: Path, progress: Progress) -> ShrunkRun:
@@ -110,10 +109,10 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
         error = made.error
         if not isinstance(error, AssertionError):
             return None
-        evidence = Evidence(run, error, test.name)
+        second = second_run(made, within_s=_LATER_S)
+        evidence = Evidence(run, error, test.name, recorder=second.recorder)
+        report = Report.of(evidence, races=second.races, checks_history=False)
         left = run.decisions
-        verdict = evidence.verdict or Verdict.of(error)
-        rows = diagram_lines(story_of(evidence.trace, verdict), WIDTH)
         return Exhibit(
             entry=entry,
             mutant=mutant,
@@ -121,10 +120,10 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             kept=kept,
             verdict=Verdict.of(error).text,
             detail=error.detail if isinstance(error, CodeFault | StuckServer) else "",
-            symptoms=later_symptoms(made, within_s=_LATER_S),
+            symptoms=second.symptoms,
             warnings=list(run.warnings),
             left=remaining_text(range(kept.of or len(left)), left),
-            story=describe(left, [cluster.journal for cluster in run.clusters]),
-            picture=list(rows),
-            overview=picture_of(evidence.trace, verdict),
+            decisions=describe(left, [cluster.journal for cluster in run.clusters]),
+            diagram=list(diagram_lines(report.story, WIDTH)),
+            picture=report.picture,
         )

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from tester.instructor.gallery.exhibit import WIDTH, Exhibit
 from tester.instructor.markdown import escaped
 from tester.instructor.mutants import Mutant
+from tester.report.failures.report_sections import title_line
 from tester.report.timeline.terminal_svg import svg
 
 __all__ = ["INDEX", "index", "pages"]
@@ -32,10 +33,9 @@ Each page shows a *mutant*, which is the reference solution with one deliberate 
 a graded test. The run has been *shrunk*: the tester has removed the faults, commands and random decisions that are not
 needed for the failure, and the page lists those that remain. The [glossary](../glossary.md) explains the other terms.
 
-In the timeline, time runs downwards, and each server has a column. A Raft server is labelled with the role (F for
-follower, C for candidate, L for leader) and the term that its messages show, or with `-` if it is down. Arrows show
-messages at the time of sending, and a `*` marks the events that the verdict refers to. To practise debugging, look
-for the cause there before you read the explanation.
+The [sequence diagram](../guides/debugging.md#the-sequence-diagram) is that of the shrunk run's report. Time runs
+downwards, each host has a lane, and `✗` marks the failure. Numbers such as `[1]` refer to the code in the report, which
+the page leaves out. To practise debugging, look for the cause in the diagram before you read the explanation.
 
 The three commands at the end of a page create the mutant, repeat the original run, and repeat the shrunk run.
 
@@ -69,7 +69,7 @@ With seed {seed}, `{test}` reports:
 {more}
 ## How the failure happens
 
-{story}
+{decisions}
 
 ![The timeline of the shrunk run]({mutant}.svg)
 
@@ -90,7 +90,7 @@ $ pytest {nodeid} --solution {solution} --shrunk {kept}
 
 
 def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
-    """Returns {file name: text} for the Markdown page and the SVG timeline of one mistake.
+    """Returns {file name: text} for the Markdown page and the SVG diagram of one mistake.
 
     Args:
         difference: the diff between the reference and the mutant.
@@ -106,7 +106,7 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
         seed=kept.seed,
         verdict=escaped(exhibit.verdict),
         more=_details(exhibit),
-        story=_story(exhibit),
+        decisions=_decisions(exhibit),
         mutant=mutant.name,
         look=_wrapped(entry.look, "**What to look for.** "),
         mend=_wrapped(entry.mend, "**How to fix it.** "),
@@ -115,7 +115,7 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
         kept=f"{_FOLDER}/{mutant.name}.json",
     )
     title = f"Timeline of {kept.test}, seed {kept.seed}, shrunk: {exhibit.verdict}"
-    return {f"{mutant.name}.md": page, f"{mutant.name}.svg": svg(exhibit.picture, width=WIDTH, title=title)}
+    return {f"{mutant.name}.md": page, f"{mutant.name}.svg": svg(exhibit.diagram, width=WIDTH, title=title)}
 
 
 def index(exhibits: Sequence[Exhibit]) -> str:
@@ -130,8 +130,9 @@ def index(exhibits: Sequence[Exhibit]) -> str:
 def _details(exhibit: Exhibit) -> str:
     """Returns the Markdown that follows the verdict: its picture, later symptoms, warnings and the server's threads."""
     parts = []
-    if (overview := exhibit.overview) is not None:
-        parts.append("\n".join(["```text", overview.title, *(line.plain.rstrip() for line in overview.lines), "```"]))
+    if (picture := exhibit.picture) is not None:
+        lines = (title_line(picture.title, picture.subtitle), *picture.lines)
+        parts.append("\n".join(["```text", *(line.plain.rstrip() for line in lines), "```"]))
     if exhibit.symptoms:
         parts.append("If the run continues after this failure, the mistake causes further problems:")
         parts.append("\n".join(f"- {escaped(symptom)}" for symptom in exhibit.symptoms))
@@ -151,9 +152,9 @@ def _source(mutant: Mutant) -> str:
     return f"the [handout of part {mutant.part}](../handouts/{mutant.part.lower()}.md)"
 
 
-def _story(exhibit: Exhibit) -> str:
+def _decisions(exhibit: Exhibit) -> str:
     """Returns the Markdown that says what remains of the run after shrinking."""
-    lines = [exhibit.left, *(f"{sentence.at / 1e9:9.4f} s  {sentence.text}" for sentence in exhibit.story)]
+    lines = [exhibit.left, *(f"{sentence.at / 1e9:9.4f} s  {sentence.text}" for sentence in exhibit.decisions)]
     return "\n".join(["After the run has been shrunk:", "", "```text", *lines, "```"])
 
 
