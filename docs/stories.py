@@ -12,42 +12,43 @@ stories.toml defines each story. A page marks the place of a part with two comme
     <!-- demo: report -->  ...  <!-- end -->     in the README
 
 The text around a block is written by hand: read it again after runs have changed. A test checks that each time that it
-names, such as `0.1234`, is in a block of its page.
+names, such as `0.123`, is in a block of its page.
 """
 
 from __future__ import annotations
 
 import argparse
 import ast
+import contextlib
 import functools
 import io
+import math
 import os
 import re
 import sys
 import tokenize
 import tomllib
-import traceback
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
+from typing import Literal
 from unittest import mock
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from tester.base.text import clauses
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test, tests_in
 from tester.instructor import mutants
 from tester.instructor.matrix.report_figures import printed_report
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
-from tester.report.failures.report_text import report_text
-from tester.report.timeline import terminal
+from tester.report.failures.report_sections import story_lines, title_line
+from tester.report.failures.second_run import second_run
+from tester.report.failures.short_report import short_report
+from tester.report.story.listing import listing_of
+from tester.report.timeline.sequence_diagram import listing_lines
 from tester.report.timeline.terminal_svg import svg
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
@@ -65,55 +66,43 @@ SEEDS = 60
 """How many seeds `--search` tries."""
 
 _PLACE = re.compile(r"(<!-- (story|lines|demo): ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
-_FACT = re.compile(r" *(test|rule|seed|virtual time|journal|code|replay)  \S")
-_CONTINUATION = re.compile(r"[ ┃]{11}")
-"""Matches the later lines of a wrapped timeline row, which leave the column of times empty."""
+_GAP = "…"
+_TIME = re.compile(r" *(\d+\.\d{3}) ")
+_NO_TIME = " " * 8
+"""Begins the later lines of a wrapped row of a diagram, which leave the column of times empty."""
 
 _COMMENTS = (tokenize.COMMENT, tokenize.NL, tokenize.NEWLINE, tokenize.INDENT, tokenize.DEDENT, tokenize.ENDMARKER)
 
 
 @dataclass(frozen=True)
 class Block:
-    """A command, and the part of its output that the page shows.
+    """The part of a command's output that a page shows.
 
     Attributes:
-        name: names the block's place in the page.
-        rows: how many of the last timeline rows of a report to show; None for output of `tester timeline`.
-        start, end: `--from` and `--to` of `tester timeline`, in seconds.
-        servers: its `--server` options.
-        full: whether it has `--full`.
+        name: says what is shown, and names the block's place in the page. "report" is what pytest prints, and "shrunk"
+            is what it prints with --shrink, which must be a story's last block. "picture" is the report's sequence
+            diagram in colour. "timeline" is the output of `tester timeline --full`.
+        sections: the titles of the report's sections that are shown. The code is never one of them, because it quotes
+            the reference.
+        start, end: leave out the rows of a diagram that are earlier or later, in seconds.
         without: leaves out the rows that match this pattern.
-        picture: whether to draw the rows as a picture.
-        shrunk: whether the report is that of `--shrink`. Such a block must be the story's last.
-        only: leaves out the rows that do not match this pattern.
-        facts: whether a report keeps its list of facts, from the test's name to the replay command.
-        diagram: whether a report keeps its diagram of roles, logs or operations.
     """
 
-    name: str
-    rows: int | None = None
-    start: float | None = None
-    end: float | None = None
-    servers: Sequence[str] = ()
-    full: bool = False
+    name: Literal["report", "shrunk", "picture", "timeline"]
+    sections: Sequence[str] = ("What happened",)
+    start: float = 0
+    end: float = math.inf
     without: str = ""
-    picture: bool = False
-    shrunk: bool = False
-    only: str = ""
-    facts: bool = False
-    diagram: bool = False
 
-    def shows(self, row: str) -> bool:
-        return bool(re.search(self.only, row)) and not (self.without and re.search(self.without, row))
-
-    @property
-    def command(self) -> str:
-        """`tester timeline` with its options."""
-        words = ["tester timeline"]
-        words += [f"--from {self.start:g}"] if self.start is not None else []
-        words += [f"--to {self.end:g}"] if self.end is not None else []
-        words += [f"--server {server}" for server in self.servers]
-        return " ".join([*words, *(["--full"] if self.full else [])])
+    def excerpt(self, lines: Iterable[str]) -> Iterator[str]:
+        """Yields the rows of `lines`, with a gap in place of each that is left out."""
+        is_in_period = True
+        for row in _whole_rows(lines):
+            # A row without a time, such as a fold, belongs to the row before it.
+            if time := _TIME.match(row):
+                is_in_period = self.start <= float(time[1]) <= self.end
+            is_unwanted = self.without and re.search(self.without, row)
+            yield row if is_in_period and not is_unwanted else _GAP
 
 
 @dataclass(frozen=True)
@@ -170,122 +159,105 @@ def _fails(story: Story, error: Exception | None) -> bool:
     return isinstance(error, AssertionError) and Verdict.of(error).rule == story.rule
 
 
-def told(story: Story) -> dict[str, str]:
-    """The Markdown of each block by its name, and the text of each picture by its file.
-
-    Raises:
-        UsageError: the run does not fail as the story tells.
-    """
-    test = test_of(story)
+@contextlib.contextmanager
+def _failing(story: Story) -> Iterator[Attempt]:
     with TemporaryDirectory() as folder:
         run = Run(story.seed, Options(solution=plant(story, Path(folder))))
-        with attempt(test, run) as ended:
-            error = ended.error
-            if error is None or not _fails(story, error):
-                said = "passes" if error is None else f"says: {Verdict.of(error).text}"
+        with attempt(test_of(story), run) as ended:
+            if not _fails(story, ended.error):
+                said = "passes" if ended.error is None else f"says: {Verdict.of(ended.error).text}"
                 raise UsageError(
                     f"story {story.name}: {story.test} with seed {story.seed} {said}; "
                     "find another seed with: python docs/stories.py --search"
                 )
-            trace = read(run.clusters[-1].journal)
-            made = {}
-            for block in story.blocks:
-                if block.shrunk:
-                    text = _shrunk(story, test, ended, block)
-                elif block.rows is not None:
-                    text = _report(story, test, ended.run, error, block)
-                else:
-                    text = _timeline(trace, error, block)
-                made[f"{story.name}/{block.name}"] = text
-                if block.picture:
-                    file = f"handouts/{story.name}-{block.name}.svg"
-                    title = f"Timeline of {story.test}, seed {story.seed}: {Verdict.of(error).text}"
-                    made[file] = svg(_rows(trace, error, block), width=WIDTH, title=title)
-                    made[f"{story.name}/{block.name}"] = f"![{title}]({Path(file).name})\n"
-            return made
+            yield ended
 
 
-def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: Block) -> str:
-    """What `pytest -v` prints of the run, from the verdict to the timeline and the picture."""
-    folder = f"docs/handouts/programs/{story.name}" if story.is_program else ""
-    solution = f" --solution {folder}" if folder else ""
-    command = f"pytest {test.file}::{story.test}{solution} --seed {story.seed} -v"
-    frames = traceback.extract_tb(error.__traceback__)
-    line = max(frame.lineno or 0 for frame in frames if frame.filename.endswith(test.file))
-    replay = f"pytest {test.file}::{story.test} --seed {story.seed}{solution}"
-    code = [("code", f"in {folder}")] if folder else []
-    place = f"{test.file}:{line}"
-    report = Report.of(Evidence(run, error, story.test, replay), checks_history=False)
+def _report_of(ended: Attempt) -> Report:
+    """Returns the report that pytest makes. Its diagram depends on a second run, which records the code."""
+    second = second_run(ended)
+    evidence = Evidence(ended.run, ended.error, ended.test.name, recorder=second.recorder)
+    return Report.of(evidence, races=second.races, checks_history=False)
+
+
+def told(story: Story) -> dict[str, str]:
+    """Returns the Markdown of each block by its name, and the text of each picture by its file.
+
+    Raises:
+        UsageError: the run does not fail as the story tells, or its report lacks a section that a block shows.
+    """
+    made = {}
+    with _failing(story) as ended:
+        report = _report_of(ended)
+        for block in story.blocks:
+            match block.name:
+                case "report":
+                    box, sections = _sections(report, block)
+                    text = _console(_pytest(story), [_GAP, *box, *sections, _GAP])
+                case "shrunk":
+                    _, sections = _sections(_shrunk_report(ended), block)
+                    text = _console(f"{_pytest(story)} --shrink", [_GAP, *sections, _GAP])
+                case "timeline":
+                    text = _timeline(report, block)
+                case "picture":
+                    file = f"{story.name}-picture.svg"
+                    title = f"Timeline of {story.test}, seed {story.seed}"
+                    made[f"handouts/{file}"] = svg(story_lines(report.story, WIDTH), width=WIDTH, title=title)
+                    text = f"![{title}]({file})\n"
+            made[f"{story.name}/{block.name}"] = text
+    return made
+
+
+def _pytest(story: Story) -> str:
+    solution = f" --solution docs/handouts/programs/{story.name}" if story.is_program else ""
+    return f"pytest {test_of(story).file}::{story.test}{solution} --seed {story.seed}"
+
+
+def _sections(report: Report, block: Block) -> tuple[list[str], list[str]]:
+    """Returns the rows of the report's box, and those of the sections that `block` shows."""
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
-        lines = report_text(report, place=place, notes=code).rstrip().splitlines()
-    picture: list[str] = []
-    if report.picture is not None:
-        title = next(number for number, each in enumerate(lines) if each.startswith(report.picture.title))
-        lines, picture = lines[: title - 1], lines[title - 1 : title + 1 + len(report.picture.lines)]
-    # Findings and later symptoms come from a second run, and pytest adds to the test's own assertion.
-    after = len(clauses(Verdict.of(error).text))
-    lines.insert(after + lines[after].startswith("in "), "…")  # after the line that names the round, if there is one
-    begins = next(number for number, each in enumerate(lines) if each.startswith("timeline: "))
-    head = ["…" if _FACT.match(line) and not block.facts else line for line in lines[: begins - 1]]
-    timeline = ["", *_last_rows(lines[begins:], block.rows)] if block.rows else ["…"]
-    shown = (line if block.shows(line) else "…" for line in (*head, *timeline))
-    return _console(command, ["…", *shown, *(picture if block.diagram else ()), "…"])
-
-
-def _last_rows(timeline: Sequence[str], count: int) -> list[str]:
-    """Returns the headings of a report's timeline and its last `count` rows, of which the legend is one."""
-    headings = 2 if timeline[1].endswith("what happens") else 1  # a timeline without lanes has only a title
-    rows = _whole_rows(timeline[headings:])
-    return [*timeline[:headings], *(["…"] if len(rows) > count else []), *rows[-count:]]
+        opening, *sections = short_report(report, place="").split("\n\n")
+    box, corner, remarks = opening.partition("╯")
+    for title in block.sections:
+        if not any(section.startswith(title) for section in sections):
+            raise UsageError(f"the report of {report.test} with seed {report.seed} has no section {title!r}")
+    rows = [_GAP] if remarks else []
+    for section in sections:
+        is_shown = section.startswith(tuple(block.sections))
+        rows += ["", *block.excerpt(section.splitlines())] if is_shown else [_GAP]
+    return list(block.excerpt((box + corner).splitlines())), rows
 
 
 def _whole_rows(lines: Iterable[str]) -> list[str]:
     """Joins the lines of each wrapped row, so that an excerpt has either all of them or none."""
     rows: list[str] = []
     for line in lines:
-        if rows and _CONTINUATION.match(line):
+        if rows and line.startswith(_NO_TIME):
             rows[-1] += f"\n{line.rstrip()}"
         else:
             rows.append(line.rstrip())
     return rows
 
 
-def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str:
-    """What pytest prints with --shrink, from the decisions that remain on."""
+def _shrunk_report(ended: Attempt) -> Report:
     shrunk = shrink_run(ended, budget=parse_budget("300runs"))
-    report = Report.of(Evidence(ended.run, shrunk.error, story.test), shrunk_from=shrunk.before)
-    with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
-        lines = report_text(replace(report, picture=None), place="").splitlines()
-    begins = next(number for number, each in enumerate(lines) if " remain" in each)
-    shown = [row if block.shows(row) else "…" for row in _whole_rows(lines[begins:])]
-    return _console(f"pytest {test.file}::{story.test} --seed {story.seed} --shrink -v", ["…", *shown, "…"])
+    return Report.of(Evidence(ended.run, shrunk.error, ended.test.name), shrunk_from=shrunk.before)
 
 
-def _rows(trace: RunTrace, error: Exception, block: Block) -> list[Any]:
-    rows = terminal.lines(
-        trace,
-        width=WIDTH,
-        full=block.full,
-        start=None if block.start is None else round(block.start * 1e9),
-        end=None if block.end is None else round(block.end * 1e9),
-        hosts=block.servers,
-        verdict=Verdict.of(error),
-    )
-    return list(rows)
-
-
-def _timeline(trace: RunTrace, error: Exception, block: Block) -> str:
-    rows = _whole_rows(line.plain for line in _rows(trace, error, block))
-    return _console(block.command, ["…", *(row if block.shows(row) else "…" for row in rows)])
+def _timeline(report: Report, block: Block) -> str:
+    assert report.trace is not None
+    start, end = round(block.start * 1e9), round(block.end * 1e9)
+    listing = listing_of(report.trace, full=True, start=start, end=end, verdict=report.verdict)
+    rows = block.excerpt(line.plain for line in listing_lines(listing, WIDTH))
+    return _console(f"tester timeline --from {block.start:g} --to {block.end:g} --full", [_GAP, *rows])
 
 
 def _console(command: str, lines: Sequence[str]) -> str:
+    """Returns a block of Markdown. A gap stands for the gaps and blank lines that follow it too."""
     shown: list[str] = []
     for line in lines:
-        if line == "…" and shown[-1:] == [""]:
-            shown.pop()
-        if line != "…" or shown[-1:] != ["…"]:
-            shown.append(line.rstrip())
+        if line not in (_GAP, "") or shown[-1:] != [_GAP]:
+            shown.append(line)
     return "\n".join(["```console", f"$ {command}", *shown, "```", ""])
 
 
@@ -352,13 +324,12 @@ def readme() -> dict[Path, str]:
 
 
 def _picture(story: Story) -> str:
-    with TemporaryDirectory() as folder:
-        run = Run(story.seed, Options(solution=plant(story, Path(folder))))
-        with attempt(test_of(story), run) as ended:
-            picture = ended.error and Report.of(Evidence(run, ended.error, story.test)).picture
+    with _failing(story) as ended:
+        picture = Report.of(Evidence(ended.run, ended.error, story.test)).picture
     if picture is None:
         raise UsageError(f"story {story.name}: {story.test} with seed {story.seed} has no picture")
-    return "\n".join(["```text", picture.title, *(line.plain.rstrip() for line in picture.lines), "```", ""])
+    lines = (title_line(picture.title, picture.subtitle), *picture.lines)
+    return "\n".join(["```text", *(line.plain.rstrip() for line in lines), "```", ""])
 
 
 def made_files() -> dict[Path, str]:

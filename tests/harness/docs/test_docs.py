@@ -226,7 +226,7 @@ def test_each_time_and_clerk_that_a_story_names_is_in_what_is_shown(page):
     for picture in re.findall(r"\]\((\S+\.svg)\)", text):
         shown += (page.parent / picture).read_text(encoding="utf-8")
     prose = re.sub(r"^```.*?^```$", "", text, flags=re.MULTILINE | re.DOTALL)
-    for time in re.findall(r"`(\d+\.\d{4})`", prose):
+    for time in re.findall(r"`(\d+\.\d{3,4})`", prose):
         assert time in shown, f"{page.name} tells of {time}, which its blocks do not show"
 
 

@@ -28,13 +28,12 @@ def test_the_readme_shows_the_whole_report_of_the_demo():
 @pytest.mark.exhaustive
 def test_the_shrunk_run_in_the_guide_is_what_shrinking_leaves(run_pytest, tmp_path):
     guide = ROOT / "docs" / "guides" / "debugging.md"
-    shown = re.search(r"```text\n(2 faults and .+?)\n```", guide.read_text(), re.DOTALL)
+    shown = re.search(r"```text\n(After shrinking .+?)\n```", guide.read_text(), re.DOTALL)
     assert shown is not None
     solution = plant_mutant("vote-without-lock", tmp_path)
     shrinking = ("--shrink", "--shrink-budget", "300runs")
     result = run_pytest("-k", "test_many_elections", "--seed", "2", *shrinking, "--solution", str(solution))
-    printed = "\n".join(line.rstrip(" ─") for line in result.outlines)
-    assert shown[1] in printed
+    assert shown[1] in "\n".join(result.outlines)
 
 
 @pytest.mark.parametrize(
