@@ -84,7 +84,7 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
 def test_a_verdict_about_logs_has_them_side_by_side(failed):
     evidence = failed("no-consistency-check", "test_rejoin")
     rows = report_text(Report.of(evidence), place="").partition("\nThe logs ")[2].splitlines()[1:9]
-    assert str(evidence.verdict.index) in rows[0].split()
+    assert f"{evidence.verdict.index}*" in rows[0].split()
     assert all(any(f"server {server}" in row[:12] for row in rows) for server in range(3))
 
 
