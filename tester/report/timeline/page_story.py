@@ -20,8 +20,8 @@ from tester.report.timeline.diagram_layout import Layout, Row
 
 __all__ = ["MOST_COLUMNS", "story_html"]
 
-MOST_COLUMNS = 5
-"""With more lanes, most labels would wrap on a laptop, where the story has a little over half of the window."""
+MOST_COLUMNS = 7
+"""Gives each server of the largest Raft tests its own lane. More would not fit beside the code on a laptop."""
 
 _NOT_IN_THE_JOURNAL = frozenset({Kind.CHANGE, Kind.FOLD, Kind.REPEAT})
 
@@ -121,7 +121,8 @@ def _arrow(layout: Layout, row: Row) -> Iterator[Markup]:
         label = _label(layout, row) if shaft == labelled else ""
         direction = "rightwards" if shaft.head > shaft.tail else "leftwards"
         columns = _columns(_line_of(min(shaft)), _line_of(max(shaft)))
-        yield tag("div", label, tag("i", class_="tip"), class_=f"arrow {direction}", style=columns)
+        start = tag("i", class_="sender") if shaft.tail == source else ""
+        yield tag("div", start, label, tag("i", class_="tip"), class_=f"arrow {direction}", style=columns)
 
 
 def _notes(layout: Layout, row: Row) -> Iterator[Markup]:

@@ -56,11 +56,11 @@ STORY = Story(
 
 def crowded_story():
     """Has more hosts than columns, long labels in all places, and more rows than fit into the window."""
-    hosts = [str(number) for number in range(7)]
+    hosts = [str(number) for number in range(MOST_COLUMNS + 2)]
     events = [event(Kind.MESSAGE, 1, "2", LONG, target=host) for host in hosts if host != "2"]
     events += (event(Kind.FAULT, 50, host, LONG) for host in hosts)
     events += (event(Kind.ACTION, 100, host, LONG) for host in hosts)
-    events += (event(Kind.LATE, 140, host, f"{LONG} {host}", target="6") for host in hosts[:-1])
+    events += (event(Kind.LATE, 140, host, f"{LONG} {host}", target=hosts[-1]) for host in hosts[:-1])
     events += [event(Kind.ACTION, 200, "0", "fails", is_failure=True), event(Kind.REPEAT, 210, "", LONG)]
     return Story([Lane(host, "candidate, term 1000000") for host in hosts], events, LONG)
 
