@@ -636,6 +636,25 @@ def test_a_student_comes_from_the_class_to_a_failure_by_keyboard(
     assert not page.evaluate("document.querySelector('details').open")
 
 
+def test_the_lanes_of_a_reports_diagram_have_no_gaps(tmp_path: Path, open_in_browser: Callable[..., Any]) -> None:
+    store = _one("no leader")
+    failed = next(run for run in store.outcomes(store.taken[0].digest) if run.status is FAILED)
+    diagram = "┃──►│\n╏◄╌╌┊\n"
+    store.kept[failed.job] = {"report.txt": diagram.encode()}
+    write(store, COURSE, tmp_path)
+    report = open_in_browser(tmp_path / "submissions" / "ada" / "report.html").locator("details pre")
+
+    gap = report.evaluate("""(it) => {
+        const range = document.createRange();
+        range.selectNodeContents(it);
+        const lines = [...range.getClientRects()].filter((line) => line.width);
+        return lines.at(-1).top - lines[0].bottom;
+    }""")
+
+    assert report.inner_text() == diagram
+    assert gap < 1
+
+
 _LEAST_CONTRAST = """() => {
   const parse = colour => colour.match(/[\\d.]+/g).map(Number);
   const linear = v => v <= 10 ? v / 3294.6 : ((v / 255 + .055) / 1.055) ** 2.4;
