@@ -1,4 +1,4 @@
-"""Takes screenshots of the page of the README's failure. `make figures` runs it; it needs Chromium.
+"""Takes screenshots of the story on the page of the README's failure. `make figures` runs it; it needs Chromium.
 
 double-vote under seed 2 --its page--> timeline_page_light.png, timeline_page_dark.png
 """
@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from playwright.sync_api import sync_playwright
+from playwright.sync_api import ViewportSize, sync_playwright
 
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
@@ -26,7 +26,7 @@ __all__ = ["photograph", "write_page"]
 FOLDER = Path(__file__).parent
 ROOT = FOLDER.parents[1]
 TEST, SEED, MISTAKE = "test_many_elections", 2, "double-vote"
-SIZE = {"width": 1366, "height": 680}
+SIZE = ViewportSize(width=1366, height=680)
 
 
 def write_page(folder: Path) -> Path:
@@ -51,8 +51,7 @@ def photograph(page: Path) -> None:
         for scheme in ("light", "dark"):
             tab = browser.new_page(viewport=SIZE, color_scheme=scheme)
             tab.goto(page.as_uri())
-            tab.wait_for_function("document.fonts.ready")
-            tab.wait_for_timeout(500)  # milliseconds: the page has drawn its lanes
+            tab.locator("html[data-ready]").wait_for()
             tab.screenshot(path=FOLDER / f"timeline_page_{scheme}.png")
         browser.close()
 
