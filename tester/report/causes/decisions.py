@@ -40,16 +40,16 @@ from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
 from tester.report.clues.rule_groups import FALSE_LEADER
 
-__all__ = ["Decisions"]
+__all__ = ["ROLE_FIELD", "Decisions"]
 
-_ROLE = re.compile(r"(role|state|status|is_?leader)$", re.IGNORECASE)
+ROLE_FIELD = re.compile(r"(role|state|status|is_?leader)$", re.IGNORECASE)
 _TERM = re.compile(r"^_*((current|curr?|my)_?)?term$", re.IGNORECASE)
 _COMMIT = re.compile("commit", re.IGNORECASE)
 _LOG = re.compile(r"(logs?|entries)$", re.IGNORECASE)
 _SNAPSHOT = re.compile("snap|base|included", re.IGNORECASE)
 """The usual names of these fields."""
 
-_MOST_WRITES = 4
+_MOST_WRITES, _FARTHEST = 4, 200
 
 
 class Decisions:
@@ -68,7 +68,7 @@ class Decisions:
     def _of_an_election(self, action: Step) -> list[Step | None]:
         verdict = self._verdict
         if verdict.breaks(*FALSE_LEADER) and not verdict.breaks(NEW_INDEX):
-            return [_last_write(action, _ROLE)]
+            return [_last_write(action, ROLE_FIELD)]
         if verdict.breaks(OWN_VOTE_SAVED, TERM_SAVED, STEADY_TERM, NEW_TIMEOUT):
             return [_last_write(action, _TERM)]
         if verdict.breaks(TIMER_RESET):  # the action is the handling of a heartbeat, and the election came later
@@ -85,7 +85,7 @@ class Decisions:
         if verdict.breaks(SAME_COMMAND):
             return [self._write_of_the_entry(action), self._commit(action)]
         if verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
-            return [action, self._commit(action)]
+            return [action, _loose_hand_over(action), self._commit(action)]
         if verdict.breaks(SNAPSHOT_STATE, SNAPSHOT_AHEAD):
             return self._of_a_snapshot(action)
         return []
@@ -137,7 +137,7 @@ class Decisions:
         replies = [vote.reply for vote in self._run.votes if vote.granted and vote.reply and vote.reply.arrivals]
         latest = (reply for reply in replies[-1:] if reply.sender_term >= self._run.votes[-1].term - 1)
         steps = [step for reply in latest for step in self._reaction_to(reply)]
-        deciding = [step for step in steps if any(map(_ROLE.search, step.code.changes | step.code.assigns))]
+        deciding = [step for step in steps if any(map(ROLE_FIELD.search, step.code.changes | step.code.assigns))]
         return next(reversed(deciding or steps), None)
 
     def _reaction_to(self, message: Message) -> list[Step]:
@@ -182,6 +182,16 @@ def _is_no_flag(change: Change) -> bool:
 def _last_write(step: Step, name: re.Pattern[str], fits: Callable[[Change], bool] = bool) -> Step | None:
     change = next(_changes_before(step, name, fits), None)
     return None if change is None else step.of.before(change.origin.step, change.origin.stack[0])
+
+
+def _loose_hand_over(action: Step) -> Step | None:
+    """Returns the last step in which the applying thread caught an exception, or passed work to a new thread.
+
+    Either can lose a message or let it be overtaken, and neither writes a field that would lead to it.
+    """
+    loop = action.callers()[-1]
+    earlier = reversed(loop.frame.steps[max(loop.number - _FARTHEST, 0) : loop.number])
+    return next((step for step in earlier if step.has_raised or "Thread" in step.code.calls), None)
 
 
 def _registration(wait: Step) -> Iterator[Step]:

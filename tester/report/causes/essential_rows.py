@@ -65,12 +65,11 @@ class EssentialRows:
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
         if _ends_a_shown_branch(step, shown):
             return True
-        if step.decides and not self._named.isdisjoint(
-            step.code.loops
-        ):  # a way out of the loop in which a thread waits
+        # It is a way out of the loop in which a thread waits.
+        if step.decides and not self._named.isdisjoint(step.code.loops):
             return True
         if step in self._required:
-            return not self._is_idle(step.code) and not _repeats_a_value(step, shown)
+            return step.has_woken or not (self._is_idle(step.code) or _repeats_a_value(step, shown))
         path = [caller for caller in step.callers() if caller in shown]
         return self._matters(step) and not _repeats_a_value(step, shown) and not self._is_routine(path)
 

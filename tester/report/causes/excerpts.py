@@ -112,6 +112,15 @@ class Excerpt:
                 if other.code not in self.codes:
                     self.add(other)
 
+    def add_results(self, nearness: Mapping[Step, float]) -> None:
+        """Adds the `return` of each helper that judged or computed for a shown step, such as a comparison of logs."""
+        steps = list(self.steps)
+        for step in steps:  # the list grows while it is read
+            callee = _worth_opening(step, nearness)
+            if callee is not None and _only_computes(callee) and (result := callee.steps[-1]).code not in self.codes:
+                self.add(result)
+                steps.append(result)
+
     def add_jumps(self) -> None:
         """Adds the `return`, `break` or `continue` that is all that a shown condition led to."""
         for step in list(self.steps):

@@ -53,7 +53,7 @@ class Leads:
 
     def of_verdict(self, decisions: Sequence[Lead], findings: Sequence[Finding], clues: Sequence[Clue]) -> list[Lead]:
         points = self._points
-        reactions = [step for finding in findings for step in points.reaction_to_a_reply(finding)]
+        reactions = [step for finding in findings for step in points.fruitless_reaction(finding)]
         first = [*decisions, *self.of_steps([*points.of_a_named_field(), *points.first_steps(clues), *reactions])]
         own, writers = self._writers([step for lead in first for step in _causing(lead)], first)
         _, of_guards = self._writers([step for lead in first for step in lead.steps], first)
@@ -140,6 +140,6 @@ def _statements_of(leads: Sequence[Lead]) -> set[Code]:
     """Returns the statements that the calls of `leads` ran. Of a thread's loop, only the leads' own steps count."""
     steps = [step for lead in leads for step in lead.steps]
     for frame in {step.frame for step in steps}:
-        if not any(isinstance(loop.node, ast.While) for loop in frame.turns):
+        if frame.has_returned or not any(isinstance(loop.node, ast.While) for loop in frame.turns):
             steps += frame.steps
     return {step.code for step in steps}

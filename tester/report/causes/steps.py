@@ -125,6 +125,11 @@ class Step:
         return attempt is not None and attempt.has_in_body(self.code)
 
     @property
+    def has_woken(self) -> bool:
+        """Whether the statement ended the wait of another thread."""
+        return any(type(self.of.trail[position]) is Woke for position in self.entries)
+
+    @property
     def decides(self) -> bool:
         """Whether the step chose what ran next, as a condition or by an exception."""
         return self.code.decides or self.has_raised

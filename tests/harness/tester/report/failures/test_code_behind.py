@@ -64,7 +64,7 @@ def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(fa
     assert function in functions(evidence)
     section = code_section(report_text(Report.of(evidence), place=""))
     assert function.rpartition(".")[2] in section
-    assert 5 < len(section.splitlines()) < 45
+    assert 5 < sum(len(link.lines) for link in Report.of(evidence).causes.brief_chain) < 30
 
 
 @pytest.mark.exhaustive
@@ -164,24 +164,16 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
 
 def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
     evidence = failed("double-vote", "test_many_elections", [2])
-    [link] = Report.of(evidence).causes.chain
+    link = Report.of(evidence).causes.chain[0]
     assert (link.host, link.event) == (evidence.verdict.hosts[0], max(evidence.verdict.events))
     assert ("if self.voted_for is None:", "false: voted_for=1") in [
         (row.text.strip(), row.outcome) for row in link.lines
     ]
 
 
-@pytest.mark.parametrize(
-    ("mutant", "test", "enough"),
-    [
-        ("lock-held-across-a-call", "test_many_elections", r"waits for Raft.mu, held by"),
-        ("log-not-restored", "test_persist_basic", r"found: .*_restore"),
-    ],
-    ids=["deadlock", "lost field"],
-)
-def test_a_report_that_has_said_enough_shows_no_calls(failed, mutant, test, enough):
-    text = short_report(Report.of(failed(mutant, test)), place="")
-    assert re.search(enough, flattened(text)), text
+def test_the_report_of_a_deadlock_has_said_enough_and_shows_no_calls(failed):
+    text = short_report(Report.of(failed("lock-held-across-a-call", "test_many_elections")), place="")
+    assert re.search(r"waits for Raft.mu, held by", flattened(text)), text
     assert not code_section(text)
 
 

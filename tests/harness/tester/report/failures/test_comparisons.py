@@ -11,6 +11,7 @@ import pytest
 from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import HANDLERS_RETURN
+from labrpc.virtual.green_thread import STALLED
 from labrpc.wire.journal import Booted
 from tester.base.text import contrasted
 from tester.clusters.run import Options, Plan, Run, Stretch
@@ -192,7 +193,15 @@ def test_a_loss_long_before_the_failure_does_not_replace_the_code(tmp_path):
         late = dataclasses.replace(evidence.trace, end=evidence.trace.end + 14 * 10**9)
         soon, later = (find_causes(trace, evidence.verdict, (), recorder) for trace in (evidence.trace, late))
     assert soon.findings[0].text == later.findings[0].text
-    assert (bool(soon.chain), bool(later.chain)) == (False, True)
+    assert (soon.chain[0].name, later.chain[0].event) == ("__init__", evidence.verdict.blamed_event)
+
+
+@pytest.mark.parametrize(("state", "is_named"), [(STALLED, False), ("waits for an Event", True)])
+def test_a_short_stall_by_the_test_is_not_given_as_the_reason_for_stuck_work(state, is_named):
+    waits = {"0": [Wait(Origin(990 * MS, "0", "ticker", ("raft/raft.py:1",), 0, 0), state)]}
+    trace = read([Booted(0, "0", 1, 0, 0)], end=1000 * MS)
+    finding = stuck_work(trace, HANDLERS_RETURN.broken("", "0"), waits, SourceFacts({}), ())
+    assert (state in finding.text) == is_named
 
 
 @pytest.mark.parametrize(("since_ms", "is_stuck"), [(999, False), (100, True)])

@@ -1,0 +1,175 @@
+"""The default report shows who wrote a wrong value, who woke a thread and what raised, and folds the other calls."""
+
+from __future__ import annotations
+
+import contextlib
+
+import pytest
+
+from tester.clusters.own_cluster import ClassCluster
+from tests.harness.audit.failures import CATCHES, failure_of
+from tests.harness.solutions import plant_mutant
+from tests.harness.tester.report.failures.test_first_call import report_of
+
+
+class WrongAnswer:
+    """A test that calls `methods` one after the other, and blames the last. "restart" restarts the server."""
+
+    name = "test_wrong_answer"
+
+    def __init__(self, *methods):
+        self.methods = methods
+
+    def attempt(self, run):
+        cluster = ClassCluster(run, "desk:Server", 1)
+        for method in self.methods:
+            if method == "restart":
+                cluster.crash(0)
+                cluster.start(0)
+            else:
+                getattr(cluster.server(0), method)()
+        try:
+            with cluster.examining(cluster.latest_call()):
+                raise AssertionError("the answer is wrong")
+        except AssertionError as error:
+            return error
+
+
+def rows(*links):
+    return [line.text.strip() for link in links for line in link.lines]
+
+
+def names(links):
+    return [link.name for link in links]
+
+
+@pytest.fixture
+def causes(tmp_path):
+    """A function that returns the causes of a wrong answer of the class `Server` in `source`."""
+    return lambda source, *methods: report_of(WrongAnswer(*methods), "desk", source, tmp_path).causes
+
+
+@pytest.fixture
+def failure(tmp_path):
+    """A function that returns the causes of a mutant's failure."""
+    with contextlib.ExitStack() as stack:
+
+        def make(mutant):
+            solution = plant_mutant(mutant, tmp_path / "code")
+            return stack.enter_context(failure_of(solution, *CATCHES[mutant])).report.causes
+
+        yield make
+
+
+WAITER = """\
+import concurrent.futures, queue, threading, time
+
+class Server:
+    def __init__(self):
+        self.bell = {make}
+
+    def ring(self):
+        time.sleep(1)
+        if time.monotonic() > 0:
+            {wake}
+
+    def ask(self):
+        threading.Thread(target=self.ring, daemon=True).start()
+        {wait}
+        return "early"
+"""
+WAITS = {
+    "event": ("threading.Event()", "self.bell.set()", "self.bell.wait()"),
+    "queue": ("queue.Queue()", "self.bell.put(1)", "self.bell.get()"),
+    "future": ("concurrent.futures.Future()", "self.bell.set_result(1)", "self.bell.result()"),
+    "semaphore": ("threading.Semaphore(0)", "self.bell.release()", "self.bell.acquire(timeout=5)"),
+}
+
+
+@pytest.mark.parametrize(("make", "wake", "wait"), WAITS.values(), ids=WAITS)
+def test_a_thread_that_waited_is_followed_by_the_one_that_woke_it(causes, make, wake, wait):
+    found = causes(WAITER.format(make=make, wake=wake, wait=wait), "ask").brief_chain
+    assert names(found) == ["ask", "ring"]
+    assert rows(found[1])[-2:] == ["if time.monotonic() > 0:", wake]
+
+
+def test_a_thread_that_only_released_a_lock_has_woken_nobody(causes):
+    hold = "with self.bell:\n                time.sleep(2)"
+    source = WAITER.format(make="threading.Lock()", wake=hold, wait="time.sleep(2)\n        self.bell.acquire()")
+    assert names(causes(source, "ask").brief_chain) == ["ask"]
+
+
+def test_an_except_clause_comes_with_the_line_that_raised(causes):
+    wait = "try:\n            self.bell.get(timeout=0.5)\n        except queue.Empty:\n            return 'late'"
+    found = causes(WAITER.format(make="queue.Queue()", wake="pass", wait=wait), "ask")
+    assert rows(found.brief_chain[0])[-2:] == ["self.bell.get(timeout=0.5)", "return 'late'"]
+
+
+DESK = """\
+import time
+
+class Server:
+    def __init__(self):
+        self.limit = 0
+        self.stock, self.visits, self.seen_at = 5, 0, 0.0
+        self.limit = 2 * 3
+
+    def store(self, count):
+        self.stock = count
+
+    def spoil(self):
+        if self.stock > 1:
+            self.store(-1)
+
+    def visit(self):
+        self.visits += 1
+        self.seen_at = time.monotonic()
+
+    def ask(self):
+        return self.stock if self.seen_at < 100 else None
+
+    def ask_limit(self):
+        return self.limit
+"""
+
+
+def test_the_last_write_is_shown_with_the_caller_that_decided_on_it_and_later_calls_are_folded(causes):
+    found = causes(DESK, "spoil", "visit", "visit", "ask")
+    assert names(found.brief_chain) == ["ask", "spoil"]
+    assert rows(found.brief_chain[1]) == ["if self.stock > 1:", "self.store(-1)", "self.stock = count"]
+    assert names(found.chain[:2]) == names(found.brief_chain)
+
+
+def test_a_constructor_is_shown_for_a_value_that_it_computed_but_not_for_a_plain_first_value(causes):
+    assert "self.limit = 2 * 3" in rows(*causes(DESK, "ask_limit").brief_chain)
+    assert names(causes(DESK, "ask").brief_chain) == ["ask"]
+
+
+def test_after_a_restart_the_constructors_write_is_shown(causes):
+    found = causes(DESK, "spoil", "restart", "ask").brief_chain
+    assert "self.stock, self.visits, self.seen_at = 5, 0, 0.0" in rows(*found)
+
+
+def test_the_call_that_raised_is_among_the_calls(failure):
+    found = failure("applies-again-after-a-snapshot")
+    assert found.raised.lines[-1].site in [line.site for link in found.brief_chain for line in link.lines]
+
+
+def test_a_lost_field_leads_to_the_call_that_wrote_it_last(failure):
+    assert "self._save_locked()" in rows(*(found := failure("installed-snapshot-not-saved")).brief_chain)
+    assert "install_snapshot" in names(found.brief_chain)
+
+
+def test_a_submit_that_never_gives_up_shows_the_way_out_of_its_loop(failure):
+    assert "if self.killed:" in rows(*failure("submit-waits-for-ever").brief_chain)
+
+
+def test_a_wrong_result_of_submit_leads_to_the_value_that_its_waiter_began_with(failure):
+    assert "self.err = Err.OK" in rows(*failure("lost-submits-are-ok").brief_chain)
+
+
+@pytest.mark.exhaustive
+def test_a_server_that_ignores_a_snapshot_shows_its_reader(failure):
+    found = failure("state-of-a-leaders-snapshot-dropped")
+    assert any("snapshot" in row for row in rows(*found.brief_chain))
+    assert all(line.site.startswith("kvraft/") for link in found.brief_chain for line in link.lines)
