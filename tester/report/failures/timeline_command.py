@@ -14,9 +14,11 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.base.output_paths import DASH_HELP, STDOUT, name_of, output_path
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from tester.base.terminal_excerpt import Excerpt
 from tester.judge.trace.journal_reader import read
+from tester.judge.trace.raft_exchanges import term_of
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
@@ -116,12 +118,21 @@ def _explanation(found: KeptRun, trace: RunTrace, err: Console) -> tuple[Story, 
     with omissions.guard(STORY):
         cause = found.cause()
         # Earlier versions saved no story, and their calls lack what would tie them to one.
-        story = cause.story or story_of(trace, found.failure.verdict, remarked=cause.marked[:_MOST_MARKED])
+        remarked = cause.marked[:_MOST_MARKED] or _sent_in_the_term(trace, found.failure.verdict)
+        story = cause.story or story_of(trace, found.failure.verdict, remarked=remarked)
     with omissions.guard("the picture"):
         picture = picture_of(trace, found.failure.verdict)
     for line in omissions.lines():
         err.print(Text(line), soft_wrap=True)
     return story, picture
+
+
+def _sent_in_the_term(trace: RunTrace, verdict: Verdict) -> list[int]:
+    """A verdict of version 0.1.0 names no events. Returns the last messages of its server and term in their place."""
+    if verdict.events or verdict.term is None:
+        return []
+    own = (sent for sent in trace.messages.values() if sent.source in verdict.hosts[:1])
+    return [sent.order for sent in own if term_of(sent) == verdict.term][-_MOST_MARKED:]
 
 
 def _write_html(found: KeptRun, trace: RunTrace, html: Path, story: Story, picture: Picture | None) -> None:

@@ -156,10 +156,12 @@ def _roles(trace: RunTrace) -> Iterator[StoryEvent]:
     """A listing hides the heartbeats. So a candidate's event says when the last one came, to show an early election."""
     arrivals = _arrivals_from_leaders(trace)
     candidacies = {(span.lane, span.order) for span in trace.roles if span.role == "C"}
+    told: set[int] = set()
     for event in role_changes(trace):
         count = bisect_right(arrivals[event.host], event.order, key=lambda arrival: arrival.order)
-        if count and (event.host, event.order) in candidacies:
-            last = arrivals[event.host][count - 1]
+        last = arrivals[event.host][count - 1] if count else None
+        if last is not None and last.order not in told and (event.host, event.order) in candidacies:
+            told.add(last.order)  # the elections that follow the first one are never early
             event.text += f" ({seconds(event.at - last.at)} after hearing leader {last.message.source})"
         yield event
 

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import groupby, pairwise
 
 from rich.cells import cell_len, chop_cells
 from rich.text import Span, Text
@@ -130,14 +131,13 @@ class _Line:
 
     def text(self) -> Text:
         spans: list[Span] = []
-        start = end = 0
-        current = ""
-        for cell, style in zip(self._cells, self._styles, strict=True):
-            if style != current:
-                spans += [Span(start, end, current)] if current else []
-                start, current = end, style
-            end += len(cell)
-        spans += [Span(start, end, current)] if current else []
+        column = start = 0
+        for style, same in groupby(self._styles):
+            count = len(list(same))
+            end = start + len("".join(self._cells[column : column + count]))
+            if style:
+                spans.append(Span(start, end, style))
+            column, start = column + count, end
         text = Text("".join(self._cells), spans=spans, no_wrap=True)
         text.rstrip()
         return text
@@ -176,10 +176,8 @@ class _Drawing:
         kind, style = row.event.kind, _style_of(row.event)
         source = self.lanes[self.layout.places(row.hosts)[0]]
         targets = [self.lanes[place] for place in self.layout.places(row.targets)]
-        ends = {source, *targets}
-        for column in range(min(ends), max(ends)):
-            if column not in ends:
-                line.write(column, "╌" if kind == Kind.LATE else "─", style)
+        for left, right in pairwise(sorted({source, *targets})):
+            line.write(left + 1, ("╌" if kind == Kind.LATE else "─") * (right - left - 1), style)
         for target in targets:
             if target > source:
                 line.write(target - 1, "✕" if kind == Kind.LOST else "►", style)

@@ -21,7 +21,7 @@ TRUE: dict[str, Any] = {
     "verdict": MAJORITY.broken("wrong", events=[SENT, ANSWERED]),
     "clue": Clue("server 0 asked at 0.001 s", (SENT,)),
     "sender": Link("0", 1 * MS, "ask()", SENT, "sends a vote request", ()),
-    "handler": Link("1", 2 * MS, "request_vote()", SENT, "handles a vote request", ()),
+    "handler": Link("1", 2 * MS, "request_vote()", SENT, "handles a vote request", (), handled=SENT),
 }
 FALSE: dict[Check, dict[str, Any]] = {
     Check.VERDICT_HAS_EVENTS: {"verdict": MAJORITY.broken("wrong")},

@@ -57,7 +57,7 @@ def test_every_line_is_there_and_its_columns_are_where_they_were(folder, encodin
     same_code, shown = run(folder, encoding, *command)
     assert same_code == code
     drawn = [(line, other) for line, other in zip(lines, shown, strict=True) if {"─", "│", "►", "✕"} & set(line)]
-    assert len(drawn) > 5
+    assert len(drawn) >= 4, "a story has two requests and two votes"
     for line, other in drawn:
         shapes = (after for before, after in zip(line, other, strict=True) if before in SHAPES)
         assert all(after in "|-+<>#!x" for after in shapes), other

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import re
 from dataclasses import replace
 
@@ -91,6 +92,12 @@ def test_without_unicode_the_box_and_the_lanes_keep_their_columns(report, column
     for line in drawn:
         plain = line.encode("ascii", "raftlab.similar").decode()
         assert all(plain[place] in "|#!>" for place, shape in enumerate(line) if shape in "│┃╏►"), plain
+
+
+def test_the_box_does_not_depend_on_the_encoding_of_stdout(report, monkeypatch):
+    usual = short_report(report, place="", columns=80)
+    monkeypatch.setattr("sys.stdout", io.TextIOWrapper(io.BytesIO(), encoding="ascii"))
+    assert short_report(report, place="", columns=80) == usual
 
 
 def test_the_story_has_the_events_of_the_verdict_and_the_clue_and_none_of_the_others(report):

@@ -122,6 +122,8 @@ def test_who_stands_though_a_leader_was_heard_is_told_for_how_long_it_was_not():
     stands = sent(290_000_000, 8, "2", "0", "request_vote", term=4, candidate_id=2)
     events = [*ELECTION[:7], append, Delivered(210_000_000, 7), stands]
     golden(story(events)[-2])
+    again = sent(600_000_000, 9, "2", "0", "request_vote", term=5, candidate_id=2)
+    assert story([*events, again])[-2] == "2 candidate, term 5"
 
 
 def test_a_vote_request_that_is_sent_late_makes_no_candidate_of_a_leader_or_of_who_follows_it():
