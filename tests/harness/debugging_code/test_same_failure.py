@@ -31,6 +31,11 @@ def faulty_store(folder):
     return file, "ReplicatedKVServer", "__class__", "test_old_leader"
 
 
+def statement(line):
+    """The snippets rewrite the source, so that `elif` in one version may be `else:` and `if` in the other."""
+    return line.text.replace("elif ", "if "), line.outcome
+
+
 @pytest.fixture(scope="module", params=[faulty_raft, faulty_store], ids=["raft", "store"])
 def failure(request, tmp_path_factory):
     """A function that returns the hash, the verdict and the shown code of a failing run with some snippets."""
@@ -47,7 +52,7 @@ def failure(request, tmp_path_factory):
             assert code_section(short_report(report, place=""))
             assert report_page(report)
             assert not report.omissions
-        code = [(link.function, link.text, [line[1:] for line in link.lines]) for link in report.causes.chain]
+        code = [(link.function, link.text, [*map(statement, link.lines)]) for link in report.causes.chain]
         return report.journal_hash, report.verdict.text, code
 
     return run

@@ -28,6 +28,7 @@ from tester.judge.shard_rules import (
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
+from tester.report.story.listing import listing_of
 from tester.report.timeline import perfetto
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, plant_mutant
@@ -126,8 +127,10 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
     served, frozen, moved = (each for each in evidence.trace.holdings if each.shard == 7)
     assert [(each.group, each.is_frozen) for each in (served, frozen, moved)] == [("1", 0), ("1", 1), ("2", 0)]
     assert served.end == frozen.start < moved.start < frozen.end < moved.end
-    texts = [event.text for event in Report.of(evidence).story.events if "k0" in event.hosts and event.target]
-    assert texts == [text for kind in ("freeze", "install", "delete") for text in (f"{kind}(shard 7, number 2)", "OK")]
+    moves = [f"{kind}(shard 7, number 2)" for kind in ("freeze", "install", "delete")]
+    for story in listing_of(evidence.trace), Report.of(evidence).story:
+        texts = [event.text for event in story.events if "shard 7" in event.text and event.host == "k0"]
+        assert list(dict.fromkeys(texts)) == moves, [event.text for event in story.events]
     assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.trace))
     write_run(tmp_path, evidence, Report.of(evidence))
     page = open_in_browser(tmp_path / "timeline.html")

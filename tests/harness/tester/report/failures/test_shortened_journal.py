@@ -178,7 +178,9 @@ def test_what_is_kept_is_small_and_opens(stopped, tmp_path):
     assert kept.failure.journal_hash == whole.digest()
     done = CliRunner().invoke(app, ["timeline", "test_flood", "--root", str(tmp_path)])
     assert done.exit_code == 0
-    assert re.search(r"[\d,]+ events from 0\.\d+ s to 0\.\d+ s are left out", done.stdout)
+    listing = CliRunner().invoke(app, ["timeline", "test_flood", "--root", str(tmp_path), "--from", "0"])
+    for text in done.stderr, listing.stdout:
+        assert re.search(r"[\d,]+ events from 0\.\d+ s to 0\.\d+ s are left out", text)
     assert "`tester replay --until T` shows any moment" in done.stderr
 
 

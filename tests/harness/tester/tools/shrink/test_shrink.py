@@ -459,7 +459,7 @@ def test_a_test_s_own_claim_is_not_shrunk_into_one_that_a_correct_raft_breaks(ru
         "    assert cluster.applied_by(1) == 0, 'applied'\n"
     )
     result = run_pytest("--seed", "1", "--shrink", tests=str(tmp_path / "test_claim.py"))
-    assert re.search(r"1 fault and 1 command of \d+ remain, the latest first:", result.stdout.str())
+    assert re.search(r"1 fault and 1 command of \d+ remain, the latest first\n", result.stdout.str())
 
 
 @pytest.mark.parametrize(
