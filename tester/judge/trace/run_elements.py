@@ -15,6 +15,7 @@ __all__ = [
     "GRPC",
     "LEFT_OUT",
     "RAFT",
+    "ROLE_NAMES",
     "STORE",
     "Band",
     "Call",
@@ -30,6 +31,9 @@ __all__ = [
 
 RAFT, STORE = "Raft", "KV"
 """The names of the lab's RPC services. Timelines can interpret their messages."""
+
+ROLE_NAMES = {"F": "follower", "C": "candidate", "L": "leader"}
+"""The name of each `role` that a `RoleSpan` of a running Raft can have."""
 
 GRPC = "gRPC"
 """The service of all gRPC requests and replies, whatever their service is called in the `.proto` file."""

@@ -13,11 +13,27 @@ from tester.judge.operation_story import FINAL_ERRS
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Call, Message, RunTrace
+from tester.judge.trace.run_elements import RAFT, Call, Message, RunTrace
 
-__all__ = ["answerers", "changes_of_leader", "deciding_reply", "last_interruption", "named_events", "span_of"]
+__all__ = [
+    "answerers",
+    "changes_of_leader",
+    "deciding_reply",
+    "is_above_raft",
+    "last_interruption",
+    "named_events",
+    "span_of",
+]
 
 _MOST_PACKETS = 3
+
+
+def is_above_raft(trace: RunTrace, verdict: Verdict) -> bool:
+    """Whether the failure lies in a service, and not in a Raft that the service may run on."""
+    rule = RULES.get(verdict.rule)
+    if rule is not None and rule.kind == "safety" and rule.part.startswith("2"):
+        return False
+    return bool(trace.services - {RAFT}) or any(call.name == "submit" for call in trace.calls)
 
 
 def named_events(trace: RunTrace, verdict: Verdict) -> Iterator[int]:

@@ -21,9 +21,9 @@ from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
 from tester.judge.data_races import NO_RACE
 from tester.judge.graded_rules import STEADY_TERM, TAKES_SNAPSHOTS
-from tester.judge.trace.run_elements import RAFT, Call, Note, RunTrace
+from tester.judge.trace.run_elements import Call, Note, RunTrace
 from tester.report.causes.find_causes import Causes
-from tester.report.causes.named_events import answerers
+from tester.report.causes.named_events import answerers, is_above_raft
 from tester.report.clues.rule_groups import NO_LEADER, STALLED
 from tester.report.story import listing, wording
 from tester.report.story.background import add_faults, add_roles, folds
@@ -56,16 +56,16 @@ def story_of(
     if verdict.breaks(NO_RACE):
         return Story()
     causes = causes or Causes()
-    is_above_raft = _is_above_raft(trace, verdict)
+    is_of_a_service = is_above_raft(trace, verdict)
     draft = Draft(trace, verdict, _last_event(trace, verdict), _detail_for(verdict))
     _add_verdict(draft)
     for number in remarked:
         if number <= draft.last:
             draft.add_event(number)
-    add_earlier_events(draft, is_above_raft=is_above_raft, is_stuck=_is_stuck(verdict))
+    add_earlier_events(draft, is_above_raft=is_of_a_service, is_stuck=_is_stuck(verdict))
     add_shown_calls(draft, causes.brief_chain, causes.deciding)
     if _is_stuck(verdict):
-        add_futile_attempts(draft, is_above_raft=is_above_raft)
+        add_futile_attempts(draft, is_above_raft=is_of_a_service)
     if all(event.is_failure for event in draft.events):
         _add_last_events(draft)
     suspects = _suspects(draft, causes)
@@ -74,14 +74,6 @@ def story_of(
     add_roles(draft, states, suspects)
     events = [*draft.events, *folds(draft)]
     return states.story(_by_importance(events, suspects), events, scenario)
-
-
-def _is_above_raft(trace: RunTrace, verdict: Verdict) -> bool:
-    """Whether the failure is that of a service, whose story has Raft only in the background, if at all."""
-    rule = RULES.get(verdict.rule)
-    if rule is not None and rule.kind == "safety" and rule.part.startswith("2"):
-        return False
-    return bool(trace.services - {RAFT}) or any(call.name == "submit" for call in trace.calls)
 
 
 def _last_event(trace: RunTrace, verdict: Verdict) -> int:

@@ -8,7 +8,7 @@ from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.base.text import seconds, shortened
 from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import call_text, words
-from tester.judge.trace.run_elements import Band, Call, Message, Note, RoleSpan, RunTrace
+from tester.judge.trace.run_elements import ROLE_NAMES, Band, Call, Message, Note, RoleSpan, RunTrace
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.labels import BRIEF, Detail, indices, label
 
@@ -32,7 +32,6 @@ __all__ = [
 LATE_NS = 50_000_000
 """A message counts as late if it takes longer than this. Even the unreliable network delivers most of them sooner."""
 
-_ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
 _LONGEST_CALL, _LONGEST_RESULT, _LONGEST_NOTE = 48, 40, 160
 _LONGEST_START, _LONGEST_VALUE = 14, 20
 
@@ -149,9 +148,9 @@ def standing(span: RoleSpan) -> str:
     """Returns a text such as "leader, term 2". It is "" for a server without roles."""
     if span.role == "-":
         return "down"
-    if span.role not in _ROLES:
+    if span.role not in ROLE_NAMES:
         return ""
-    return _ROLES[span.role] if span.term is None else f"{_ROLES[span.role]}, term {span.term}"
+    return ROLE_NAMES[span.role] if span.term is None else f"{ROLE_NAMES[span.role]}, term {span.term}"
 
 
 def role_event(trace: RunTrace, span: RoleSpan) -> StoryEvent:

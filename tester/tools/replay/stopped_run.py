@@ -11,13 +11,13 @@ from rich.text import Text
 from labrpc.base.host_names import host_title, is_clerk
 from tester.clusters.cluster import Cluster
 from tester.judge.trace.journal_reader import read
+from tester.judge.trace.run_elements import ROLE_NAMES
 from tester.report.failures.report_sections import title_line
 from tester.report.story.listing import LAST_EVENTS, listing_of
 from tester.report.timeline.sequence_diagram import listing_lines
 
 __all__ = ["stopped_run_text"]
 
-_ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
 _MOST_EVENTS = 200_000
 
 
@@ -43,8 +43,8 @@ def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
             continue
         span = last.get(name)
         role = ""
-        if span is not None and span.role in _ROLES:
-            role = f", {_ROLES[span.role]} in term {span.shown_term} according to its messages"
+        if span is not None and span.role in ROLE_NAMES:
+            role = f", {ROLE_NAMES[span.role]} in term {span.shown_term} according to its messages"
         cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", disconnected"
         _section(console, f"{host_title(name)}: up{role}{cut}")
         console.print(Text(coordinator.threads_of(name)), soft_wrap=True)

@@ -13,7 +13,7 @@ from rich.text import Text
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import RULES
 from labrpc.virtual.untrusted_child import harmless
-from tester.judge.trace.run_elements import Band, RoleSpan
+from tester.judge.trace.run_elements import ROLE_NAMES, Band, RoleSpan
 from tester.report.clues.clue import JudgedRun
 
 __all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
@@ -24,7 +24,6 @@ INDENT = "  "
 WRONG = "bold red"
 """The style of what the verdict blames."""
 
-_ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
 _BEFORE_A_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
 
 
@@ -46,7 +45,7 @@ def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
 def _role_text(span: RoleSpan | None) -> str:
     if span is None or not span.role:
         return ""
-    return f"{_ROLES[span.role]}, term {span.term}" if span.term else _ROLES[span.role]
+    return f"{ROLE_NAMES[span.role]}, term {span.term}" if span.term else ROLE_NAMES[span.role]
 
 
 class Scene(JudgedRun):
