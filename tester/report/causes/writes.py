@@ -7,12 +7,12 @@ import re
 from labrpc.analysis.recording.recording import Change, ListEdit
 from labrpc.hosts.code.watched_names import VARIABLES
 from tester.report.causes.chain import Write
+from tester.report.causes.decisions import ROLE_FIELD
 from tester.report.causes.shown_calls import Call
 
 __all__ = ["writes_of"]
 
 _LONGEST = 44
-_ROLE = re.compile(r"(role|state|status|is_?leader)$", re.IGNORECASE)
 _FLOAT = re.compile(r"= -?\d+\.\d+")
 
 
@@ -32,7 +32,7 @@ def _is_worth_telling(change: Change) -> bool:
         return False
     # The diagram shows these by its changes of role, by the terms on its arrows, and by the entries that are applied.
     name = _name_of(change)
-    return not _ROLE.search(name) and VARIABLES.get(name) not in ("current_term", "last_applied")
+    return not ROLE_FIELD.search(name) and VARIABLES.get(name) not in ("current_term", "last_applied")
 
 
 def _name_of(change: Change) -> str:
@@ -46,10 +46,7 @@ def _described(change: Change) -> str:
         return _resized(name, edit)
     if len(change.text) <= _LONGEST and "…" not in change.text:
         return change.text
-    if edit is not None:
-        return f"overwrites {name}[{edit.first}]"
-    item, is_set, _ = change.items.partition(" = ")
-    return f"sets {item}" if is_set and len(item) <= _LONGEST else ""
+    return "" if edit is None else f"overwrites {name}[{edit.first}]"
 
 
 def _resized(name: str, edit: ListEdit) -> str:

@@ -23,6 +23,7 @@ __all__ = ["add_futile_attempts"]
 
 _SECOND = 1_000_000_000
 _FEWEST_ROUNDS = 3
+_SMALL_CLUSTER = 3
 _MOST_CANDIDATES, _MOST_FOLLOWERS, _MOST_SERIES = 2, 2, 3
 
 
@@ -100,14 +101,21 @@ def _add_elections(draft: Draft) -> None:
 
 
 def _add_ballots(draft: Draft, heard: Sequence[Vote], votes: Sequence[Vote]) -> None:
-    """Adds the first request to each voter from the first candidates in `heard`, which are all of one term."""
-    candidates = list(dict.fromkeys(vote.message.source for vote in heard))[:_MOST_CANDIDATES]
+    """Adds the first request to each voter from two candidates in `heard`, which are all of one term.
+
+    Those that the story already mentions are preferred. In a large cluster, the rival's many refusals are left out.
+    """
+    told = [vote for vote in heard if draft.arrows_of(vote.message)]
+    told.sort(key=lambda vote: not any(arrow.call for arrow in draft.arrows_of(vote.message)))
+    candidates = list(dict.fromkeys(vote.message.source for vote in (*told, *heard)))[:_MOST_CANDIDATES]
     first: dict[tuple[str, str], Vote] = {}
     for vote in (*heard, *votes):  # a request that was lost counts only if no other one reached that voter
         if vote.term == heard[0].term and vote.message.source in candidates:
             first.setdefault((vote.message.source, vote.message.target), vote)
-    for vote in first.values():
-        draft.add_exchange(vote.message, is_decisive=True)
+    is_small = len(draft.trace.servers) <= _SMALL_CLUSTER
+    for hosts, vote in first.items():
+        if is_small or vote.granted or candidates[0] in hosts:
+            draft.add_exchange(vote.message, is_decisive=True)
 
 
 # ------------------------------------------------------------------ repeated RPCs, and silence

@@ -147,6 +147,8 @@ def _is_alike(one: StoryEvent, other: StoryEvent) -> bool:
 
 def _must_stay_before(row: Row, event: StoryEvent) -> bool:
     """Whether moving `event` up past `row` could show an effect before its cause."""
+    if event.kind not in ARROWS:  # a fault may change the shape of a lane, which `row` still shows as it was
+        return True
     if row.event.kind not in ARROWS:
         return not row.hosts or not set(row.hosts).isdisjoint(event.hosts)
     return event.host in row.targets or event.target in row.hosts

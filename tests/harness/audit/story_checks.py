@@ -164,7 +164,7 @@ class _Run:
             each for each in changes if (each.origin.host, min(each.origin.at, self._end)) == (event.host, event.at)
         ):
             name, edit = change.field.rpartition(".")[2], change.edit
-            if event.text in (change.text, f"sets {change.items.partition(' = ')[0]}"):
+            if event.text == change.text:
                 return True
             if edit is not None and name in event.text:
                 lengths = f"length {edit.old_length} → {edit.new_length}"

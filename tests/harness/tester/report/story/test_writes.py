@@ -85,7 +85,6 @@ LONG = "log[2] = Entry(term=1, command='a rather long command')"
         (change("log", "[…]", LONG, ListEdit(1, 5, 1)), "log shrinks: length 5 → 1"),
         (change("log", "[…]", LONG, ListEdit(2, 5, 3)), "log[2:] is replaced; length 5 → 3"),
         (change("log", "[…]", LONG, ListEdit(2, 3, 3)), "overwrites log[2]"),
-        (change("data", "{…}", "data['k'] = 'abc…xyz'"), "sets data['k']"),
     ],
 )
 def test_a_write_is_quoted_if_it_is_short_and_described_otherwise(made, text):
@@ -100,6 +99,7 @@ def test_a_write_is_quoted_if_it_is_short_and_described_otherwise(made, text):
         pytest.param(change("deadline", "0.512"), id="timer"),
         pytest.param(change("commit_index", None), id="deleted"),
         pytest.param(change("snapshot", "b'abc…'"), id="unreadable"),
+        pytest.param(change("data", "{…}", "data['k'] = 'abc…xyz'"), id="an unreadable item"),
         pytest.param(change("commit_index", "4", site="raft/raft.py:90"), id="by a line that is not shown"),
     ],
 )

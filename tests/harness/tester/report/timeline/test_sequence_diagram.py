@@ -98,6 +98,15 @@ def test_the_least_important_of_seven_servers_share_a_lane_and_their_rows_name_t
     assert [layout.label(row) for row in layout.rows()] == ["to 0, 1, 2, 3, 4: vote?", "3, 4: no", "3 → 5: heartbeat"]
 
 
+def test_faults_share_a_row_only_if_nothing_lies_between_them():
+    def rows(*texts: str) -> list[str]:
+        events = [StoryEvent(Kind.FAULT, MS, 1, host, text) for host, text in zip("012", texts, strict=True)]
+        return [row.who for row in Layout(Story([Lane(host) for host in "012"], events), 3).rows()]
+
+    assert rows("crashes", "crashes", "connected") == ["0, 1", "2"]
+    assert rows("crashes", "connected", "crashes") == ["0", "1", "2"]
+
+
 def test_equal_messages_do_not_share_a_row_if_that_would_put_an_effect_before_its_cause():
     def rows(between: StoryEvent) -> int:
         first, second = (StoryEvent(Kind.MESSAGE, MS, 1, "0", "append 1", target) for target in "12")
