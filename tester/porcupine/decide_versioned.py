@@ -392,7 +392,8 @@ def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _D
         text += f" shows that the key had version {own.input.version}, and no other put can have changed that in time"
         return text + _reading(operations, own, describe)
     needed = own.output.version if own.input.op == "get" else 0 if err == "NO_KEY" else own.input.version
-    text = f"a {own.input.op} saw an outdated version of {key!r}; " + low + f" saw version {needed}; "
+    verb = "saw" if own.input.op == "get" else "acted on"
+    text = f"a {own.input.op} {verb} an outdated version of {key!r}; " + low + f" saw version {needed}; "
     return text + high + f" shows that version {version + 1} existed before that call"
 
 
