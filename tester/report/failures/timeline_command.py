@@ -91,7 +91,8 @@ def show_timeline(
     if is_whole_run and story.events and not hosts:
         _print_rows(out, story_lines(story, width))
     else:
-        verdict, most = found.failure and found.failure.verdict, LAST_EVENTS if is_whole_run else None
+        verdict = found.failure.verdict if found.failure else None
+        most = LAST_EVENTS if is_whole_run else None
         listing = listing_of(trace, full=full, start=since or 0, end=until, hosts=hosts, verdict=verdict, most=most)
         _print_rows(out, listing_lines(listing, width) if listing.events else [Text(_NOTHING, "dim")])
     if picture is not None:

@@ -24,10 +24,10 @@ class LaneStates:
         self._pauses = [band for band in trace.bands if band.kind == "paused"]
         # A clerk has no roles that would show its crash, and it never restarts.
         self._crashes = {note.host: note.order for note in trace.notes if note.kind == "crash" and is_clerk(note.host)}
-        ends = (band.end_order for band in self._pauses if band.end_order is not None)
-        self._changes = sorted(
-            {*(each.order for each in (*trace.roles, *self._pauses)), *ends, *self._crashes.values()}
-        )
+        changes = {span.order for span in trace.roles} | set(self._crashes.values())
+        changes.update(band.order for band in self._pauses)
+        changes.update(band.end_order for band in self._pauses if band.end_order is not None)
+        self._changes = sorted(changes)
         """The numbers of the events at which any lane changes."""
 
     def role_at(self, host: str, order: int) -> RoleSpan | None:
