@@ -207,8 +207,8 @@ def test_a_failure_that_is_noticed_in_a_later_round_names_its_own_round():
         raise ASSERTION.failed("the first answer was wrong", events=answers[:1])
 
     with failed_run(dataclasses.replace(graded_test("test_one_group"), _function=two_rounds)) as evidence:
-        [line] = Report.of(evidence).more
-        latest = evidence.run.clusters[-1].stage_at(len(evidence.journal))
+        line = Report.of(evidence).story.scenario
+        latest = evidence.run.clusters[-1].scenario_at(len(evidence.journal))
 
     assert "controller 1 at its request 8" in line
     assert "controller 2 at its request 9" in latest

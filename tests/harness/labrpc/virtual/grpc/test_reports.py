@@ -9,6 +9,7 @@ from tester.judge.trace.journal_reader import read
 from tester.report.story.listing import listing_of
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
+from tests.harness.report_reading import flattened
 from tests.harness.verdicts import golden
 
 FAILING = """
@@ -116,4 +117,4 @@ def test_a_thread_that_dies_of_a_failed_call_is_told_which_call_and_why(causes):
 
     assert "server 0 answered Buy(count=-2, items=[], gifts={}) with INVALID_ARGUMENT(details='too few')" in aborted
     assert "fails with UNAVAILABLE: Socket closed; server 0 had crashed" in crashed
-    assert "_InactiveRpcError: INVALID_ARGUMENT: too few at shops.py:" in causes[""]
+    assert "_InactiveRpcError: INVALID_ARGUMENT: too few at shops.py:" in flattened(causes[""])

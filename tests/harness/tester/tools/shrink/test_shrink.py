@@ -428,7 +428,7 @@ def test_a_failing_run_gets_small_and_replays(
     hashes = [re.search(r"hash (\w+)", text)[1] for text in texts]
     assert len(set(hashes)) == 1, "the same search finds the same run"
     assert re.search(r"shrunk +in \d+ runs? and [\d.]+ s of CPU time\n", texts[0])
-    assert re.search(r"After shrinking .*of \d+ (decisions )?remains?(, the latest first)?\n", texts[0])
+    assert re.search(r"After shrinking .*of \d+ (decisions )?remains?(, the latest first)?[:\n]", texts[0])
     for line in filter(None, found[0].errlines):  # a slow machine has time for some
         assert re.fullmatch(r"shrinking .* decisions left", line), "a log gets only plain lines of progress"
 
