@@ -155,7 +155,7 @@ def test_of(story: Story) -> GradedTest:
     return replace(test, file=path.relative_to(ROOT).as_posix())
 
 
-def _fails(story: Story, error: Exception | None) -> bool:
+def _fails(story: Story, error: BaseException | None) -> bool:
     return isinstance(error, AssertionError) and Verdict.of(error).rule == story.rule
 
 

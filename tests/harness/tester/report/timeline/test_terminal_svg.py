@@ -15,17 +15,17 @@ def drawn(tag: str, *lines: Text) -> list[ElementTree.Element]:
     return list(root.iter(f"{{http://www.w3.org/2000/svg}}{tag}"))
 
 
-def test_a_label_keeps_its_column_between_the_shapes_of_its_arrow():
+def test_a_label_keeps_its_column_between_the_shapes_of_its_arrow() -> None:
     [label] = drawn("text", Text("┃─── yes, term 2 ──►│"))
     assert label.text == "yes, term 2"
     assert float(label.attrib["x"]) == pytest.approx(12 + 5 * 7.8)
 
 
-def test_each_kind_of_lane_and_arrow_has_a_shape_of_its_own():
+def test_each_kind_of_lane_and_arrow_has_a_shape_of_its_own() -> None:
     outlines = [path.attrib["d"] for sign in "│┃╏┊─╌►◄" for path in drawn("path", Text(sign))]
     assert len(set(outlines)) == len(outlines) == 8
 
 
-def test_a_shape_has_the_colour_of_its_text():
+def test_a_shape_has_the_colour_of_its_text() -> None:
     paths = drawn("path", Text.assemble(("┃", "green"), ("──►", "bold red"), ("│", "dim")))
     assert [path.get("class") for path in paths] == ["green", "red b", "red b", "d"]
