@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from labrpc.analysis.recording.host import Recorder
 from labrpc.analysis.recording.recording import Recording
 from labrpc.base.host_names import host_title
-from labrpc.base.verdict import Verdict
+from labrpc.base.verdict import RULES, Verdict
 from labrpc.errors import CodeFault
 from labrpc.wire.journal import Journal
 from tester.clusters.run import Run
@@ -65,9 +65,20 @@ class Evidence:
         if self._was_stopped and (isinstance(self.error, TookTooLong) or self.trace.gap is not None):
             text = "; ".join(filter(None, (text, last_moments(self.trace))))
         text, place = text.replace(unnamed, ""), verdict.place.replace(unnamed, "")
+        return self._renumbered(replace(verdict, text=text, place=place))
+
+    @cached_property
+    def risks(self) -> list[Verdict]:
+        """The risks that the last cluster has gone on after, because the run is a repetition without risks."""
+        if not (self.run.clusters and self.run.plan.waives_risks):
+            return []
+        waived = self.run.clusters[-1].coordinator.waived.values()
+        return [self._renumbered(risk) for risk in waived if not self.run.scope.waiver(RULES[risk.rule])]
+
+    def _renumbered(self, verdict: Verdict) -> Verdict:
         facts = {name: value for name, value in verdict.facts.items() if name != "event"}
         facts.update(("event", event) for event in self.as_kept((verdict.blamed_event,)) if "event" in verdict.facts)
-        return replace(verdict, text=text, place=place, events=self.as_kept(verdict.events), facts=facts)
+        return replace(verdict, events=self.as_kept(verdict.events), facts=facts)
 
     def as_kept(self, events: tuple[int, ...]) -> tuple[int, ...]:
         """Converts event numbers of the run's own journal to those of `journal`.

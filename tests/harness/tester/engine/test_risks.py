@@ -20,6 +20,7 @@ from tester.engine.risks import assess_risk, cost_sentence, earlier_rule, risk_o
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.elections import MAJORITY, ONE_LEADER, ONE_VOTE
 from tester.judge.scope import Scope
+from tester.report.causes.earlier_risks import related_risk
 from tester.report.failures.folder import failure_in
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
@@ -150,6 +151,43 @@ def test_pytest_explains_the_second_bug_and_its_command_replays_it(pytester, two
     printed, replayed = fail_persist_basic(pytester, *shlex.split(failure.replay)[2:])
     assert replayed == failure
     assert " of 5 points" not in printed
+
+
+def test_the_report_of_a_risks_harm_shows_the_line_behind_the_risk(pytester, tmp_path):
+    """This Raft cuts its log at every request. It saves nothing yet, so the judge cannot see the loss on its disk."""
+    changes = [
+        Replacement(
+            "raft/raft.py", "if [entry.term for entry in mine] != [entry.term for entry in entries]:", "if True:"
+        ),
+        Replacement("raft/raft.py", "self.persister.save(", "print("),
+    ]
+    solution = ChangedSolution("changed", ROOT, "go-shaped", changes).write(tmp_path, without=NOT_OF_THE_LAB)
+    test = f"{ROOT}/tests/labs/test_2b_log.py::test_lost_appends"
+    settings = "-n0", f"--rootdir={pytester.path}", f"--config-file={ROOT}/pyproject.toml"
+
+    printed = run_in_process(pytester, test, *settings, "--seed=1", f"--solution={solution}").stdout.str()
+
+    [folder] = pytester.path.glob(".raftlab/failures/*/")
+    assert earlier_rule(failure_in(folder).verdict)
+    assert "log shrinks" in printed
+    assert "self.log = self.log[:place] + entries" in printed
+
+
+@pytest.mark.parametrize(
+    ("risk", "failure", "is_related"),
+    [
+        ("up-to-date", "same-command", True),
+        ("entries-saved", "threads-survive", True),
+        ("vote-saved", "one-leader", True),
+        ("frozen-refuses", "no-lost-put", True),
+        ("vote-saved", "same-command", False),
+        ("vote-saved", "threads-survive", False),
+        ("up-to-date", "one-leader", False),
+    ],
+)
+def test_only_a_risk_that_can_cause_the_failure_brings_its_code(risk, failure, is_related):
+    risks = [Verdict(risk, "", events=(7,))]
+    assert (related_risk(risks, Verdict(failure, "")) is not None) == is_related
 
 
 def test_the_second_bug_shrinks_and_its_file_needs_no_option(pytester, two_bugs):
