@@ -15,7 +15,6 @@ from tester.judge.trace.source_lines import SourceLines, expressions_of, own_lin
 __all__ = ["Code", "CodeFacts", "Uses", "uses_of"]
 
 _FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef
-_EXITS = ast.Return, ast.Continue, ast.Break, ast.Raise
 _COMPUTING = ast.Compare, ast.BinOp, ast.BoolOp, ast.IfExp, ast.Slice, ast.comprehension
 
 
@@ -132,7 +131,7 @@ class Code:
     @cached_property
     def may_leave(self) -> bool:
         """Whether the statement may skip the code after it: it is a `while`, or contains a jump such as `return`."""
-        return isinstance(self.node, ast.While) or any(isinstance(node, _EXITS) for node in ast.walk(self.node))
+        return isinstance(self.node, ast.While) or any(map(_leaves, (self.node, *ast.iter_child_nodes(self.node))))
 
     @property
     def returns(self) -> bool:
@@ -193,6 +192,14 @@ class Code:
     def parameters(self) -> list[str]:
         arguments = ast.iter_child_nodes(self.definition.args) if self.definition else ()
         return [node.arg for node in arguments if isinstance(node, ast.arg) and node.arg not in ("self", "cls")]
+
+
+def _leaves(node: ast.AST) -> bool:
+    """Whether `node` has a jump that leads out of it. The `break` or `continue` of a loop inside it does not."""
+    if isinstance(node, ast.For | ast.AsyncFor | ast.While):
+        return any(isinstance(inner, ast.Return | ast.Raise) for inner in ast.walk(node))
+    is_a_jump = isinstance(node, ast.Return | ast.Continue | ast.Break | ast.Raise)
+    return is_a_jump or any(map(_leaves, ast.iter_child_nodes(node)))
 
 
 class CodeFacts:
