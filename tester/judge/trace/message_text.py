@@ -82,17 +82,17 @@ def kind_of(message: Message, request: Message | None) -> str:
     return "client" if is_clerk(asked.source) or is_clerk(asked.target) else "other"
 
 
-def label_of(message: Message, kind: str) -> str:
+def label_of(message: Message, kind: str, most: int = _MOST_OF_A_LABEL) -> str:
     """Returns a label for `message` that is short enough to stand on its arrow. `kind` comes from `kind_of`."""
     if not message.is_of_the_lab:
-        return words(message.body, _MOST_OF_A_LABEL) if message.reply_to else _as_call(message, _MOST_OF_A_LABEL)
+        return words(message.body, most) if message.reply_to else _as_call(message, most)
     fields = message.body.fields if isinstance(message.body, Record) else {}
     name = message.method.rpartition(".")[2]
-    label = _reply_label(fields, name, kind) if message.reply_to else _request_label(fields, name, kind)
-    return shortened(label, _MOST_OF_A_LABEL)
+    label = _reply_label(fields, name, kind, most) if message.reply_to else _request_label(fields, name, kind, most)
+    return shortened(label, most)
 
 
-def _request_label(fields: dict[str, Any], name: str, kind: str) -> str:
+def _request_label(fields: dict[str, Any], name: str, kind: str, most: int) -> str:
     term = f", term {fields['term']}" if "term" in fields else ""
     if kind == "vote":
         return f"vote?{term}"
@@ -105,16 +105,16 @@ def _request_label(fields: dict[str, Any], name: str, kind: str) -> str:
     elif kind == "snapshot":
         return f"snapshot up to {fields.get('last_included_index', '?')}{term}"
     elif kind != "heartbeat":
-        return _request(name, fields, _MOST_OF_A_LABEL)
+        return _request(name, fields, most)
     return f"{kind}{term}"
 
 
-def _reply_label(fields: dict[str, Any], name: str, kind: str) -> str:
+def _reply_label(fields: dict[str, Any], name: str, kind: str, most: int) -> str:
     for field, yes, no in (("vote_granted", "vote yes", "vote no"), ("success", "ok", "refused")):
         if type(fields.get(field)) is bool:
             return f"{yes if fields[field] else no}, term {fields.get('term', '?')}"
     if "err" in fields:
-        return result_text(fields, _MOST_OF_A_LABEL)
+        return result_text(fields, most)
     if kind == "snapshot":
         return f"snapshot received, term {fields.get('term', '?')}"
     return f"{name}: {words(next(iter(fields.values())))}" if fields else f"reply to {name}"

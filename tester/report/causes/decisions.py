@@ -130,7 +130,8 @@ class Decisions:
                 writes = [step for step in steps if any(map(_LOG.search, step.code.changes))]
                 skips = [step for step in steps if _guards_a_log_write(step)]
                 return next(iter(writes or skips[-1:] or steps[-1:]), None)
-        return _last_write(action, _LOG)
+        # A leader has made the entry itself, and may have appended others since.
+        return _last_write(action, _LOG, lambda change: change.edit is None or change.edit.first <= index)
 
     def _count_of_the_last_vote(self) -> Step | None:
         """Returns the end of a candidate's handling of the last vote that was granted to it."""

@@ -17,13 +17,16 @@ _FLOAT = re.compile(r"= -?\d+\.\d+")
 
 
 def writes_of(call: Call) -> tuple[Write, ...]:
-    """Returns the last change of each field by the rows of `call`."""
+    """Returns the last change of each field by the rows of `call`. Cutting a list says more than refilling it."""
     writes: dict[str, Write] = {}
+    cut: set[str] = set()
     for step in (row.step for row in call.rows):
         for change in step.changes:
             is_own = change.origin.stack[0] in step.code.sites
-            if is_own and _is_worth_telling(change) and (text := _described(change)):
+            if is_own and change.field not in cut and (text := _described(change)):
                 writes[change.field] = Write(change.origin.at, step.code.site, text)
+                if change.edit is not None and change.edit.new_length < change.edit.old_length:
+                    cut.add(change.field)
     return tuple(writes.values())
 
 
@@ -41,6 +44,8 @@ def _name_of(change: Change) -> str:
 
 def _described(change: Change) -> str:
     """Quotes the change if it is short. A value that would have to be cut is left out, since nobody could read it."""
+    if not _is_worth_telling(change):
+        return ""
     name, edit = _name_of(change), change.edit
     if edit is not None and edit.old_length != edit.new_length:
         return _resized(name, edit)

@@ -158,7 +158,9 @@ def folds(draft: Draft) -> Iterator[StoryEvent]:
 
 def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:
     """Says what happened between two events, by the most important kind of message that was sent."""
-    if one.at < draft.trace.begin or not draft.trace.messages:  # the messages of that time are unknown
+    gap = draft.trace.gap
+    is_across_the_gap = gap is not None and one.order <= gap.order <= other.order
+    if one.at < draft.trace.begin or is_across_the_gap or not draft.trace.messages:  # the messages are unknown
         return "later"
     told = {event.order for event in draft.events if event.kind in ARROWS}
     between = (sent for sent in draft.requests if one.at < sent.sent < other.at and sent.order not in told)

@@ -1,7 +1,7 @@
 """Adds the earlier events that a verdict's event contradicts.
 
 Many verdicts name only their last event. Their fields lead to the others: the index to the history of that entry, the
-term to its election, and the key to the last put that succeeded.
+term to its election, the key to the last put that succeeded, and the shard to its last move.
 """
 
 from __future__ import annotations
@@ -10,8 +10,10 @@ from labrpc.base.host_names import is_clerk
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.trace.message_text import words
+from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.run_elements import Call, Note
+from tester.judge.trace.run_elements import Call, Message, Note
+from tester.judge.trace.shard_moves import Move, move_of
 from tester.report.causes.named_events import answerers, changes_of_leader
 from tester.report.clues.rule_groups import FALSE_LEADER
 from tester.report.story import wording
@@ -28,7 +30,9 @@ _MOST_APPLIES = 3
 def add_earlier_events(draft: Draft, *, is_above_raft: bool, is_stuck: bool) -> None:
     verdict = draft.verdict
     if is_above_raft:
-        _add_last_put(draft)
+        if not is_stuck:
+            _add_last_put(draft)
+        _add_last_move(draft)
         _add_what_servers_applied(draft)
         return
     _add_previous_apply(draft)
@@ -116,15 +120,32 @@ def _deciding_carriers(draft: Draft, carriers: list[Append]) -> list[Append]:
 
 
 def _add_last_put(draft: Draft) -> None:
-    """If the verdict names a single operation, adds the last put to the same key that had returned OK before it."""
-    operations = [call for call in draft.run.named_calls if is_clerk(call.host)]
-    if len(operations) != 1 or operations[0].name not in ("get", "put"):
+    """Adds the last put that had returned OK before the verdict's last operation, and had the same key."""
+    operations = [call for call in draft.run.named_calls if is_clerk(call.host) and call.name in ("get", "put")]
+    if not operations:
         return
-    [blamed] = operations
+    blamed = max(operations, key=lambda call: call.end_order or draft.last)
     earlier = (call for call in draft.trace.calls if 0 < call.end_order < (blamed.end_order or draft.last))
     puts = [call for call in earlier if call.name == "put" and call.args[:1] == blamed.args[:1] and _is_ok(call)]
     for put in puts[-1:]:
         draft.add_event(put.end_order)
+
+
+def _add_last_move(draft: Draft) -> None:
+    """If the verdict is about a shard, adds the requests that have made the steps of its last move."""
+    shard = draft.verdict.facts.get("shard")
+    if shard is None:
+        return
+    done: dict[Move, Message] = {}
+    for request in draft.requests:
+        move = move_of(request.method, request.target, request.body)
+        reply = draft.reply_to(request) if move is not None and move.shard == shard else None
+        if move is not None and reply is not None and err_of(reply.body) == "OK":
+            done.setdefault(move, request)
+    latest = max((move.number for move in done), default=0)
+    for move, request in done.items():
+        if move.number == latest:
+            draft.add_exchange(request)
 
 
 def _is_ok(put: Call) -> bool:

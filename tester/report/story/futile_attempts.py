@@ -1,12 +1,13 @@
 """Tells a failure in which nothing happened: one round of the attempts that get nowhere, and how often it repeats.
 
-There are three forms: elections without a lasting leader, RPCs that always end in the same way, and silence.
+There are three forms: elections without a lasting leader, RPCs that always end in the same way or never, and silence.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from labrpc.base.code_rules import NO_DEADLOCK
 from labrpc.base.host_names import host_title, is_clerk
 from tester.base.text import seconds
 from tester.judge.trace.message_text import kind_of
@@ -28,6 +29,9 @@ _MOST_CANDIDATES, _MOST_FOLLOWERS, _MOST_SERIES = 2, 2, 3
 
 
 def add_futile_attempts(draft: Draft, *, is_above_raft: bool) -> None:
+    if draft.verdict.breaks(NO_DEADLOCK) and draft.run.host:
+        _add_unanswered(draft, draft.run.host)
+        return
     if is_above_raft:
         _add_waiting_clerks(draft)
         return
@@ -130,6 +134,22 @@ def _add_waiting_clerks(draft: Draft) -> None:
         attempts = draft.attempts(call)
         _add_series(draft, attempts)
         _add_silence(draft, call.host, "sends no request", attempts, call.start)
+
+
+def _add_unanswered(draft: Draft, host: str) -> None:
+    """Adds the last thing that a deadlocked host applied, and an RPC from it and one to it that never end."""
+    for note in draft.run.applied.get(host, [])[-1:]:
+        draft.add_event(note.order)
+    start = max((note.order for note in draft.run.notes(host, "boot")), default=0)
+    arrived = (request for request in draft.requests if request.arrivals and request.order > start)
+    unanswered = [request for request in arrived if draft.reply_to(request) is None]
+    sent = [request for request in unanswered if request.source == host]
+    received = [request for request in unanswered if request.target == host]
+    for request in (*sent[-1:], *received[:1]):
+        draft.add_exchange(request)
+    if received:
+        count = "1 request" if len(received) == 1 else f"{len(received)} requests"
+        _repeat(draft, f"{host_title(host)} leaves {count} unanswered")
 
 
 def _add_series(draft: Draft, requests: Sequence[Message]) -> None:

@@ -13,6 +13,8 @@ __all__ = ["BRIEF", "Detail", "indices", "label"]
 
 _MOST_TERMS = 3
 _MOST_ADDED_FIELDS = 3
+_LONGEST = 64
+"""This is enough for a request or a reply with a whole configuration of shards."""
 
 
 class Detail(NamedTuple):
@@ -41,7 +43,7 @@ def label(message: Message, request: Message | None, detail: Detail = BRIEF) -> 
         return _append_reply(exchange, detail)
     if isinstance(exchange, Append) and exchange.is_whole:
         return _append_request(exchange, detail)
-    return ", ".join([label_of(message, kind_of(message, request)), *_flags(message)])
+    return ", ".join([label_of(message, kind_of(message, request), _LONGEST), *_flags(message)])
 
 
 def indices(first: int, last: int) -> str:

@@ -31,7 +31,8 @@ def listed_messages(trace: RunTrace, *, full: bool, named: Collection[int]) -> I
         if not is_wanted and _is_routine(message, request):
             continue
         text = _label(message, request, _ALL if is_wanted else _USUAL)
-        text += "".join(f" ({remark})" for remark in remarks.about(message, request))
+        if said := "; ".join(remarks.about(message, request)):
+            text += f" ({said})"
         for copy in range(max(len(message.arrivals), 1)):
             yield wording.labelled_arrow(message, text, copy)
 

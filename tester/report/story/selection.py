@@ -17,6 +17,7 @@ from labrpc.base import code_rules
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import ASSERTION, ERROR, RULES, Verdict
 from tester.base.text import shortened
+from tester.engine.interrupts import TIME_LIMIT
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
 from tester.judge.data_races import NO_RACE
@@ -40,7 +41,8 @@ __all__ = ["story_of"]
 _LAST_EVENTS = 5
 """How many of a run's last events are told if nothing else leads to any."""
 
-_WAITS_FOR_NOTHING = ASSERTION, ERROR, STEADY_TERM, TAKES_SNAPSHOTS, code_rules.IS_IMPLEMENTED, code_rules.NO_SPIN
+_OF_REAL_TIME = TIME_LIMIT, code_rules.RUN_BUDGET, code_rules.NO_SPIN
+_WAITS_FOR_NOTHING = ASSERTION, ERROR, STEADY_TERM, TAKES_SNAPSHOTS, code_rules.IS_IMPLEMENTED, *_OF_REAL_TIME
 """These rules are declared as rules of progress, but a test that fails by one was not waiting for the cluster."""
 
 

@@ -40,8 +40,14 @@ _LONGEST_START, _LONGEST_VALUE = 14, 20
 
 
 def is_late(message: Message, copy: int) -> bool:
-    """Whether arrival number `copy` of `message`, counted from 0, is a duplicate or comes long after the sending."""
-    return copy > 0 or (bool(message.arrivals) and message.arrivals[0] - message.sent > LATE_NS)
+    """Whether arrival number `copy` of `message`, counted from 0, is a duplicate or comes long after the sending.
+
+    A reply is also late, however quick it was, if its receiver has moved on to a newer term.
+    """
+    if not message.arrivals:
+        return False
+    is_outdated = bool(message.reply_to) and 0 < message.sender_term < message.receiver_term
+    return copy > 0 or is_outdated or message.arrivals[0] - message.sent > LATE_NS
 
 
 def arrow(message: Message, request: Message | None, copy: int = 0, detail: Detail = BRIEF) -> StoryEvent:

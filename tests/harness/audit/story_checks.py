@@ -75,7 +75,8 @@ class _Run:
         arrivals = self._arrivals[sent.message]
         if event.kind == Kind.LATE:
             said = re.search(r"(sent at|copy from) ([\d.]+) s", event.text)
-            is_late = len(arrivals) > 1 if said[1] == "copy from" else event.at - sent.at > _LATE_NS
+            is_slow = event.at - sent.at > _LATE_NS or self._is_outdated(sent, event.at)
+            is_late = len(arrivals) > 1 if said[1] == "copy from" else is_slow
             audit.add(Check.ARROW_FATE, is_late and is_rounded(sent.at / 1e9, said[2]), event)
         else:
             is_dropped = any(type(each) is journal.Dropped and each.message == sent.message for each in self._events)
@@ -83,6 +84,12 @@ class _Run:
         if sent.method in ("Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"):
             asked = _fields(self._sent.get(sent.reply_to))
             audit.add(Check.ARROW_LABEL, _is_true_label(event.text, _fields(sent), asked), event)
+
+    def _is_outdated(self, reply: Any, at: int) -> bool:
+        """Whether the receiver of `reply` has sent, or been sent, a newer term by the time `at`."""
+        own = (sent for sent in self._sent.values() if sent.at <= at and reply.target in (sent.source, sent.target))
+        term = _fields(reply).get("term", 0)
+        return bool(reply.reply_to and term) and any(_fields(sent).get("term", 0) > term for sent in own)
 
     # -------------------------------------------------------------- everything else
 
@@ -190,6 +197,10 @@ class _Run:
         since = round(float(at[1]) * 1e9) if at else 0
         if count := re.search(r"sends (\d+) such requests", text):
             return len(self._requests_in(text, since - 1_000_000)) >= int(count[1])
+        if found := re.fullmatch(r"(.*) leaves (\d+) requests? unanswered", text):
+            answered = {sent.reply_to for sent in self._sent.values()}
+            arrived = [sent for sent in self._requests if self._arrivals[sent.message] and sent.message not in answered]
+            return sum(host_title(sent.target) == found[1] for sent in arrived) >= int(found[2])
         if " sends " in text:
             return not self._requests_in(text, since + 1_000_000)
         votes = [sent for sent in self._requests if sent.method == "Raft.request_vote"]

@@ -48,7 +48,7 @@ def logs_picture(scene: Scene) -> Picture | None:
         lines += _with_note(Text.assemble(layout.name(row), own), row)
     drawn = "".join(text.plain for text in (heads, *boxes))
     legend = "   ".join(text for sign, text in _SIGNS.items() if sign in drawn)
-    return Picture("The logs", "each box is an entry's term", [*lines, *wrapped(legend, "dim", first=INDENT)])
+    return Picture("The logs", "each number is an entry's term", [*lines, *wrapped(legend, "dim", first=INDENT)])
 
 
 def _with_note(left: Text, row: LogRow) -> Iterator[Text]:

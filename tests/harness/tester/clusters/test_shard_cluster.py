@@ -134,5 +134,7 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
     assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.trace))
     write_run(tmp_path, evidence, Report.of(evidence))
     page = open_in_browser(tmp_path / "timeline.html")
+    page.locator("html[data-ready]").wait_for()
+    page.locator("#show-chart").click()
     page.get_by_role("button", name="Show the details").click()
     assert "2.1" in page.locator("html[data-ready] #states").inner_text()

@@ -210,7 +210,8 @@ def test_a_blocked_message_of_another_service_is_listed_and_a_retransmission_onl
 
 def test_a_vote_that_comes_when_its_election_is_over_says_so():
     newer = sent(25, 7, "0", "1", "request_vote", term=4, candidate_id=0)
-    assert "1>0 yes, term 3 (arrives in term 4)" in story([*ELECTION[:7], newer, Delivered(30, 3)])
+    *_, last = story([*ELECTION[:7], newer, Delivered(30, 3)])
+    assert last == "1>0 yes, term 3 (to vote? term 3; arrives in term 4) (sent at 0.000 s)"
 
 
 def test_an_append_that_comes_twice_is_told_where_it_comes_again():

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import msgspec
 
-from labrpc.base.code_rules import CALLS_RETURN, THREADS_SURVIVE
+from labrpc.base.code_rules import CALLS_RETURN, NO_DEADLOCK, THREADS_SURVIVE
 from labrpc.base.verdict import ASSERTION
 from labrpc.wire.journal import Booted, Delivered, Stopped
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.applied_commands import SAME_COMMAND
 from tester.judge.data_races import NO_RACE
-from tester.judge.elections import ONE_LEADER, ONE_VOTE
+from tester.judge.elections import MAJORITY, ONE_LEADER, ONE_VOTE
 from tester.judge.graded_rules import OWN_RESULT
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.report.causes.chain import ChainLine, Link, Write
@@ -61,6 +61,35 @@ def test_a_story_ends_with_its_failure_even_if_the_run_goes_on():
     story = run.story(ONE_VOTE.broken("", 1, term=1, events=events), None, [run.last])
 
     assert story.events[-1].is_failure
+
+
+def test_a_quick_vote_that_arrives_in_the_next_election_is_drawn_where_it_arrives():
+    run = MadeUpRun()
+    request = run.send("0", "1", VOTE, **vote(1))
+    reply = run.send("1", "0", VOTE, request, term=1, vote_granted=True)
+    arrival = run.events.pop()
+    run.ask_for_vote("0", "2", 2)
+    run.add(type(arrival), reply)
+    counted = run.last
+    run.replicate("0", "2", 2, 0)
+
+    lines = told(run.story(MAJORITY.broken("", 0, term=2, events=[counted, run.last - 3])))
+
+    [old_vote] = (number for number, line in enumerate(lines) if line.startswith("1>0 yes, term 1 (sent at"))
+    assert lines.index("0 candidate, term 2") < old_vote
+
+
+def test_a_deadlock_is_told_by_the_requests_that_never_end():
+    run = MadeUpRun()
+    run.elect("1", "0", 1)
+    run.heartbeats("1", "0", 1, 5)
+    run.send("0", "2", VOTE, **vote(2))
+    run.send("2", "0", VOTE, **vote(2) | {"candidate_id": 2})
+
+    lines = told(run.story(NO_DEADLOCK.broken("", 0)))
+
+    assert [line for line in lines if ">" in line] == ["0>2 vote? term 2", "2>0 vote? term 2"]
+    assert lines[-2:] == ["server 0 leaves 1 request unanswered", "x 0 deadlock"]
 
 
 def test_a_story_is_plain_data():

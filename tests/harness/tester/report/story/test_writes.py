@@ -107,6 +107,11 @@ def test_a_write_that_would_tell_the_reader_nothing_is_left_out(made):
     assert writes(made) == ()
 
 
+def test_a_list_that_is_cut_and_then_refilled_is_told_by_the_cut():
+    told = writes(change("log", "[…]", LONG, ListEdit(4, 6, 4)), change("log", "[…]", LONG, ListEdit(4, 4, 5), at=6))
+    assert told == (Write(5, SITE, "log shrinks: length 6 → 4"),)
+
+
 def test_only_the_last_write_to_each_field_is_told():
     told = writes(change("commit_index", "4"), change("voted_for", "1"), change("commit_index", "5", at=6))
     assert set(told) == {Write(6, SITE, "commit_index = 5"), Write(5, SITE, "voted_for = 1")}
