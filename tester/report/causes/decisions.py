@@ -126,10 +126,7 @@ class Decisions:
         index = self._verdict.index or 0
         for append in reversed(self._run.appends_to(action.of.trail.host)):
             if append.accepted and append.first - 1 <= index <= append.last and append.entries:
-                steps = self._reaction_to(append.message)
-                writes = [step for step in steps if any(map(_LOG.search, step.code.changes))]
-                skips = [step for step in steps if _guards_a_log_write(step)]
-                return next(iter(writes or skips[-1:] or steps[-1:]), None)
+                return _storing_step(self._reaction_to(append.message))
         # A leader has made the entry itself, and may have appended others since.
         return _last_write(action, _LOG, lambda change: change.edit is None or change.edit.first <= index)
 
@@ -152,6 +149,13 @@ def _changes_before(step: Step, name: re.Pattern[str], fits: Callable[[Change], 
         is_of_raft = type(entry) is Change and "".join(entry.origin.stack[:1]).startswith("raft/")
         if is_of_raft and name.search(attribute_of(entry.field)) and fits(entry):
             yield entry
+
+
+def _storing_step(handling: list[Step]) -> Step | None:
+    """Returns the step of a request's `handling` that wrote to the log, or else the one that skipped the write."""
+    writes = [step for step in handling if any(map(_LOG.search, step.code.changes))]
+    skips = [step for step in handling if _guards_a_log_write(step)]
+    return next(iter(writes or skips[-1:] or handling[-1:]), None)
 
 
 def _guards_a_log_write(step: Step) -> bool:

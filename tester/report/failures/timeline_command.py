@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 import typer
 from msgspec.structs import replace
@@ -68,36 +68,64 @@ def show_timeline(
         UsageError: there is no such server, the journal cannot be read, or `html` cannot be written.
     """
     since, until = period_ns(start, end)
-    if watched and html is not None:
-        raise UsageError(
-            "--watch and --html cannot be combined; the HTML page already shows all attributes of your servers"
-        )
     if watched:
-        return _watch(out, err, found, watched, servers, since or 0, until)
+        _refuse_html_with_watch(html)
+        _watch(out, err, found, watched, servers, since or 0, until)
+        return
     is_whole_run = not full and start is None and end is None
     trace = _read(found, err, until, _NEAR_THE_END if is_whole_run and html is None else _MOST_EVENTS)
     hosts = hosts_named(servers, [*trace.servers, *trace.clerks])
-    if start is not None and start * 1e9 > trace.end:
-        raise UsageError(f"--from {start:g} is after the end of the run ({trace.end / 1e9:.6f} s)")
+    _refuse_a_start_after_the_end(start, trace)
     # With --to, the trace ends before the failure.
     story, picture = _explanation(found, trace, err) if until is None else (Story(), None)
     if html is not None:
         _write_html(found, trace, html, story, picture)
         (err if html == STDOUT else out).print(Text(f"{name_of(html)} shows {found.title}"), soft_wrap=True)
-        return None
+        return
+    view = _View(full, since or 0, until, hosts, is_whole_run)
+    _print_timeline(out, found, _diagram(found, trace, story, view, max(40, out.width)), picture)
+
+
+class _View(NamedTuple):
+    """The part of a run that the user has asked for. See `listing_of` for the fields."""
+
+    full: bool
+    start: int
+    end: int | None
+    hosts: Collection[str]
+    is_whole_run: bool
+
+
+def _refuse_html_with_watch(html: Path | None) -> None:
+    if html is not None:
+        raise UsageError(
+            "--watch and --html cannot be combined; the HTML page already shows all attributes of your servers"
+        )
+
+
+def _refuse_a_start_after_the_end(start: float | None, trace: RunTrace) -> None:
+    if start is not None and start * 1e9 > trace.end:
+        raise UsageError(f"--from {start:g} is after the end of the run ({trace.end / 1e9:.6f} s)")
+
+
+def _diagram(found: KeptRun, trace: RunTrace, story: Story, view: _View, width: int) -> Iterable[Text]:
+    """Draws the failure's story, unless there is none or the user has chosen other events."""
+    if view.is_whole_run and story.events and not view.hosts:
+        return story_lines(story, width)
+    verdict = found.failure.verdict if found.failure else None
+    most = LAST_EVENTS if view.is_whole_run else None
+    listing = listing_of(
+        trace, full=view.full, start=view.start, end=view.end, hosts=view.hosts, verdict=verdict, most=most
+    )
+    return listing_lines(listing, width) if listing.events else [Text(_NOTHING, "dim")]
+
+
+def _print_timeline(out: Console, found: KeptRun, diagram: Iterable[Text], picture: Picture | None) -> None:
     if found.failure is not None:
         out.print(Text(found.headline, style=FAILURE), soft_wrap=not out.is_terminal)
-    width = max(40, out.width)
-    if is_whole_run and story.events and not hosts:
-        _print_rows(out, story_lines(story, width))
-    else:
-        verdict = found.failure.verdict if found.failure else None
-        most = LAST_EVENTS if is_whole_run else None
-        listing = listing_of(trace, full=full, start=since or 0, end=until, hosts=hosts, verdict=verdict, most=most)
-        _print_rows(out, listing_lines(listing, width) if listing.events else [Text(_NOTHING, "dim")])
+    _print_rows(out, diagram)
     if picture is not None:
         _print_rows(out, [Text(), title_line(picture.title, picture.subtitle), *picture.lines])
-    return None
 
 
 def _read(found: KeptRun, err: Console, until: int | None, most_events: int) -> RunTrace:

@@ -8,7 +8,7 @@ from itertools import pairwise
 from labrpc.base.host_names import group_of
 from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import kind_of
-from tester.judge.trace.run_elements import Band, Note, RoleSpan
+from tester.judge.trace.run_elements import Band, Note, RoleSpan, RunTrace
 from tester.report.causes.named_events import last_interruption
 from tester.report.story import wording
 from tester.report.story.draft import Draft
@@ -114,19 +114,25 @@ def _remove_replaced_ends(draft: Draft) -> None:
 def add_roles(draft: Draft, states: LaneStates, suspects: Collection[str]) -> None:
     """Adds each change of role that a later event of the same server depends on, and the newest leader."""
     events = sorted(draft.events, key=in_order)
-    start = events[0].order - 1
-    told: dict[str, RoleSpan | None] = {}
     boots = {note.order for note in draft.trace.notes if note.kind == "boot"}  # a restart has an event of its own
+    for span in _new_roles(events, states, suspects):
+        if span.order not in boots:
+            draft.add(wording.role_event(draft.trace, span))
+    for span in _newest_leader(draft, suspects, events[0].at):
+        if span.order >= events[0].order:
+            draft.add(wording.role_event(draft.trace, span))
+
+
+def _new_roles(events: Sequence[StoryEvent], states: LaneStates, suspects: Collection[str]) -> Iterator[RoleSpan]:
+    """Yields each role that a host has at one of its `events`, and did not have at the previous one."""
+    told: dict[str, RoleSpan | None] = {}
     for event in events:
         for host in event.hosts or suspects:
-            before = told.get(host) or states.role_at(host, start)
+            before = told.get(host) or states.role_at(host, events[0].order - 1)
             # A message may change the role of its receiver, but only once it has arrived.
             span = told[host] = states.role_at(host, event.order)
-            if span is not None and span is not before and span.order not in boots and _is_news(before, span):
-                draft.add(wording.role_event(draft.trace, span))
-    for span in _newest_leader(draft, suspects, events[0].at):
-        if span.order > start:
-            draft.add(wording.role_event(draft.trace, span))
+            if span is not None and span is not before and _is_news(before, span):
+                yield span
 
 
 def _is_news(before: RoleSpan | None, span: RoleSpan) -> bool:
@@ -156,11 +162,15 @@ def folds(draft: Draft) -> Iterator[StoryEvent]:
             yield StoryEvent(Kind.FOLD, one.at + 1, one.order, "", text.strip())
 
 
+def _are_messages_known(trace: RunTrace, one: StoryEvent, other: StoryEvent) -> bool:
+    """The trace of a very long run lacks its beginning or its middle."""
+    is_across_the_gap = trace.gap is not None and one.order <= trace.gap.order <= other.order
+    return bool(trace.messages) and one.at >= trace.begin and not is_across_the_gap
+
+
 def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:
     """Says what happened between two events, by the most important kind of message that was sent."""
-    gap = draft.trace.gap
-    is_across_the_gap = gap is not None and one.order <= gap.order <= other.order
-    if one.at < draft.trace.begin or is_across_the_gap or not draft.trace.messages:  # the messages are unknown
+    if not _are_messages_known(draft.trace, one, other):
         return "later"
     told = {event.order for event in draft.events if event.kind in ARROWS}
     between = (sent for sent in draft.requests if one.at < sent.sent < other.at and sent.order not in told)

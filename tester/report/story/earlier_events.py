@@ -28,13 +28,17 @@ _MOST_APPLIES = 3
 
 
 def add_earlier_events(draft: Draft, *, is_above_raft: bool, is_stuck: bool) -> None:
-    verdict = draft.verdict
-    if is_above_raft:
-        if not is_stuck:
-            _add_last_put(draft)
-        _add_last_move(draft)
-        _add_what_servers_applied(draft)
+    if not is_above_raft:
+        _add_events_of_raft(draft, is_stuck=is_stuck)
         return
+    if not is_stuck:
+        _add_last_put(draft)
+    _add_last_move(draft)
+    _add_what_servers_applied(draft)
+
+
+def _add_events_of_raft(draft: Draft, *, is_stuck: bool) -> None:
+    verdict = draft.verdict
     _add_previous_apply(draft)
     if verdict.index and not verdict.breaks(IN_ORDER, SNAPSHOT_AHEAD, SNAPSHOT_STATE):  # these are not about the log
         # A wrong entry contradicts an earlier one, whereas a test waits for only the latest.
@@ -87,10 +91,7 @@ def _add_election(draft: Draft, term: int) -> None:
 
 def _add_history_of_entry(draft: Draft, index: int, count: int) -> None:
     """Adds how each of the last `count` entries at `index` was made, and how it reached the servers that matter."""
-    carriers: dict[int, list[Append]] = {}
-    for append in draft.run.appends:
-        if append.entries and append.first <= index <= append.last and append.message.order <= draft.last:
-            carriers.setdefault(dict(append.terms)[index], []).append(append)
+    carriers = _carriers_by_term(draft, index)
     terms = sorted(carriers)[-count:]
     for term in terms:
         for append in _deciding_carriers(draft, carriers[term]):
@@ -98,6 +99,15 @@ def _add_history_of_entry(draft: Draft, index: int, count: int) -> None:
     for call, started_index, term in draft.run.starts:
         if started_index == index and (term in terms or not terms) and call.end_order <= draft.last:
             draft.add(wording.call_returns(call))
+
+
+def _carriers_by_term(draft: Draft, index: int) -> dict[int, list[Append]]:
+    """Returns the requests that carried an entry at `index`, by the term of that entry."""
+    carriers: dict[int, list[Append]] = {}
+    for append in draft.run.appends:
+        if append.entries and append.first <= index <= append.last and append.message.order <= draft.last:
+            carriers.setdefault(dict(append.terms)[index], []).append(append)
+    return carriers
 
 
 def _add_other_command(draft: Draft, index: int) -> None:
@@ -125,10 +135,13 @@ def _add_last_put(draft: Draft) -> None:
     if not operations:
         return
     blamed = max(operations, key=lambda call: call.end_order or draft.last)
-    earlier = (call for call in draft.trace.calls if 0 < call.end_order < (blamed.end_order or draft.last))
-    puts = [call for call in earlier if call.name == "put" and call.args[:1] == blamed.args[:1] and _is_ok(call)]
-    for put in puts[-1:]:
+    for put in _successful_puts_before(draft, blamed)[-1:]:
         draft.add_event(put.end_order)
+
+
+def _successful_puts_before(draft: Draft, operation: Call) -> list[Call]:
+    earlier = (call for call in draft.trace.calls if 0 < call.end_order < (operation.end_order or draft.last))
+    return [call for call in earlier if call.name == "put" and call.args[:1] == operation.args[:1] and _is_ok(call)]
 
 
 def _add_last_move(draft: Draft) -> None:
@@ -139,13 +152,17 @@ def _add_last_move(draft: Draft) -> None:
     done: dict[Move, Message] = {}
     for request in draft.requests:
         move = move_of(request.method, request.target, request.body)
-        reply = draft.reply_to(request) if move is not None and move.shard == shard else None
-        if move is not None and reply is not None and err_of(reply.body) == "OK":
+        if move is not None and move.shard == shard and _has_succeeded(draft, request):
             done.setdefault(move, request)
     latest = max((move.number for move in done), default=0)
     for move, request in done.items():
         if move.number == latest:
             draft.add_exchange(request)
+
+
+def _has_succeeded(draft: Draft, request: Message) -> bool:
+    reply = draft.reply_to(request)
+    return reply is not None and err_of(reply.body) == "OK"
 
 
 def _is_ok(put: Call) -> bool:

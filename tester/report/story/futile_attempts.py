@@ -38,7 +38,11 @@ def add_futile_attempts(draft: Draft, *, is_above_raft: bool) -> None:
     leader = _lasting_leader(draft)
     if leader is None:
         _add_elections(draft)
-        return
+    else:
+        _add_replication(draft, leader)
+
+
+def _add_replication(draft: Draft, leader: RoleSpan) -> None:
     requests = [sent for sent in draft.requests if sent.source == leader.lane and sent.order >= leader.order]
     for follower in _followers_concerned(draft, leader.lane):
         own = [request for request in requests if request.target == follower]
@@ -64,6 +68,11 @@ def _is_reachable(draft: Draft, server: str) -> bool:
     return is_up and not any(band.kind in ("disconnected", "paused") for band in faults)
 
 
+def _is_numbered(draft: Draft, request: Message) -> bool:
+    """Whether a call of the code section handles or sends `request`, or its reply."""
+    return any(arrow.call for arrow in draft.arrows_of(request))
+
+
 def _repeat(draft: Draft, text: str, host: str = "") -> None:
     draft.add(StoryEvent(Kind.REPEAT, draft.trace.end, draft.last, host, text))
 
@@ -74,34 +83,51 @@ def _repeat(draft: Draft, text: str, host: str = "") -> None:
 def _lasting_leader(draft: Draft) -> RoleSpan | None:
     """Returns the newest leader, if it has been the leader for the run's last second and nobody has challenged it."""
     end = draft.trace.end
-    leader = max(
-        (span for span in draft.trace.roles if span.role == "L"), key=lambda span: span.term or 0, default=None
-    )
+    leader = max(_leaderships(draft), key=lambda span: span.term or 0, default=None)
     if leader is None or draft.verdict.breaks(*NO_LEADER) or leader.start > end - _SECOND or leader.end < end:
         return None
-    heard = (vote for vote in draft.run.votes if vote.message.arrivals and vote.message.sent > end - 2 * _SECOND)
-    return None if any(vote.term > (leader.term or 0) for vote in heard) else leader
+    return None if _is_challenged(draft, leader.term or 0) else leader
+
+
+def _leaderships(draft: Draft) -> list[RoleSpan]:
+    return [span for span in draft.trace.roles if span.role == "L"]
+
+
+def _is_challenged(draft: Draft, term: int) -> bool:
+    """Whether a vote request of a newer term has reached anybody near the end of the run."""
+    recent = (vote for vote in draft.run.votes if vote.message.sent > draft.trace.end - 2 * _SECOND)
+    return any(vote.term > term and vote.message.arrivals for vote in recent)
 
 
 def _add_elections(draft: Draft) -> None:
     """Adds one of the last elections, and counts those since the last leader that lasted."""
-    led = (span for span in draft.trace.roles if span.role == "L" and span.last_append - span.start > _SECOND)
-    since = max((span.start for span in led), default=0)
+    since = max((span.start for span in _leaderships(draft) if span.last_append - span.start > _SECOND), default=0)
     votes = [vote for vote in draft.run.votes if vote.message.sent > since]
-    heard = [vote for vote in votes if vote.message.arrivals] or votes
-    terms = list(dict.fromkeys(vote.term for vote in heard))
-    if not terms:
+    if not votes:
         _repeat(draft, f"no server asks for votes after {seconds(since)}" if since else "no server asks for votes")
         return
-    told = {vote.term for vote in heard if draft.arrows_of(vote.message)}
-    term = max(told) if told else terms[max(-2, -len(terms))]  # the run may have ended in the middle of the last one
-    _add_ballots(draft, [vote for vote in heard if vote.term == term], votes)
+    heard = [vote for vote in votes if vote.message.arrivals] or votes
+    _add_ballots(draft, _one_election(draft, heard), votes)
+    _count_elections(draft, heard, last_request=votes[-1].message)
+
+
+def _one_election(draft: Draft, votes: Sequence[Vote]) -> list[Vote]:
+    """Returns those of `votes` that belong to the latest election which the story mentions, or else to a recent one."""
+    terms = list(dict.fromkeys(vote.term for vote in votes))
+    told = [vote.term for vote in votes if draft.arrows_of(vote.message)]
+    # The run may have ended in the middle of the last election, so the one before it is better.
+    term = max(told, default=terms[-2:][0])
+    return [vote for vote in votes if vote.term == term]
+
+
+def _count_elections(draft: Draft, votes: Sequence[Vote], last_request: Message) -> None:
+    terms = {vote.term for vote in votes}
     if len(terms) >= _FEWEST_ROUNDS:
-        winners = {span.term for span in draft.trace.roles if span.role == "L" and span.term in terms}
-        outcome = f"{len(winners)} of them make a leader" if winners else "none makes a leader"
-        _repeat(draft, f"elections in {len(terms)} terms since {seconds(heard[0].message.sent)}; {outcome}")
-    elif draft.trace.end - votes[-1].message.sent > _SECOND:
-        _repeat(draft, f"no server asks for votes after {seconds(votes[-1].message.sent)}")
+        won = terms.intersection(span.term for span in _leaderships(draft))
+        outcome = f"{len(won)} of them make a leader" if won else "none makes a leader"
+        _repeat(draft, f"elections in {len(terms)} terms since {seconds(votes[0].message.sent)}; {outcome}")
+    elif draft.trace.end - last_request.sent > _SECOND:
+        _repeat(draft, f"no server asks for votes after {seconds(last_request.sent)}")
 
 
 def _add_ballots(draft: Draft, heard: Sequence[Vote], votes: Sequence[Vote]) -> None:
@@ -110,7 +136,7 @@ def _add_ballots(draft: Draft, heard: Sequence[Vote], votes: Sequence[Vote]) -> 
     Those that the story already mentions are preferred. In a large cluster, the rival's many refusals are left out.
     """
     told = [vote for vote in heard if draft.arrows_of(vote.message)]
-    told.sort(key=lambda vote: not any(arrow.call for arrow in draft.arrows_of(vote.message)))
+    told.sort(key=lambda vote: not _is_numbered(draft, vote.message))
     candidates = list(dict.fromkeys(vote.message.source for vote in (*told, *heard)))[:_MOST_CANDIDATES]
     first: dict[tuple[str, str], Vote] = {}
     for vote in (*heard, *votes):  # a request that was lost counts only if no other one reached that voter
@@ -140,9 +166,7 @@ def _add_unanswered(draft: Draft, host: str) -> None:
     """Adds the last thing that a deadlocked host applied, and an RPC from it and one to it that never end."""
     for note in draft.run.applied.get(host, [])[-1:]:
         draft.add_event(note.order)
-    start = max((note.order for note in draft.run.notes(host, "boot")), default=0)
-    arrived = (request for request in draft.requests if request.arrivals and request.order > start)
-    unanswered = [request for request in arrived if draft.reply_to(request) is None]
+    unanswered = _unanswered_since_the_start_of(draft, host)
     sent = [request for request in unanswered if request.source == host]
     received = [request for request in unanswered if request.target == host]
     for request in (*sent[-1:], *received[:1]):
@@ -152,24 +176,35 @@ def _add_unanswered(draft: Draft, host: str) -> None:
         _repeat(draft, f"{host_title(host)} leaves {count} unanswered")
 
 
+def _unanswered_since_the_start_of(draft: Draft, host: str) -> list[Message]:
+    start = max((note.order for note in draft.run.notes(host, "boot")), default=0)
+    arrived = (request for request in draft.requests if request.arrivals and request.order > start)
+    return [request for request in arrived if draft.reply_to(request) is None]
+
+
 def _add_series(draft: Draft, requests: Sequence[Message]) -> None:
     """Adds one request of each kind that is still repeated when the run ends, and says how often."""
     settled = [request for request in requests if _is_settled(draft, request)] or requests
-    series: dict[tuple[object, ...], list[Message]] = {}
-    for request in settled:
-        series.setdefault(_fate(draft, request), []).append(request)
-    lasting = [same for same in series.values() if len(same) >= _FEWEST_ROUNDS and _lasts(same, settled)]
+    lasting = _lasting_series(draft, settled)
     if not lasting:
         for request in settled[-1:]:
             draft.add_exchange(request, is_decisive=True)
         return
-    lasting.sort(key=lambda same: same[-1].order)
     for same in lasting[-_MOST_SERIES:]:
         _add_one_of(draft, same)
     count, first = sum(map(len, lasting)), min(same[0].sent for same in lasting)
     targets = {same[0].target for same in lasting}
-    receiver = f" to {host_title(settled[-1].target)}" if len(targets) == 1 else ""
+    receiver = f" to {host_title(lasting[0][0].target)}" if len(targets) == 1 else ""
     _repeat(draft, f"{host_title(settled[0].source)} sends {count} such requests{receiver} from {seconds(first)} on")
+
+
+def _lasting_series(draft: Draft, requests: Sequence[Message]) -> list[list[Message]]:
+    """Groups `requests` by their fate. Returns the groups that go on until the run ends, ordered by their ends."""
+    series: dict[tuple[object, ...], list[Message]] = {}
+    for request in requests:
+        series.setdefault(_fate(draft, request), []).append(request)
+    lasting = (same for same in series.values() if len(same) >= _FEWEST_ROUNDS and _lasts(same, requests))
+    return sorted(lasting, key=lambda same: same[-1].order)
 
 
 def _is_settled(draft: Draft, request: Message) -> bool:
@@ -195,18 +230,23 @@ def _fate(draft: Draft, request: Message) -> tuple[object, ...]:
 
 def _add_one_of(draft: Draft, same: Sequence[Message]) -> None:
     """Tells the series `same` by one request, or by two if they differ, as when a leader steps back in the log."""
-    told = [request for request in same if draft.arrows_of(request)]
-    numbered = [request for request in told if any(arrow.call for arrow in draft.arrows_of(request))]
-    kept = numbered or told[:1] or same[-1:]
-    for request in told:
-        for arrow in draft.arrows_of(request) if request not in kept else ():
-            draft.remove(arrow)
-    shown = [*kept]
-    place = same.index(kept[0])
-    if place and kept[0].service == RAFT and _differ((same[place - 1], kept[0])):
+    shown = _without_repetitions(draft, same) or [same[-1]]
+    place = same.index(shown[0])
+    if place and shown[0].service == RAFT and _differ((same[place - 1], shown[0])):
         shown.append(same[place - 1])
     for request in shown:
         draft.add_exchange(request, is_decisive=True)
+
+
+def _without_repetitions(draft: Draft, same: Sequence[Message]) -> list[Message]:
+    """Removes the series `same` from the story, except for its numbered requests or its first. Returns what stays."""
+    told = [request for request in same if draft.arrows_of(request)]
+    kept = [request for request in told if _is_numbered(draft, request)] or told[:1]
+    for request in told:
+        if request not in kept:
+            for arrow in draft.arrows_of(request):
+                draft.remove(arrow)
+    return kept
 
 
 def _differ(requests: Iterable[Message]) -> bool:

@@ -73,7 +73,12 @@ def listing_of(
     if not events:
         return Story()
     shown = events if most is None else _last(events, most)
-    earlier = [*_faults_in_force(trace, shown[0]), *_fold(shown[0], len(events) - len(shown))]
+    return _with_lanes(trace, shown, hosts, hidden=len(events) - len(shown))
+
+
+def _with_lanes(trace: RunTrace, shown: Sequence[StoryEvent], hosts: Collection[str], hidden: int) -> Story:
+    """Returns the story of `shown`, after the faults in force and the number of `hidden` events. `hosts` come first."""
+    earlier = [*_faults_in_force(trace, shown[0]), *_fold(shown[0], hidden)]
     taking_part = {host for event in (*earlier, *shown) for host in event.hosts}
     story = LaneStates(trace).story(sorted(taking_part, key=lambda host: (host not in hosts, host_order(host))), shown)
     # The headings of the lanes describe the time of the first listed event, and not that of an old fault.
