@@ -13,11 +13,16 @@ from tester.report.causes.shown_calls import Call
 __all__ = ["writes_of"]
 
 _LONGEST = 44
+_UNREADABLE = re.compile(r"…|\d{10}")
+"""A value that has been cut, or a random ID."""
 _FLOAT = re.compile(r"= -?\d+\.\d+")
 
 
 def writes_of(call: Call) -> tuple[Write, ...]:
-    """Returns the last change of each field by the rows of `call`. Cutting a list says more than refilling it."""
+    """Returns the last change of each field by the rows of `call`. Cutting a list says more than refilling it.
+
+    The write for which the call is shown comes last.
+    """
     writes: dict[str, Write] = {}
     cut: set[str] = set()
     for step in (row.step for row in call.rows):
@@ -27,7 +32,7 @@ def writes_of(call: Call) -> tuple[Write, ...]:
                 writes[change.field] = Write(change.origin.at, step.code.site, text)
                 if change.edit is not None and change.edit.new_length < change.edit.old_length:
                     cut.add(change.field)
-    return tuple(writes.values())
+    return tuple(sorted(writes.values(), key=lambda write: write.site == call.step.code.site))
 
 
 def _is_worth_telling(change: Change) -> bool:
@@ -43,13 +48,13 @@ def _name_of(change: Change) -> str:
 
 
 def _described(change: Change) -> str:
-    """Quotes the change if it is short. A value that would have to be cut is left out, since nobody could read it."""
+    """Quotes the change if it is short. Returns "" if no short text would tell a reader anything."""
     if not _is_worth_telling(change):
         return ""
     name, edit = _name_of(change), change.edit
     if edit is not None and edit.old_length != edit.new_length:
         return _resized(name, edit)
-    if len(change.text) <= _LONGEST and "…" not in change.text:
+    if len(change.text) <= _LONGEST and not _UNREADABLE.search(change.text):
         return change.text
     return "" if edit is None else f"overwrites {name}[{edit.first}]"
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from tester.engine.risks import earlier_sentence
 from tester.report.failures.report import Report
 from tester.report.timeline.html_page import page_html
 from tester.report.timeline.page_cause import PageCause
@@ -23,6 +24,7 @@ def report_page(report: Report, title: str | None = None, *, has_history_page: b
     facts = {**report.facts, "replay": report.replay, "note": report.trace.what_is_left_out}
     if report.verdict is not None:
         facts |= {"rule": report.verdict.rule, "journal hash": report.journal_hash}
+        facts["earlier"] = earlier_sentence(report.verdict)
         facts["probe"] = report.probe
         facts["missing"] = " ".join(report.omissions.lines())
         facts |= {f"warning {number}": text for number, text in enumerate(report.warnings, 1)}

@@ -68,10 +68,12 @@ def _handled(draft: Draft, link: Link) -> list[StoryEvent]:
 def _change(draft: Draft, link: Link, deciding: Collection[str], *, has_failed: bool) -> list[StoryEvent]:
     """Adds the most telling write in the shown lines: one of the decision, or else the last.
 
-    If the call has made the failing event, that event says what the call did, and only a decision adds to it.
+    If the call has made the failing event, that event says what the call did, and only a decision adds to it. A write
+    that comes after all other events cannot have caused them.
     """
     sites = {line.site for line in link.lines}
-    shown = [write for write in link.changes if write.site in sites]
+    end = max(event.at for event in draft.events)
+    shown = [write for write in link.changes if write.site in sites and min(write.at, draft.trace.end) <= end]
     decided = [write for write in shown if write.site in deciding]
     writes = decided if decided or has_failed else shown
     return [draft.note(Kind.CHANGE, write.at, link.host, write.text) for write in writes[-1:]]

@@ -154,6 +154,18 @@ def test_no_event_has_two_numbers_and_only_the_first_call_gets_an_event_of_its_o
     assert [line for line in lines if line.startswith("[")] == ["[1] 0 runs ask()", "[2] 2>1 vote? term 1"]
 
 
+def test_a_write_after_the_failure_is_not_told():
+    run, events = double_vote()
+    failed_ms = run.now_ms
+    run.heartbeats("0", "1", 1, 2)
+    early, late = (Write(at * MS, LINE.site, f"votes = {at}") for at in (500, failed_ms + 50))
+    calls = [link("0", 500, changes=(early,)), link("0", failed_ms + 50, changes=(late,))]
+
+    lines = told(run.story(ONE_VOTE.broken("", 1, term=1, events=events), Causes(brief_chain=calls)))
+
+    assert [line for line in lines if "votes" in line] == ["[1] 0 votes = 500"]
+
+
 def test_the_call_that_raises_gives_its_number_to_the_exception():
     run, _ = double_vote()
     verdict = THREADS_SURVIVE.broken("", 1, place=LINE.site, type="KeyError")

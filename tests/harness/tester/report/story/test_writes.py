@@ -100,6 +100,7 @@ def test_a_write_is_quoted_if_it_is_short_and_described_otherwise(made, text):
         pytest.param(change("commit_index", None), id="deleted"),
         pytest.param(change("snapshot", "b'abc…'"), id="unreadable"),
         pytest.param(change("data", "{…}", "data['k'] = 'abc…xyz'"), id="an unreadable item"),
+        pytest.param(change("waiters", "{…}", "waiters[351265215394206] is removed"), id="a random ID"),
         pytest.param(change("commit_index", "4", site="raft/raft.py:90"), id="by a line that is not shown"),
     ],
 )
@@ -110,6 +111,18 @@ def test_a_write_that_would_tell_the_reader_nothing_is_left_out(made):
 def test_a_list_that_is_cut_and_then_refilled_is_told_by_the_cut():
     told = writes(change("log", "[…]", LONG, ListEdit(4, 6, 4)), change("log", "[…]", LONG, ListEdit(4, 4, 5), at=6))
     assert told == (Write(5, SITE, "log shrinks: length 6 → 4"),)
+
+
+def test_the_write_for_which_a_call_is_shown_comes_last():
+    def step(site, made):
+        return SimpleNamespace(changes=[made], code=SimpleNamespace(site=site, sites=[site]))
+
+    wrong = step(SITE, change("commit_index", "4"))
+    later = step("raft/raft.py:90", change("voted_for", "1", site="raft/raft.py:90"))
+
+    told = writes_of(Call(wrong, [Row(wrong, 0, {}), Row(later, 0, {})]))
+
+    assert [write.text for write in told] == ["voted_for = 1", "commit_index = 4"]
 
 
 def test_only_the_last_write_to_each_field_is_told():
