@@ -28,6 +28,7 @@ from tester.engine.slow_machine import fair_verdict
 from tester.judge.trace.journal_reader import read
 from tester.report.story.listing import listing_of
 from tests.harness.conftest import ROOT, FixedDisturbance, header_line
+from tests.harness.report_reading import flattened
 from tests.harness.verdicts import assert_breaks
 
 
@@ -97,7 +98,7 @@ def test_the_journal_can_be_read_and_drawn(real_run):
 
 
 def test_a_sample_of_the_graded_tests_passes(run_pytest):
-    result = run_pytest("--clock", "real", "--seed", "3", "-k", "initial", own_process=True)
+    result = run_pytest("--clock", "real", "--seed", "3", "-k", "initial", "-v", own_process=True)
     result.assert_outcomes(passed=1)
     assert "real clock, servers as threads" in result.stdout.str()
     assert "real seconds" in result.stdout.str()
@@ -116,10 +117,10 @@ def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_p
     assert re.search(
         r"server \d says that it is the leader of term 1, (but that term's leader is server \d|with at most \d of 3 "
         r"votes) \(",
-        text,
+        flattened(text),
     )
     assert "3 (on the real clock, the same seed may give another run)" in text
-    assert re.findall(r"(?m)^ *((?:virtual )?time)  [\d.]+ s$", text) == ["time"]
+    assert re.findall(r"(?m)^ *((?:virtual )?time) {2,}[\d.]+ s$", text) == ["time"]
     assert "--seed 3 --clock real" in text
     assert "tester replay test_initial_election --seed 3" in text
 

@@ -90,7 +90,8 @@ def test_a_report_says_which_job_has_failed(tmp_path):
     solution = plant_mutant("no-inputs-no-reduce-phase", tmp_path)
     with attempt(graded_test("test_word_count"), Run(1, Options(solution=solution))) as made:
         report = Report.of(Evidence(made.run, made.error, "test_word_count"))
-    assert report.more == ["in job 2 of the test, with no input files and 3 reduce tasks"]
+    assert report.story.scenario == "the test runs a job with no input files and 3 reduce tasks"
+    assert report.facts["stage"] == "in job 2 of the test, with no input files and 3 reduce tasks"
 
 
 @pytest.mark.parametrize(

@@ -214,7 +214,7 @@ def test_after_a_verdict_pdb_opens_at_the_line_that_it_interrupted(session, tmp_
     plant_mutant("double-vote", tmp_path / "solution")
     test = f"{ELECTION}::test_many_elections"
     _, text = session.run(test, "--seed=2", "--solution=solution", "-x", "--pdb", typed="q\n")
-    [line] = re.findall(r"at \S*test_2a_election\.py:(\d+); pytest -v", text, re.MULTILINE)
+    [line] = re.findall(r"^rule .* at \S*test_2a_election\.py:(\d+)$", text, re.MULTILINE)
     _, _, prompt = text.partition("entering PDB")
     assert f"test_2a_election.py({line})test_many_elections()\n-> cluster.one_leader()\n" in prompt
 

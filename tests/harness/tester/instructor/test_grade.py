@@ -275,7 +275,7 @@ def test_what_the_instructor_wrote_is_used_or_named(folder):
         "kept-edits/class.csv",
     ):
         assert text in said
-    (folder / "list.csv").write_text("name,email,2A\nLi Wei,wei@example.edu,\nWei Lee,li@example.edu,")
+    (folder / "list.csv").write_text("name,email,2A\nLi Wei,wei@example.edu,\nWei Lee,li@example.edu,\n")
     command_line("gradebook", "list.csv", "--grades", "out", "--parts", "2A", "--out", "up.csv")
     assert (folder / "up.csv").read_text() == "name,email,2A\nLi Wei,wei@example.edu,\nWei Lee,li@example.edu,0\n"
 

@@ -129,6 +129,8 @@ def test_real_crashes_catch_unsaved_entries_where_the_probe_cannot_judge(tmp_pat
 @pytest.mark.parametrize("mutant", ["vote-not-saved", "append-not-saved"])
 def test_a_report_shows_the_request_that_the_judge_made_up(run_pytest, tmp_path, mutant):
     test = f"{ROOT}/tests/labs/test_2c_persistence.py::test_persist_basic"
-    result = run_pytest("--seed=1", "-v", f"--solution={plant_mutant(mutant, tmp_path / 'solution')}", tests=test)
+    # With --shrink, the run is not repeated without risks, so the report is that of the probe.
+    options = "--seed=1", "-v", "--shrink", "--shrink-budget=1runs"
+    result = run_pytest(*options, f"--solution={plant_mutant(mutant, tmp_path / 'solution')}", tests=test)
     [line] = [line for line in result.outlines if line.startswith("probe: ")]
     golden(line)

@@ -238,10 +238,8 @@ def test_a_solution_that_does_not_import_fails_with_its_line(run_pytest, tmp_pat
     (package / "__init__.py").write_text("import os\nfrom raft.missing import Raft\n")
     result = run_pytest("-k", "initial", "--solution", str(tmp_path))
     assert result.ret == 1
-    assert (
-        "it did not start: ModuleNotFoundError: No module named 'raft.missing' at raft/__init__.py:2"
-        in result.stdout.str()
-    )
+    verdict = "it did not start: ModuleNotFoundError: No module named 'raft.missing' at raft/__init__.py:2"
+    assert verdict in flattened(result.stdout.str())
 
 
 def test_wall_time_limits_end_a_run_that_bare_excepts_would_keep(run_pytest, tmp_path):

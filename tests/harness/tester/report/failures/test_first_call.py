@@ -126,7 +126,7 @@ def report_of(test, module, source, folder):
 
 def test_a_plain_assert_leads_to_its_own_call_and_not_to_the_latest(tmp_path):
     first = report_of(Sale(), "shop", SHOP, tmp_path).causes.chain[0]
-    assert (first.function, first.text) == ("Server.sell(count=2)", "returns None from sell(2)")
+    assert (first.function, first.text) == ("Server.sell(count=2)", "returns")
 
 
 def test_a_condition_comes_with_the_line_that_computed_its_local(tmp_path):

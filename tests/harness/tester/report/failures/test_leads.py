@@ -169,11 +169,13 @@ class LongWait:
             return error
 
 
-def test_the_heading_of_a_long_call_says_when_its_message_arrived(tmp_path):
+def test_the_story_of_a_long_call_says_when_its_message_arrived(tmp_path):
     report = report_of(LongWait(), "slow", SLOW, tmp_path)
     _, reply = report.trace.messages.values()
     waiting = report.causes.chain[0]
-    assert (waiting.at > 1e9, f"(arrived {reply.arrivals[0] / 1e9:.4f})" in waiting.text) == (True, True)
+    assert waiting.at > 1e9
+    assert waiting.arrival == reply.arrival_orders[0]
+    assert (reply.order, reply.sent) in {(event.order, event.at) for event in report.story.events}
 
 
 @pytest.mark.parametrize(
