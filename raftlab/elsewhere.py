@@ -33,9 +33,9 @@ __all__ = ["OPTIONS", "PART", "pytest_addhooks", "pytest_load_initial_conftests"
 
 OPTIONS = frozenset(
     {
-        "--check-determinism", "--clock", "--gil-switch-interval", "--journal", "--keep-no-failures", "--no-recording",
-        "--race", "--runs", "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget", "--shrunk",
-        "--solution", "--watch",
+        "--check-determinism", "--clock", "--gil-switch-interval", "--ignore-risks", "--journal", "--keep-no-failures",
+        "--no-recording", "--race", "--runs", "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget",
+        "--shrunk", "--solution", "--watch",
     }
 )  # fmt: skip
 

@@ -44,6 +44,6 @@ def test_pytest_names_the_shortest_run_of_a_rule(run_pytest, tmp_path, workers):
     file = str(ROOT / "tests" / "labs" / "test_2c_persistence.py")
     result = run_pytest("-k", tests, "--seed", "1", "--runs", "2", "--solution", str(solution), *workers, tests=file)
     result.stdout.fnmatch_lines(
-        ["failures grouped by rule; *", "  entries-saved (2 tests, 4 runs; * events): pytest *--seed *"],
+        ["failures grouped by rule; *", "  same-command (2 tests, 4 runs; * events): pytest *--seed *"],
         consecutive=True,
     )
