@@ -188,6 +188,6 @@ def test_the_page_shows_where_events_are_left_out(open_in_browser, tmp_path):
     trace = read(shortened(long_run(), BYTES))
     write_page(trace, tmp_path / "page.html", title="a run", facts={"note": trace.what_is_left_out})
     page = open_in_browser(tmp_path / "page.html", "#t=2")
-    page.wait_for_function("document.documentElement.dataset.ready === 'true'")
+    page.locator("html[data-ready]").wait_for()
     assert "the run is long: " in page.inner_text("dl")
     assert re.fullmatch(r"⚠ [\d,]+ events from 0\.\d+ s to 3\.\d+ s are left out", page.inner_text("#network"))

@@ -38,7 +38,7 @@ def show(open_in_browser, tmp_path) -> Any:
         path = tmp_path / f"page{next(count)}.html"
         write_page(trace, path, title="a run", **said)
         page = open_in_browser(path, link)
-        page.wait_for_function("document.documentElement.dataset.ready === 'true'")
+        page.locator("html[data-ready]").wait_for()
         settle(page)
         return page
 

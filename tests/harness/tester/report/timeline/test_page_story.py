@@ -245,11 +245,17 @@ def test_a_time_leads_to_its_moment_in_the_chart_and_only_the_chart_has_an_addre
 
 def test_the_keys_of_the_hidden_chart_are_left_to_the_browser(show):
     page = show(html_of(crowded_story()))
-    page.locator("#diagram").evaluate("(it) => it.scrollTo(0, 0)")
+    diagram = page.locator("#diagram")
+    diagram.evaluate("(it) => it.scrollTo(0, 0)")
 
-    page.locator("#diagram").press("ArrowDown")
+    diagram.press("ArrowDown")
 
-    page.wait_for_function("document.getElementById('diagram').scrollTop > 0")
+    # The browser scrolls smoothly, and the page's security policy rules out `wait_for_function`.
+    for _ in range(300):
+        if diagram.evaluate("(it) => it.scrollTop") > 0:
+            break
+        page.wait_for_timeout(100)
+    assert diagram.evaluate("(it) => it.scrollTop") > 0
 
 
 @pytest.mark.parametrize("story", [None, Story()], ids=["none", "empty"])
