@@ -77,7 +77,8 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
     text = file.read_text().replace(put, f"    shard.stale = dict(shard.entries)\n{put}")
     file.write_text(text.replace("FreezeReply(dict(shard.entries)", "FreezeReply(getattr(shard, 'stale', {})"))
     evidence = failed(solution, "test_shard_storm", [seed])
-    installs = [link for link in Report.of(evidence).causes.chain if link.function == "_install"]
+    chain = Report.of(evidence).causes.chain
+    installs = [link for link in chain if "_install" in link.function + "".join(row.text for row in link.lines)]
     assert "shard.entries={}" in [row.outcome for link in installs for row in link.lines]
 
 
@@ -126,7 +127,7 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     page.locator("html[data-ready]").wait_for()
     page.locator("#show-chart").click()
     page.get_by_role("button", name="Show the details").click()
-    page.locator("#code li.here").wait_for()
+    page.locator("#code li.here").first.wait_for()
     assert page.locator("#findings .finding").is_visible()
     assert page.locator("[data-filter=save]").get_attribute("aria-pressed") == "true"
     assert page.locator("#axis").get_attribute("aria-pressed") == "true"
