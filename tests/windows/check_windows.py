@@ -64,7 +64,7 @@ def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
     assert "voted for" in hunted or "voted_for" in hunted
     report = windows(lab, "pytest", "-k", "many_elections", "--runs", "10", "--seed", "1", "-x", "--solution=so wrong",
                      "-n", "0", "-v", code=1)  # fmt: skip
-    printed, (seed,) = re.search(r"replay  (.*)", report)[1], re.findall(r"seed  (\d+)", report)
+    printed, (seed,) = re.search(r"replay {2,}(.*)", report)[1], re.findall(r"(?m)^seed {2,}(\d+)", report)
     (lab / "again.bat").write_text(f"{printed} -v\nexit %errorlevel%\n")
     hash_line = re.search(r"hash \w+", report)[0]
     assert hash_line in windows(lab, "cmd", "/c", "again.bat", code=1)

@@ -63,7 +63,7 @@ def mend(project):
 
 
 def order_and_seed(done):
-    seed = re.search(r"seed  (\d+)", done.stdout)
+    seed = re.search(r"(?m)^seed {2,}(\d+)", done.stdout)
     return re.findall(r"::test_(\w+) (?:PASSED|FAILED)", done.stdout), seed and seed[1]
 
 

@@ -306,15 +306,15 @@ def test_points_are_summed_by_part_and_need_every_run(run_pytest, double_vote):
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("workers", [(), ("-n", "2")])
 def test_similar_failures_are_counted_and_only_the_first_is_shown_in_full(run_pytest, double_vote, workers):
-    result = run_pytest("-k", "re_election", "--seed", "1", "--runs", "3", "--solution", str(double_vote), *workers)
-    assert result.parseoutcomes()["failed"] == 2
+    result = run_pytest("-k", "many_elections", "--seed", "1", "--runs", "3", "--solution", str(double_vote), *workers)
+    assert result.parseoutcomes()["failed"] == 3
     text = result.stdout.str()
-    assert text.count("timeline: role") == 1
+    assert text.count("What happened") == 1
     assert "FAILED" not in text
     result.stdout.fnmatch_lines([
-        "test_re_election: 2 of 3 runs failed, alike",
-        "     2 runs: server * voted for * and for * in term * (§5.2: at most one vote per term) at * s",
-        "             seeds 1, 3",
+        "test_many_elections: 3 of 3 runs failed, alike",
+        "     3 runs: server * voted for * and for * in term * (§5.2: at most one vote per term) at * s",
+        "             seeds 1, 2, 3",
         "one report is shown for each kind of failure; *",
     ], consecutive=True)  # fmt: skip
 
