@@ -173,3 +173,10 @@ def test_a_server_that_ignores_a_snapshot_shows_its_reader(failure):
     found = failure("state-of-a-leaders-snapshot-dropped")
     assert any("snapshot" in row for row in rows(*found.brief_chain))
     assert all(line.site.startswith("kvraft/") for link in found.brief_chain for line in link.lines)
+
+
+@pytest.mark.exhaustive
+def test_the_report_of_a_transaction_folds_the_calls_of_the_replicated_state_machine(failure):
+    shown = names(failure("abort-writes-too").brief_chain)
+    assert "_finish" in shown
+    assert "submit" not in shown
