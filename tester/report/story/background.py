@@ -37,6 +37,7 @@ def add_faults(draft: Draft, suspects: Collection[str]) -> None:
         for host in suspects:
             _add_last_fault_between(draft, bands, host, range(one.order, other.order))
     _add_crashes_of_others(draft, events, suspects)
+    _add_crashes_of_receivers(draft, events)
     _remove_replaced_ends(draft)
 
 
@@ -80,6 +81,14 @@ def _add_crashes_of_others(draft: Draft, events: Sequence[StoryEvent], suspects:
     entered = {host: event.order for event in reversed(events) for host in event.hosts if host not in suspects}
     for host, order in entered.items():
         _add_last_fault_between(draft, (), host, range(order, events[-1].order))
+
+
+def _add_crashes_of_receivers(draft: Draft, events: Sequence[StoryEvent]) -> None:
+    """If a message is lost because its receiver is down, adds the receiver's crash or shutdown."""
+    for lost in (event for event in events if event.kind == Kind.LOST):
+        notes = [note for note in draft.run.notes(lost.target, "boot", "crash", "shutdown") if note.order < lost.order]
+        if notes and notes[-1].kind != "boot":
+            draft.add(wording.note_event(notes[-1]))
 
 
 def _add_interruption(draft: Draft, number: int) -> None:

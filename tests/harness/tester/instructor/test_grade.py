@@ -24,6 +24,7 @@ from tester.course.rules import grading_options
 from tester.course.runs.grades_database import FILE, Store
 from tester.engine.graded import graded_tests
 from tester.judge.elections import ONE_VOTE
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.a_class import ROOT, Student, make_class
@@ -472,7 +473,7 @@ def test_what_fails_can_be_had_again_with_the_command_that_is_printed(folder, st
         check=False,
     )
     assert again.returncode == 1
-    assert lines[place - 1].strip() in again.stdout, "the same verdict, with servers as threads"
+    assert flattened(verdict.text) in flattened(again.stdout), "the same verdict, with servers as threads"
 
 
 ANNOUNCES_2B = f"""

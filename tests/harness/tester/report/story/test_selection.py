@@ -92,6 +92,15 @@ def test_a_deadlock_is_told_by_the_requests_that_never_end():
     assert lines[-2:] == ["server 0 leaves 1 request unanswered", "x 0 deadlock"]
 
 
+def test_a_message_to_a_crashed_server_brings_the_crash():
+    run = MadeUpRun()
+    run.add(Stopped, "2", 1, "crash")
+    run.wait(10)
+    run.lose("0", "2", VOTE, **vote(1))
+
+    assert told(run.story(ONE_VOTE.broken("", 0, term=1, events=[run.last - 1])))[0] == "2 crashes"
+
+
 def test_a_story_is_plain_data():
     run, events = double_vote()
     story = run.story(ONE_VOTE.broken("", 1, term=1, events=events))
