@@ -8,7 +8,7 @@ from itertools import pairwise
 from labrpc.base.host_names import group_of
 from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import kind_of
-from tester.judge.trace.run_elements import Band, Note, RoleSpan, RunTrace
+from tester.judge.trace.run_elements import Band, Message, Note, RoleSpan, RunTrace
 from tester.report.causes.named_events import last_interruption
 from tester.report.story import wording
 from tester.report.story.draft import Draft
@@ -177,13 +177,18 @@ def _are_messages_known(trace: RunTrace, one: StoryEvent, other: StoryEvent) -> 
     return bool(trace.messages) and one.at >= trace.begin and not is_across_the_gap
 
 
+def _requests_between(trace: RunTrace, one: StoryEvent, other: StoryEvent, told: Collection[int]) -> list[Message]:
+    """A call of the code section may come after the verdict's last event, so all requests of the run count."""
+    between = (sent for sent in trace.messages.values() if one.at < sent.sent < other.at)
+    return [sent for sent in between if not sent.reply_to and sent.order not in told]
+
+
 def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:
     """Says what happened between two events, by the most important kind of message that was sent."""
     if not _are_messages_known(draft.trace, one, other):
         return "later"
     told = {event.order for event in draft.events if event.kind in ARROWS}
-    between = (sent for sent in draft.requests if one.at < sent.sent < other.at and sent.order not in told)
-    kinds = {kind_of(request, None) for request in between}
+    kinds = {kind_of(request, None) for request in _requests_between(draft.trace, one, other, told)}
     if not kinds:
         return "without new requests"
     if "vote" in kinds:

@@ -16,7 +16,7 @@ from tests.harness.audit.raw_journal import decoded, is_rounded
 _LATE_NS = 50_000_000
 _NOTES = {
     r"applies .*": journal.Applied,
-    r"(installs|loads|applies) .*snapshot.*": journal.Applied,
+    r"(installs|loads|applies|gives) .*snapshot.*": journal.Applied,
     r"(saves|last save) .*": journal.Saving,
     r"save \d+ is durable": journal.Saved,
     r"\w+\(.* begins": journal.Controlled,

@@ -175,6 +175,16 @@ def test_a_write_after_the_failure_is_not_told():
     assert [line for line in lines if "votes" in line] == ["[1] 0 votes = 500"]
 
 
+def test_the_time_before_a_call_that_comes_after_the_verdict_is_folded_truly():
+    run, events = double_vote()
+    run.heartbeats("0", "1", 1, 10)
+    causes = Causes(brief_chain=[link("0", run.now_ms)])
+
+    lines = told(run.story(ONE_VOTE.broken("", 1, term=1, events=events), causes))
+
+    assert lines[-2:] == ["1.0 s of heartbeats", "[1] 0 runs ask()"]
+
+
 def test_the_call_that_raises_gives_its_number_to_the_exception():
     run, _ = double_vote()
     verdict = THREADS_SURVIVE.broken("", 1, place=LINE.site, type="KeyError")
