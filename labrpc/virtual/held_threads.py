@@ -1,13 +1,13 @@
-"""Holds threads just before a critical section, until the test has changed what they read in the previous one.
+"""Holds threads at the edge of a critical section, until the test has changed what they read under a lock.
 
-    set --> the first thread to take a lock at a new place is held --> the test deposes the server --> release
+    set --> the first thread to take or release a lock at a new place is held --> the test changes the state --> release
 
 Each setting catches one place that no earlier one has caught, so repeating a script tries all its places in turn.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Sequence
 
 from labrpc.base.thread_names import CALL
 from labrpc.virtual.green_thread import STALLED, GreenThread
@@ -23,26 +23,45 @@ class HeldThreads:
 
     def __init__(self) -> None:
         self.longest_ns = 0
+        self._package = ""
         self._tried: set[Hashable] = set()
         self._place: Hashable = None
         self._since = 0
         self._held: list[GreenThread] = []
 
-    def set(self, longest_ns: int, wake: Callable[[GreenThread], None]) -> None:
-        """Releases the held threads. Unless `longest_ns` is 0, the threads at the next new place will be held."""
+    def set(self, longest_ns: int, package: str, wake: Callable[[GreenThread], None]) -> None:
+        """Releases the held threads. Unless `longest_ns` is 0, the threads at the next new place will be held.
+
+        Args:
+            package: if given, only threads that run code of this package are held, including the test's calls.
+        """
         for thread in self._held:
             if thread.waits_for == STALLED:
                 wake(thread)
-        self.longest_ns, self._held = longest_ns, []
+        self.longest_ns, self._package, self._held = longest_ns, package, []
 
-    def holds(self, thread: GreenThread, place: Hashable, now: int) -> bool:
-        """Decides whether to hold `thread`, which is about to take a lock at `place`."""
-        if thread.locks_held or thread.name.startswith(CALL):  # the server or the test could not go on
+    def holds(self, thread: GreenThread, stack: Sequence[str], place: Hashable, now: int) -> bool:
+        """Decides whether to hold `thread` at `place`. `stack` has the file:line of each of its frames."""
+        if not self._may_hold(thread, stack):
             return False
         if not self._held and place not in self._tried:
             self._tried.add(place)
             self._place, self._since = place, now
-        elif not self._held or place != self._place or now > self._since + _TOGETHER_NS:
+        elif not self._joins(place, now):
             return False
         self._held.append(thread)
         return True
+
+    def _may_hold(self, thread: GreenThread, stack: Sequence[str]) -> bool:
+        if thread.locks_held:  # the server could not go on
+            return False
+        if self._package:
+            return any(site.startswith(f"{self._package}/") for site in stack)
+        return not thread.name.startswith(CALL)  # the test could not go on
+
+    def _joins(self, place: Hashable, now: int) -> bool:
+        """Whether a thread at `place` waits with those that are held already."""
+        if not self._held or place != self._place:
+            return False
+        # A service may start a thread for each request. If a later one went ahead, it would repair the damage.
+        return bool(self._package) or now <= self._since + _TOGETHER_NS

@@ -154,6 +154,7 @@ class Disturb(_Frame):
     kind: str
     ns: int
     choice: int = 0
+    package: str = ""
 
 
 class Dump(_Frame, omit_defaults=True):

@@ -170,6 +170,12 @@ class Lock(_OwnedLock):
         Raises:
             RuntimeError: the lock is free already.
         """
+        self._release_save()
+        if self._lab_stalls and self._lab_host.is_holding:
+            self._lab_host.may_hold()
+
+    def _release_save(self) -> None:
+        """Frees the lock in one step. A `Condition` must not be held between this and its wait."""
         owner = self.owner
         if owner is None:
             raise self._refuse_release("release unlocked lock")
@@ -202,8 +208,6 @@ class Lock(_OwnedLock):
 
     def _is_owned(self) -> bool:
         return self.owner is not None  # as in CPython, the owner may be any thread
-
-    _release_save = release
 
     def _acquire_restore(self, saved: None) -> None:
         self._acquire()
@@ -247,8 +251,11 @@ class RLock(_OwnedLock):
         if owner is None or owner is not (self._lab_host.current or _OUTSIDE):
             raise self._refuse_release("cannot release un-acquired lock")
         self._count -= 1
-        if not self._count:
-            self._unlock(owner)
+        if self._count:
+            return
+        self._unlock(owner)
+        if self._lab_stalls and self._lab_host.is_holding:
+            self._lab_host.may_hold()
 
     if sys.version_info >= (3, 14):
 

@@ -185,14 +185,14 @@ FAULTS = (
     ),
     Fault(
         "hold",
-        "the test holds a thread of {0} just before it takes a lock",
+        "the test holds a thread of {0} just before or after a critical section",
         has_hosts=True,
         ended_by=("end of hold",),
         band="thread held",
         note="a thread is held",
         end="thread released",
         is_in_stories=True,
-        shown="the test holds a thread of {0} just before it takes a lock",
+        shown="the test holds a thread of {0} just before or after a critical section",
     ),
     Fault(
         "power loss",
