@@ -52,7 +52,7 @@ class RaftJudge:
     ) -> None:
         self._probe = DurabilityProbe(machines, coordinator, size, group and f"{group}.")
         self._probe.are_saves_due = scope is not None and scope.requires(ENTRIES_SAVED)
-        self._raft = raft = RaftGroup(coordinator, self._probe, size, group)
+        raft = RaftGroup(coordinator, self._probe, size, group)
         self.group, self.trace = group, raft.trace
         self.elections, self.following, self.timers = Elections(raft), Following(raft), ElectionTimers(raft)
         self.applied = AppliedLogs(raft, opaque_snapshots=opaque_snapshots)
@@ -69,16 +69,27 @@ class RaftJudge:
             self.applied,
         ]
         self.convergence = Convergence(raft, self.applied)
-        self.trace.listen(self._checks)
+        self._recoverable = Recoverable(raft, self.applied)
+        self.trace.listen([*self._checks, self._recoverable])
         Floods(coordinator, [f"{raft.prefix}{server}" for server in range(size)])
+
+    def begin_script(self) -> None:
+        """Probes the saves at which a promise is in danger, if the test's part requires persistence."""
+        self._recoverable.is_thorough = self._probe.are_saves_due
+
+    def probe_next_saves(self, server: str) -> None:
+        """Checks that the next saves of `server` keep its promises, if the test's part requires persistence."""
+        if self._probe.are_saves_due:
+            self._recoverable.suspect(server)
 
     def begin_storm(self, draws: Stream) -> None:
         """Adds the checks for a storm: convergence, and recovery from a sample of the saves.
 
         `draws` is the random stream that picks the sample.
         """
-        self._entries_saved.is_thorough = True
-        self.trace.listen([*self._checks, self.convergence, Recoverable(self._raft, self.applied, draws)])
+        self._entries_saved.is_thorough = self._recoverable.is_thorough = True
+        self._recoverable.draws = draws
+        self.trace.listen([*self._checks, self.convergence, self._recoverable])
 
     def close(self) -> None:
         """Stops the probe's throwaway server. Must be called before the run ends."""

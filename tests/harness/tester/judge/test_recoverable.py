@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from labrpc.wire.journal import Saved, Saving
+from labrpc.wire.journal import Reported, Saved, Saving
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.durability import Recovery
 from tester.judge.recoverable import RECOVERABLE, Recoverable
@@ -26,7 +26,9 @@ class Wire(ListingWire):
         self.recovered: list[tuple[int, int]] = []
         """The (index, term) of the entries up to which copies were asked to recover."""
         applied = AppliedLogs(self.group, opaque_snapshots=is_opaque)
-        self.group.trace.listen([applied, Recoverable(self.group, applied, self)])
+        self.check = Recoverable(self.group, applied)
+        self.check.draws, self.check.is_thorough = self, True
+        self.group.trace.listen([applied, self.check])
 
     def draw(self, bound: int) -> int:
         return self.drawn
@@ -91,6 +93,17 @@ def test_a_save_need_only_have_a_real_vote_of_the_promised_term(fields, has_hear
     assert wire.broken == broken
 
 
+@pytest.mark.parametrize(("voters", "broken"), [([0], [RECOVERABLE]), ([0, 2], [])])
+def test_a_leaders_own_vote_is_a_promise_if_it_needed_that_vote(voters, broken):
+    wire = Wire()
+    for voter in voters:
+        wire.deliver(wire.reply(wire.deliver(wire.ask_vote(1, voter, 5)), term=5, vote_granted=True))
+    wire.entries(1, 0, 5, (0, 0))
+    wire.rival = 2
+    wire.save()
+    assert wire.broken == broken
+
+
 # ------------------------------------------------------------------ entries
 
 
@@ -137,12 +150,34 @@ def test_a_server_that_has_answered_a_snapshot_need_not_have_taken_it():
     assert (wire.recovered, wire.broken) == ([(9, 4)] * 2, [])
 
 
-def test_only_drawn_saves_are_probed_unless_a_snapshot_has_arrived():
+@pytest.mark.parametrize(("is_thorough", "probes"), [(True, 2), (False, 0)])
+def test_a_storm_or_a_script_probes_the_two_saves_after_each_new_term(is_thorough, probes):
     wire = Wire()
+    wire.check.is_thorough, wire.drawn = is_thorough, 1
+    for term in (5, 6):
+        wire.recovered.clear()
+        wire.takes(1, 0, term, (0, 0), 5, leader_commit=1)
+        for _ in range(4):
+            wire.save()
+        assert len(wire.recovered) == probes
+
+
+@pytest.mark.parametrize(
+    ("report", "recovery", "broken"),
+    [
+        pytest.param(("1", "breach"), REFUSES, [RECOVERABLE], id="the probe confirms a loss"),
+        pytest.param(("1", "breach"), ACCEPTS, [], id="the warning alone"),
+        pytest.param(("2", "breach"), REFUSES, [], id="another server's variable"),
+        pytest.param(("1", "rpc-under-lock"), REFUSES, [], id="another warning"),
+    ],
+)
+def test_every_test_probes_the_save_after_an_illegal_change_of_a_variable(report, recovery, broken):
+    wire = Wire()
+    wire.check.is_thorough, wire.check.draws = False, None
     wire.takes(1, 0, 5, (0, 0), 5, leader_commit=1)
-    wire.drawn = 1
-    wire.save(REFUSES)
-    assert wire.recovered == []
+    wire.observe(Reported(wire.now, *report, "", "", ""))
+    wire.save(recovery)
+    assert wire.broken == broken
 
 
 @pytest.mark.parametrize("is_active", [True, False])
