@@ -30,13 +30,16 @@ def figure_8(stage: Stage) -> None:
 @situation("delivers replies after the leader's log has grown")
 def late_replies(stage: Stage) -> None:
     """Checks that a reply acknowledges only what its request carried, and that sending acknowledges nothing."""
-    stage.lead(0, [1, 2])
     for rounds in (1, 3):  # a call with a short timeout survives only the first; the second repeats entries
+        stage.lead(0, [1, 2])
+        stage.catch_up([1, 2])
         stage.keep_alone(1)
         stage.send([1, 2], replies(HOLD, APPEND), rounds=rounds)
         stage.keep_alone(3)
         stage.release(0)
         stage.linger()
+        stage.elect(1, [2])
+        stage.agree([0, 2])  # this replaces the three entries that only server 0 has
 
 
 @situation("lets one follower of four accept an entry again and again, while another refuses it", servers=5)
@@ -73,3 +76,5 @@ def earlier_leadership(stage: Stage) -> None:
     stage.release(0)
     stage.send([2])
     stage.linger()
+    stage.elect(3, [1, 4])
+    stage.agree([1, 4])  # this replaces the entries that only servers 0 and 2 have

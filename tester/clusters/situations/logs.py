@@ -80,12 +80,13 @@ def vote_after_a_refusal(stage: Stage) -> None:
     """Checks that a vote is kept, and the logs are compared, even if the request does not bring a new term."""
     stage.elect(0, range(5))
     stage.agree([1, 2, 3])
-    stage.campaign(4, [3], requests(COPY, VOTE), replies(DROP, VOTE))
+    stage.campaign(4, [0, 3], requests(COPY, VOTE), replies(DROP, VOTE))
     stage.release(4)
     stage.campaign(1, range(4), requests(HOLD, VOTE))
     stage.elect(2, [0, 3])
-    stage.may_restart(3)
-    stage.release(1)
+    stage.may_restart(0, 3)
+    stage.release(1)  # if both have forgotten their votes, server 1 is the second leader of the term
+    stage.term(1)
 
 
 @situation("replaces a follower's entries with as many others")

@@ -1,93 +1,162 @@
-"""Situations in which a server's term or role changes while one of its threads is between two critical sections."""
+"""Situations in which a server's term, role or log changes while one of its threads is outside a critical section."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from tester.clusters.situations.holds import Hold, each_place
+from tester.clusters.situations.situation import SNAPSHOT_INTERVAL, situation
+from tester.clusters.situations.stage import DROP, HOLD, MOMENT, Stage, replies, requests
+from tester.judge.trace.raft_exchanges import APPEND, VOTE
 
-from labrpc.wire.journal import Annotated
-from tester.clusters.situations.situation import situation
-from tester.clusters.situations.stage import DROP, NotReached, Stage, requests
-from tester.judge.trace.raft_exchanges import APPEND
+__all__ = [
+    "compacting_follower",
+    "compacting_leader",
+    "delayed_candidate",
+    "delayed_follower",
+    "delayed_leader",
+    "installing_follower",
+    "repeated_candidate",
+    "winning_candidate",
+]
 
-__all__ = ["delayed_candidate", "delayed_follower", "delayed_leader", "repeated_candidate"]
-
-_MOST_PLACES = 12
-_LONGEST_HOLD = 60.0
-
-
-def _at_each_lock(
-    stage: Stage, prepare: Callable[[], None], act: Callable[[], None], change: Callable[[], None]
-) -> None:
-    """Repeats three steps, once for each place at which `act` makes server 0 take a lock.
-
-    The thread is held there until `change` has ended. Server 0 can then reach the others, so its mistakes show.
-    """
-    cluster, notes = stage.cluster, list[Annotated]()
-    if cluster.coordinator.clock.is_real:
-        raise NotReached("a real thread cannot be held")
-    cluster.journal.subscribe(notes.append, [Annotated])
-    for _ in range(_MOST_PLACES):
-        prepare()
-        notes.clear()
-        cluster.coordinator.disturb("0", "hold", _LONGEST_HOLD)
-        act()
-        if not any(note.tag == "stall" for note in notes):
-            break
-        change()
-        stage.turn(0, [1, 2])
-        cluster.coordinator.disturb("0", "hold", 0)
-        cluster.sleep(0.02)
-        stage.term(0)  # the judge checks the role that it reports
-    cluster.coordinator.disturb("0", "hold", 0)
+_BUSY = 0.7
+"""Seconds for which a service postpones its snapshot. In half that time, a leader sends three heartbeats."""
 
 
-def _start_election(stage: Stage) -> None:
-    stage.turn(0, [1, 2], requests(DROP, APPEND))
-    stage.fire_timer()
-    stage.cluster.sleep(0.02)
+def _resume(stage: Stage, hold: Hold) -> None:
+    """Releases the thread while server 0 can reach the others, so that its mistakes show."""
+    # New votes could turn a false leader into a true one, so they wait until the judge has checked the role.
+    stage.turn(0, [1, 2], requests(HOLD, VOTE))
+    hold.release()
+    stage.cluster.sleep(MOMENT)
+    stage.term(0)
+    stage.turn(0, [1, 2])
+    stage.release(0)
+    stage.term(0)
+
+
+def _start_election(stage: Stage, hold: Hold, to: list[int]) -> None:
+    """Lets the election timer of server 0 expire once, and holds one of the threads of that election."""
+    stage.turn(0, to, requests(DROP, APPEND))
+    with hold.catching():
+        stage.fire_timer(unless=lambda: hold.has_caught)
+        stage.cluster.sleep(MOMENT)
+
+
+# ------------------------------------------------------------------ changes of role
 
 
 @situation("pauses a thread of a candidate, and resumes it after another server is elected")
 def delayed_candidate(stage: Stage) -> None:
-    _at_each_lock(stage, lambda: None, lambda: _start_election(stage), lambda: stage.elect(1, [0, 2]))
+    for hold in each_place(stage):
+        _start_election(stage, hold, [1, 2])
+        stage.elect(1, [0, 2])
+        _resume(stage, hold)
 
 
 @situation("pauses a thread of a candidate, and resumes it in the candidate's next election")
 def repeated_candidate(stage: Stage) -> None:
-    def campaign_again() -> None:
+    for hold in each_place(stage):
+        stage.elect(1, [0, 2])
+        _start_election(stage, hold, [1, 2])
         stage.turn(0, [])
         stage.fire_timer()
+        _resume(stage, hold)
 
-    _at_each_lock(stage, lambda: stage.elect(1, [0, 2]), lambda: _start_election(stage), campaign_again)
+
+@situation("pauses a thread of a candidate whose timer has expired, and resumes it after the candidate has won")
+def winning_candidate(stage: Stage) -> None:
+    for hold in each_place(stage):
+        stage.elect(1, [0, 2])
+        stage.campaign(0, [1, 2], replies(HOLD, VOTE))
+        stage.await_held()
+        _start_election(stage, hold, [])
+        stage.release(0)  # these votes count only if the next election has not begun yet
+        _resume(stage, hold)
 
 
 @situation("pauses a thread of the leader, and resumes it after another server is elected")
 def delayed_leader(stage: Stage) -> None:
-    def replicate() -> None:
-        stage.turn(0, [1])
-        stage.start()
-        stage.send([1], rounds=1)
-
-    def depose() -> None:
+    for hold in each_place(stage):
+        stage.elect(0, [1, 2])
+        with hold.catching():
+            stage.turn(0, [1])
+            stage.start()
+            stage.send([1], rounds=1)
         stage.lead(1, [0, 2])
         stage.send([0], rounds=1)
-
-    _at_each_lock(stage, lambda: stage.elect(0, [1, 2]), replicate, depose)
+        _resume(stage, hold)
 
 
 @situation("pauses a thread of a follower, and resumes it after another leader is elected")
 def delayed_follower(stage: Stage) -> None:
-    def replicate() -> None:
-        stage.turn(1, [0])
-        stage.start()
-        stage.send([0], rounds=1)
-
-    def replace_the_leader() -> None:
-        stage.challenge(2, [0])  # it wins unless the follower has appended the entry
-
-    def prepare() -> None:
+    for hold in each_place(stage):
         stage.lead(0, [1, 2])
         stage.send([1, 2])
         stage.elect(1, [0, 2])
+        with hold.catching():
+            stage.turn(1, [0])
+            stage.start()
+            stage.send([0], rounds=1)
+        stage.challenge(2, [0])  # it wins unless the follower has appended the entry
+        _resume(stage, hold)
 
-    _at_each_lock(stage, prepare, replicate, replace_the_leader)
+
+# ------------------------------------------------------------------ snapshots
+
+
+def _overtake_with_a_snapshot(stage: Stage, hold: Hold) -> None:
+    """Lets the leader send server 0 a newer snapshot, releases the thread, and shows the result to the judge."""
+    stage.commit([2], 2 * SNAPSHOT_INTERVAL)
+    stage.send([0])
+    stage.commit([0, 2])  # unlike the reply to a snapshot, an acknowledged entry is a promise that a probe can check
+    hold.release()
+    stage.agree([0, 2])
+
+
+@situation("pauses a thread of a follower, and resumes it after the leader has sent a snapshot", compacting=(0, 1))
+def compacting_follower(stage: Stage) -> None:
+    """Checks the threads that append, apply and compact entries which a snapshot then replaces."""
+    stage.lead(1, [0, 2])
+    for hold in each_place(stage):
+        with hold.catching():
+            stage.commit([0, 2], SNAPSHOT_INTERVAL)
+            stage.send([0], rounds=1)
+            stage.linger()
+        _overtake_with_a_snapshot(stage, hold)
+
+
+@situation("pauses a thread that installs a snapshot, and resumes it after a newer snapshot", compacting=(0, 1))
+def installing_follower(stage: Stage) -> None:
+    stage.lead(1, [0, 2])
+    for hold in each_place(stage):
+        stage.commit([2], 2 * SNAPSHOT_INTERVAL)
+        with hold.catching():
+            stage.send([0], rounds=1)
+            stage.linger()
+        _overtake_with_a_snapshot(stage, hold)
+
+
+@situation("pauses a thread of the leader, and resumes it after the leader has compacted its log", compacting=(0,))
+def compacting_leader(stage: Stage) -> None:
+    """Checks that a request's snapshot, entries and indices are read together, and that a reply still fits the log."""
+    cluster = stage.cluster
+    for hold in each_place(stage):
+        stage.lead(0, [1], SNAPSHOT_INTERVAL)  # server 2 now needs a snapshot
+        # The held thread may be needed for a commit, so the entries of the next snapshot are committed first.
+        cluster.server(0).call("be_busy", _BUSY)
+        next_snapshot_at = cluster.now + _BUSY
+        stage.start(SNAPSHOT_INTERVAL)
+        stage.send([1], rounds=1)
+        _send_until_caught(stage, hold)
+        stage.turn(0, [1])
+        stage.wait_for(next_snapshot_at + MOMENT)
+        stage.turn(0, [1, 2])
+        hold.release()
+        stage.agree([1, 2])
+
+
+def _send_until_caught(stage: Stage, hold: Hold) -> None:
+    """Lets the leader reach server 2 until a thread is held, so that no later request overtakes that thread's."""
+    stage.turn(0, [2])
+    with hold.catching():
+        stage.cluster.wait_until(lambda: hold.has_caught, within=_BUSY / 2, every=MOMENT / 2)

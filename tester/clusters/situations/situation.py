@@ -4,20 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from typing import Any
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import Verdict
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
+from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.clusters.situations.stage import NotReached, Stage
 from tester.judge.following import FOLLOWS
 
-__all__ = ["SNAPSHOT_AT", "Situation", "situation"]
+__all__ = ["SNAPSHOT_AT", "SNAPSHOT_INTERVAL", "Situation", "situation"]
 
 SNAPSHOT_AT = 3
 """The index of the first snapshot on a server that compacts its log. The next one is at index 7."""
+SNAPSHOT_INTERVAL = SNAPSHOT_AT + 1
 
 _NEVER = 1000
+_MAX_RAFT_STATE = 300
+"""The limit for the services of parts 3B and 4B, which decide themselves when to take a snapshot."""
 
 
 @dataclass(frozen=True)
@@ -26,7 +31,7 @@ class Situation:
 
     Attributes:
         action: what the script does. In a report, it continues the words "the test".
-        compacting: the servers whose service takes snapshots.
+        compacting: the servers whose service takes snapshots. Above Raft, this is all servers or none.
         restarts: whether `Stage.may_restart` crashes servers.
     """
 
@@ -35,9 +40,17 @@ class Situation:
     servers: int
     compacting: tuple[int, ...] = ()
     restarts: bool = False
+    cluster: type[RaftCluster] = RaftCluster
 
     def with_restarts(self) -> Situation:
         return replace(self, action=f"{self.action}, with restarts", restarts=True)
+
+    def with_snapshots(self) -> Situation:
+        return replace(self, action=f"{self.action}, with snapshots", compacting=tuple(range(self.servers)))
+
+    def on_the_store(self) -> Situation:
+        """Returns a situation of the counter for the key/value store, which gets its requests from clerks."""
+        return replace(self, cluster=ReplicatedKVCluster)
 
     def play(self, run: Run) -> str:
         """Ends the run's clusters, and plays the script on a new one. Returns the step that was not reached, or "".
@@ -48,25 +61,33 @@ class Situation:
             AssertionError: the judge has found a violation.
         """
         run.close()
-        intervals = {server: SNAPSHOT_AT + 1 if server in self.compacting else _NEVER for server in range(self.servers)}
-        config = {"snapshot_intervals": intervals} if self.compacting else {}
-        cluster = RaftCluster(run, self.servers, config=config, stalls="scripted", latency=0.001, time_limit=3600)
+        cluster = self._build_cluster(run)
         if not cluster.events.happens("round/situation", f"the test {self.action}"):
             return "the script is left out"
         cluster.begins_round(self.action)
+        stage = Stage(cluster, restarts=self.restarts, takes_snapshots=bool(self.compacting))
         try:
-            self.script(Stage(cluster, restarts=self.restarts))
+            self.script(stage)
         except NotReached as missed:
             return str(missed)
         except AssertionError as error:
             # Slow clocks, held messages and held threads can delay a correct server beyond any limit.
-            if not Verdict.of(error).breaks(CALLS_RETURN, FOLLOWS):
+            if stage.has_time_limits or not Verdict.of(error).breaks(CALLS_RETURN, FOLLOWS):
                 raise
             return str(error)
         return ""
 
+    def _build_cluster(self, run: Run) -> RaftCluster:
+        options: dict[str, Any] = {"stalls": "scripted", "latency": 0.001, "time_limit": 3600}
+        if self.cluster is not RaftCluster:
+            options["max_raft_state"] = _MAX_RAFT_STATE if self.compacting else -1
+        elif self.compacting:
+            intervals = dict.fromkeys(range(self.servers), _NEVER) | dict.fromkeys(self.compacting, SNAPSHOT_INTERVAL)
+            options["config"] = {"snapshot_intervals": intervals}
+        return self.cluster(run, self.servers, **options)
+
 
 def situation(
-    action: str, *, servers: int = 3, compacting: tuple[int, ...] = ()
+    action: str, *, servers: int = 3, compacting: tuple[int, ...] = (), cluster: type[RaftCluster] = RaftCluster
 ) -> Callable[[Callable[[Stage], None]], Situation]:
-    return lambda script: Situation(script, action, servers, compacting)
+    return lambda script: Situation(script, action, servers, compacting, cluster=cluster)

@@ -13,6 +13,8 @@ __all__ = [
     "entries_across_a_snapshot",
     "late_snapshot_reply",
     "old_snapshot",
+    "snapshot_before_an_acknowledgement",
+    "snapshot_behind_the_state",
     "snapshot_of_a_prefix",
     "snapshot_of_an_old_term",
 ]
@@ -43,6 +45,28 @@ def snapshot_of_a_prefix(stage: Stage) -> None:
     stage.agree([1, 3])
 
 
+@situation("delays a follower's acknowledgement until the leader has sent it a snapshot", servers=5, compacting=(0,))
+def snapshot_before_an_acknowledgement(stage: Stage) -> None:
+    """Like `snapshot_of_a_prefix`, but the leader commits the later entries, because the follower has them.
+
+    Only a leader that sends further requests while it waits for a reply gets this far.
+    """
+    stage.elect(0, range(5))
+    stage.send(range(5), rounds=1)
+    stage.keep_alone(SNAPSHOT_AT)
+    stage.send([4], replies(HOLD, APPEND), rounds=1)
+    stage.keep_alone(2)
+    stage.send([1], replies(HOLD, APPEND), rounds=1)
+    stage.send([2])
+    stage.release(0, [4])  # this commits the entries up to the snapshot
+    stage.linger()
+    stage.send([1], requests(DROP, APPEND), requests(HOLD, INSTALL), rounds=1)
+    stage.turn(0, [])
+    stage.release(0)  # server 1 gets the snapshot, and the leader commits the two later entries
+    stage.linger()
+    stage.challenge(4, [1, 3])
+
+
 @situation("repeats old snapshots and entries to a follower that has moved on", compacting=(0, 1))
 def old_snapshot(stage: Stage) -> None:
     """Checks that they change neither its log nor its snapshot, which it must then pass on as the leader."""
@@ -64,18 +88,37 @@ def old_snapshot(stage: Stage) -> None:
     stage.agree([2])
 
 
-@situation("sends followers what they have already compacted or applied", servers=5, compacting=(0, 1))
-def entries_across_a_snapshot(stage: Stage) -> None:
-    """Checks a request that begins inside the follower's snapshot, and a snapshot that is older than its state."""
-    stage.elect(0, range(5))
-    stage.send(range(5), rounds=1)
-    stage.cluster.server(0).call("be_busy", 1.5)  # the leader's snapshot comes last
+def _commit_without_replies(stage: Stage) -> None:
+    """Commits the entries of a first snapshot, and sends them to servers 1 and 2, whose replies are lost."""
     stage.keep_alone(SNAPSHOT_AT + 1)
     stage.send([3, 4], rounds=1)
     stage.turn(0, [1, 2], replies(DROP, APPEND))
-    stage.until(lambda: all(stage.has_applied(server, SNAPSHOT_AT + 1) for server in (1, 2)), "two followers apply")
+
+
+@situation("sends a follower entries that begin inside its snapshot", servers=5, compacting=(1,))
+def entries_across_a_snapshot(stage: Stage) -> None:
+    """Checks that the follower stores the entries after its snapshot, if it acknowledges them."""
+    stage.elect(0, range(5))
+    stage.send(range(5), rounds=1)
+    _commit_without_replies(stage)
+    # A leader that sends no entries to a silent follower never gets into this situation, and the script goes on.
+    stage.cluster.wait_until(lambda: stage.cluster.coordinator.disk("1").durable.snapshot, within=2)
     stage.keep_alone(1)
     stage.send([1, 3])
+    stage.linger()
+    stage.challenge(2, [1, 4])  # it wins unless server 1 has the last entry
+    stage.elect(3, [1, 4])
+    stage.agree([1, 4])
+
+
+@situation("sends followers a snapshot that is older than their state", servers=5, compacting=(0, 1))
+def snapshot_behind_the_state(stage: Stage) -> None:
+    """Checks that neither a follower with its own snapshot nor one without goes back to the snapshot's index."""
+    stage.elect(0, range(5))
+    stage.send(range(5), rounds=1)
+    stage.cluster.server(0).call("be_busy", 1.5)  # the leader's snapshot comes last
+    _commit_without_replies(stage)
+    stage.until(lambda: all(stage.has_applied(server, SNAPSHOT_AT + 1) for server in (1, 2)), "two followers apply")
     stage.turn(0, [3, 4])
     _await_snapshot(stage, 0)
     stage.agree([1, 2])
@@ -141,6 +184,8 @@ def late_snapshot_reply(stage: Stage) -> None:
     stage.release(0, [2])
     stage.release(0)
     stage.linger()
+    stage.elect(1, [2])
+    stage.agree([2])  # this replaces the entry that only server 0 has
 
 
 @situation("delivers a snapshot from a replaced leader", compacting=(0,))

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable
 
+from labrpc.base.host_names import is_clerk
 from labrpc.simulation.held_messages import Flight, HeldMessages, Treatment
 from labrpc.wire.journal import Faulted
 from tester.base.text import listed
@@ -15,7 +16,7 @@ from tester.clusters.chosen_leader import fire_timers, is_of_a_rival, set_slow
 from tester.clusters.raft_cluster import RaftCluster
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["COPY", "DROP", "HOLD", "NotReached", "Stage", "first", "only_to", "replies", "requests"]
+__all__ = ["COPY", "DROP", "HOLD", "MOMENT", "NotReached", "Stage", "first", "only_to", "replies", "requests"]
 
 __tracebackhide__ = True
 
@@ -24,9 +25,11 @@ PASS, DROP, HOLD, COPY = Treatment.PASS, Treatment.DROP, Treatment.HOLD, Treatme
 Screen = Callable[[Flight], Treatment]
 """Decides about the requests of the server that acts, and about the replies to them."""
 
-_MOMENT = 0.02
+MOMENT = 0.02
 """The time in seconds that the usual designs need to answer a request, and to act on the reply."""
 _PATIENCE = 10.0
+_REPAIR_ROUNDS = 5
+"""Enough requests to repair the short logs of the scripts, even at one entry for each request."""
 _MOST_OLD_REQUESTS = 100
 """An old leader that is refused without being told the new term may retry at once, thousands of times."""
 _MOST_HELD = 6
@@ -63,14 +66,20 @@ def first(count: int) -> Screen:
 class Stage:
     """Drives a new cluster, in which server 0 acts first. A move raises `NotReached` if it does not succeed in time."""
 
-    def __init__(self, cluster: RaftCluster, *, restarts: bool = False) -> None:
-        self.cluster, self._restarts = cluster, restarts
-        self._actor, self._reach = 0, list[int]()
+    def __init__(self, cluster: RaftCluster, *, restarts: bool = False, takes_snapshots: bool = False) -> None:
+        self.cluster = cluster
+        self.restarts, self.takes_snapshots = restarts, takes_snapshots
+        self.has_time_limits = False
+        """Whether a call that does not return in time fails the test. A script sets this while it delays nothing."""
+        self.actor, self._reach = 0, list[int]()
+        self.clients_requests: Counter[str] = Counter()
+        """How many requests each clerk has sent to a server while that server acted."""
         self._screens: tuple[Screen, ...] = ()
         self._sent: Counter[tuple[int, str]] = Counter()
         """How many requests the server that acts has sent in this turn, by target and method."""
         self._messages = HeldMessages(cluster.coordinator)
         self._messages.screen(self._decide)
+        cluster.rafts[0].begin_script()
         cluster.events.are_certain = cluster.network.events.are_certain = True
         cluster.coordinator.limits_lock_waits = cluster.rafts[0].timers.judges = False
         for server in range(1, cluster.n):
@@ -81,13 +90,13 @@ class Stage:
     def turn(self, actor: int, to: Iterable[int], *screens: Screen) -> None:
         """From now on, only the requests of `actor` arrive, and only at the servers `to`, if the `screens` allow it."""
         reach = sorted({*to} - {actor})
-        if actor != self._actor:
-            set_slow(self.cluster, self._actor, True)
+        if actor != self.actor:
+            set_slow(self.cluster, self.actor, True)
             set_slow(self.cluster, actor, False)
-        if (actor, reach) != (self._actor, self._reach):
+        if (actor, reach) != (self.actor, self._reach):
             targets = f"server{'s' * (len(reach) > 1)} {listed(reach)}"
             self._record("turn", f"all requests but those of server {actor} to {targets}" if reach else "all requests")
-        self._actor, self._reach, self._screens = actor, reach, screens
+        self.actor, self._reach, self._screens = actor, reach, screens
         self._sent.clear()
 
     def campaign(self, candidate: int, to: Iterable[int], *screens: Screen) -> None:
@@ -115,7 +124,7 @@ class Stage:
         for _ in self._attempts(within=_PATIENCE / 2):
             if self._has_sent(VOTE) and min(map(self.term, self._reach)) > newest:  # all have considered its request
                 break
-        self.cluster.sleep(_MOMENT)
+        self.cluster.sleep(MOMENT)
         if self._has_won():
             self.commit(to, 3)
 
@@ -128,16 +137,19 @@ class Stage:
         while self.cluster.now < end:
             self.fire_timer()
             for _ in range(moments):
-                self.cluster.sleep(_MOMENT)
+                self.cluster.sleep(MOMENT)
                 yield
             moments = min(2 * moments, 50)
 
-    def fire_timer(self) -> None:
+    def fire_timer(self, unless: Callable[[], bool] = lambda: False) -> None:
+        """Fires the timers of the server that acts, until it sends a request or `unless()` is true."""
         coordinator, before = self.cluster.coordinator, self._sent.total()
-        self.term(self._actor)  # returns when a server that is starting has set its timers
+        self.term(self.actor)  # returns when a server that is starting has set its timers
         if not coordinator.clock.is_real:
-            self._record("early timer", str(self._actor))
-            fire_timers(self.cluster, str(self._actor), lambda: self._sent.total() > before, coordinator.sleep_ns)
+            self._record("early timer", str(self.actor))
+            fire_timers(
+                self.cluster, str(self.actor), lambda: self._sent.total() > before or unless(), coordinator.sleep_ns
+            )
 
     def _no_new_leader(self, flight: Flight) -> Treatment:
         """Drops a winner's requests. Until its election, an old leader needs its heartbeats to learn the new term."""
@@ -148,7 +160,7 @@ class Stage:
         return any(sent == method for _, sent in self._sent)
 
     def _has_won(self) -> bool:
-        term, is_leader = self.cluster.server(self._actor).get_state()
+        term, is_leader = self.cluster.server(self.actor).get_state()
         return bool(is_leader) and all(term >= self.term(server) for server in self._reach)
 
     # -------------------------------------------------------------- the leader's work
@@ -156,31 +168,31 @@ class Stage:
     def start(self, commands: int = 1) -> int:
         """Gives commands to the server that acts, and returns the index of the last one."""
         for _ in range(commands):
-            index, _, is_leader = self.cluster.server(self._actor).start_surely(self.cluster.command())
+            index, _, is_leader = self.cluster.server(self.actor).start_surely(self.cluster.command())
             if not is_leader:
-                raise NotReached(f"server {self._actor} is still the leader")
+                raise NotReached(f"server {self.actor} is still the leader")
         return int(index)
 
     def commit(self, to: Iterable[int], commands: int = 1, *screens: Screen) -> int:
         """Lets the leader commit commands with the servers `to`, and returns the index of the last one."""
-        self.turn(self._actor, to, *screens)
+        self.turn(self.actor, to, *screens)
         index = self.start(commands)
-        self.until(lambda: self.has_applied(self._actor, index), f"index {index} is committed")
+        self.until(lambda: self.has_applied(self.actor, index), f"index {index} is committed")
         return index
 
     def send(self, to: Iterable[int], *screens: Screen, rounds: int = 2) -> None:
         """Waits until the server that acts has sent `rounds` requests to each of `to`, or else for a second."""
-        self.turn(self._actor, to, *screens)
+        self.turn(self.actor, to, *screens)
 
         def is_done() -> bool:
             return all(self._sent[target, APPEND] + self._sent[target, INSTALL] >= rounds for target in self._reach)
 
-        self.cluster.wait_until(is_done, within=1, every=_MOMENT / 2)
-        self.cluster.sleep(_MOMENT)
+        self.cluster.wait_until(is_done, within=1, every=MOMENT / 2)
+        self.cluster.sleep(MOMENT)
 
     def keep_alone(self, commands: int) -> None:
         """Gives the leader commands that reach nobody."""
-        self.turn(self._actor, [])
+        self.turn(self.actor, [])
         self.start(commands)
 
     def agree(self, to: Iterable[int]) -> None:
@@ -188,16 +200,40 @@ class Stage:
         index = self.commit(to)
         self.until(lambda: all(self.has_applied(server, index) for server in self._reach), "all apply a command")
 
+    def catch_up(self, to: Iterable[int]) -> None:
+        """Waits until the servers `to` have applied all that the leader has applied. Each of them can then win."""
+        self.turn(self.actor, to)
+        index = self._last_applied(self.actor)
+        self.until(lambda: all(self._last_applied(server) >= index for server in self._reach), "all catch up")
+
+    def rush(self, to: Iterable[int]) -> None:
+        """Like `catch_up`, but the leader's heartbeats follow each other at once.
+
+        A follower then learns the new term and applies the new entries at nearly the same time.
+        """
+        self.turn(self.actor, to)
+        for _ in range(_REPAIR_ROUNDS):
+            self.fire_timer()
+            self.cluster.sleep(MOMENT / 4)
+        self.catch_up(to)
+
+    def _last_applied(self, server: int) -> int:
+        """Returns the index of the server's latest command or snapshot. The snapshot may be one of a service."""
+        return self.cluster.rafts[0].trace.servers[str(server)].applied_index
+
     def linger(self) -> None:
         """Gives servers that poll the time to act on what they have received."""
         self.cluster.sleep(0.25)
+
+    def wait_for(self, time: float) -> None:
+        self.cluster.sleep(max(time - self.cluster.now, 0))
 
     # -------------------------------------------------------------- held messages
 
     def await_held(self) -> None:
         """Waits until a request of the server that acts, or a reply to one, is held."""
-        self.until(lambda: self._held_calls(self._actor), f"a message of server {self._actor} is held")
-        self.cluster.sleep(_MOMENT / 4)
+        self.until(lambda: self._held_calls(self.actor), f"a message of server {self.actor} is held")
+        self.cluster.sleep(MOMENT / 4)
 
     def release(self, caller: int, to: Iterable[int] | None = None) -> None:
         """Delivers the held requests of `caller` and the held replies to them, or only those of its calls `to`.
@@ -208,7 +244,7 @@ class Stage:
             if to is None or int(flight.rpc.target) in to:
                 self._record("released message", _described(flight))
                 self._messages.deliver(flight)
-                self.cluster.sleep(_MOMENT / 4)
+                self.cluster.sleep(MOMENT / 4)
 
     def repeat(self, caller: int, to: Iterable[int]) -> None:
         """Like `release`, but keeps holding a copy of each message."""
@@ -221,10 +257,12 @@ class Stage:
         return [flight for flight in self._messages.held if flight.rpc.source.name == str(caller)]
 
     def _decide(self, flight: Flight) -> Treatment:
+        if is_clerk(flight.rpc.source.name):
+            return self._decide_for_a_clerk(flight)
         caller, callee = int(flight.rpc.source.name), int(flight.rpc.target)
-        if caller != self._actor:
+        if caller != self.actor:
             # A follower may acknowledge entries with an RPC of its own.
-            is_answer = callee == self._actor and caller in self._reach and not is_of_a_rival(flight, str(callee))
+            is_answer = callee == self.actor and caller in self._reach and not is_of_a_rival(flight, str(callee))
             return PASS if flight.is_reply or is_answer else DROP
         if not flight.is_reply:
             self._sent[callee, flight.rpc.method] += 1
@@ -234,6 +272,15 @@ class Stage:
         if treatment in (HOLD, COPY) and sum(held.ends == flight.ends for held in self._messages.held) >= _MOST_HELD:
             return DROP if treatment is HOLD else PASS
         return treatment
+
+    def _decide_for_a_clerk(self, flight: Flight) -> Treatment:
+        """Lets a clerk reach only the server that acts, because an old leader would keep the clerk waiting."""
+        if flight.is_reply:
+            return PASS
+        if flight.rpc.target != str(self.actor):
+            return DROP
+        self.clients_requests[flight.rpc.source.name] += 1
+        return PASS
 
     # -------------------------------------------------------------- servers
 
@@ -245,7 +292,7 @@ class Stage:
 
     def may_restart(self, *servers: int) -> None:
         """Restarts servers that have just made a promise, if the situation is played `with_restarts`."""
-        if self._restarts:
+        if self.restarts:
             self.restart(*servers)
 
     def term(self, server: int) -> int:
@@ -254,8 +301,8 @@ class Stage:
     def has_applied(self, server: int, index: int) -> bool:
         return self.cluster.applied.has(str(server), index)
 
-    def until(self, condition: Callable[[], object], step: str) -> None:
-        if not self.cluster.wait_until(condition, within=_PATIENCE, every=_MOMENT / 2):
+    def until(self, condition: Callable[[], object], step: str, *, every: float = MOMENT / 2) -> None:
+        if not self.cluster.wait_until(condition, within=_PATIENCE, every=every):
             raise NotReached(step)
 
     def _record(self, kind: str, detail: str) -> None:

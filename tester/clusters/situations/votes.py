@@ -6,7 +6,7 @@ from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import COPY, HOLD, Stage, only_to, replies, requests
 from tester.judge.trace.raft_exchanges import APPEND, VOTE
 
-__all__ = ["old_terms", "old_votes", "rival_candidates"]
+__all__ = ["deposed_by_a_reply", "old_terms", "old_votes", "rival_candidates"]
 
 
 @situation("delays the requests of two candidates until a third has won their term", servers=5)
@@ -15,12 +15,11 @@ def rival_candidates(stage: Stage) -> None:
     for loser in (1, 2):
         stage.campaign(loser, range(5), requests(HOLD, VOTE))
     stage.elect(0, [3, 4])
-    stage.may_restart(4)
+    stage.release(2, [3, 4])
     stage.send([2, 3], rounds=1)
-    stage.may_restart(0, 3)
+    stage.may_restart(0, 2, 3, 4)
     stage.turn(1, range(5))
-    stage.release(2, [0, 3, 4])
-    stage.release(1)
+    stage.release(1)  # two forgotten votes make server 1 the second leader of the term
     stage.term(1)  # the judge checks the role that it reports
     stage.linger()
 
@@ -34,6 +33,9 @@ def old_votes(stage: Stage) -> None:
         stage.campaign(0, range(5), only_to(voter, VOTE))
     stage.release(0, [1, 2])
     stage.linger()
+    while stage.term(3) < stage.term(0) - 1:
+        stage.campaign(3, [])
+    stage.elect(3, [1, 4])  # in the term of server 0, which must not have won it
     stage.elect(2, range(5))
     stage.turn(0, range(5))
     stage.release(0)
@@ -51,3 +53,18 @@ def old_terms(stage: Stage) -> None:
     stage.may_restart(1)
     stage.release(1)
     stage.release(0)
+
+
+@situation("deposes a leader with a reply, and then delivers a rival's request from the leader's term")
+def deposed_by_a_reply(stage: Stage) -> None:
+    """Checks that the leader does not give up its vote for itself while it stays in its term."""
+    stage.campaign(1, [0], requests(HOLD, VOTE))
+    stage.elect(0, [2])
+    stage.send([2], rounds=1)
+    stage.campaign(2, [])
+    stage.turn(0, [2])
+    stage.linger()  # server 2 refuses the next heartbeat
+    stage.may_restart(0)
+    stage.turn(1, [0, 2])
+    stage.release(1)
+    stage.term(1)  # the judge checks the role that it reports

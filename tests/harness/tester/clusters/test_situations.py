@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
 import re
 
 import pytest
 
 from labrpc.base.code_rules import CALLS_RETURN
-from labrpc.base.verdict import Verdict
+from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.journal import Faulted
 from tester.clusters.run import Options, Plan, Run
-from tester.clusters.situations import commits, logs, races, snapshots, votes
+from tester.clusters.situations import commits, logs, races, service_races, snapshots, submits, votes
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import _MOST_HELD, COPY, HOLD, requests
 from tester.clusters.storm.small_scenario import SMALL
@@ -30,9 +31,9 @@ RAFTS = {design.name: design for design in load_all(ROOT) if "2D" in design.part
 USUAL = "reference", "go-shaped", "a-thread-a-call", "poll-and-broadcast", "only-at-heartbeats", "plain-repair", "actor"
 
 
-def play(script, seed=1, part="2D", **options):
+def play(script, seed=1, part="2D", plan=None, **options):
     """Returns the step that was not reached, the warnings, and the journal's hash."""
-    with contextlib.closing(Run(seed, Options(**options))) as run:
+    with contextlib.closing(Run(seed, Options(**options), plan=plan)) as run:
         run.scope = Scope(part)
         return script.play(run), list(run.warnings), run.journal_hash
 
@@ -44,14 +45,15 @@ def go_shaped(folder, *edits):
 
 def test_every_situation_belongs_to_a_graded_test():
     marks = "".join(line for file in ROOT.glob("tests/labs/*.py") for line in re.findall("@about.*", file.read_text()))
-    assert set(SITUATIONS) <= set(re.findall(r"\.(\w+)", marks))
+    assert {*SITUATIONS, *submits.__all__, *service_races.__all__} <= set(re.findall(r"\.(\w+)", marks))
 
 
 @pytest.mark.exhaustive(but=["reference", "go-shaped"])
 @pytest.mark.parametrize("design", RAFTS)
 def test_no_correct_design_fails_and_the_usual_ones_reach_everything(tmp_path, design):
     solution = plant(RAFTS[design], tmp_path)
-    scripts = [each for script in SITUATIONS.values() for each in (script, script.with_restarts())]
+    restarting = [each for each in SITUATIONS.values() if "may_restart" in inspect.getsource(each.script)]
+    scripts = [*SITUATIONS.values(), *(each.with_restarts() for each in restarting)]
     results = {script.action: play(script, solution=solution)[:2] for script in scripts}
     remarks = {action: result for action, result in results.items() if any(result)}
     assert design not in USUAL or remarks == {}
@@ -73,6 +75,11 @@ OMISSIONS = {
     "no vote for itself": (votes.rival_candidates, "self.voted_for = self.me", "self.voted_for = NOBODY"),
     "a vote of an old term counts": (votes.old_votes, STILL_STANDS, "self.state != CANDIDATE"),
     "the tally is not reset": (votes.old_votes, "    self.tally = 1\n", "    self.tally = self.tally or 1\n"),
+    "a deposed leader keeps its term": (
+        votes.deposed_by_a_reply,
+        f"self.step_down(reply.term)\n            if self.state != LEADER{STILL_LEADS}",
+        f"self.step_down(self.current_term)\n            if self.state != LEADER{STILL_LEADS}",
+    ),
     "an old request gets a vote": (votes.old_terms, "args.term < self.current_term or ", ""),
     "every request truncates": (logs.old_requests, CONFLICTS, "entries or prev < self.last()"),
     "entries truncate": (logs.old_requests, CONFLICTS, "entries"),
@@ -99,6 +106,17 @@ OMISSIONS = {
     "a refusal counts": (commits.minority, "if not reply.success:", "if False:"),
     "an old reply counts": (commits.earlier_leadership, STILL_LEADS, STILL_LEADS[STILL_LEADS.index(":") :]),
     "a snapshot drops the log": (snapshots.snapshot_of_a_prefix, KEEPS_THE_REST, "False"),
+    "a snapshot drops committed entries": (snapshots.snapshot_before_an_acknowledgement, KEEPS_THE_REST, "False"),
+    "a snapshot takes the state back": (
+        snapshots.snapshot_behind_the_state,
+        "if index <= self.commit_index:",
+        "self.last_applied = min(self.last_applied, index - 1)\n            if index <= self.snap_index:",
+    ),
+    "entries after a snapshot are not stored": (
+        snapshots.entries_across_a_snapshot,
+        "prev, entries = self.snap_index, entries[self.snap_index - prev :]",
+        "return AppendEntriesReply(self.current_term, True)",
+    ),
     "a snapshot keeps a conflict": (snapshots.conflicting_snapshot, KEEPS_THE_REST, "True"),
     "an old snapshot is installed": (snapshots.old_snapshot, "index <= self.commit_index", "False"),
     "compacted entries return": (snapshots.entries_across_a_snapshot, "entries[self.snap_index - prev :]", "entries"),
@@ -118,6 +136,27 @@ OMISSIONS = {
         "                    self.state = LEADER\n",
         "                    self.mu.release(); self.mu.acquire(); self.state = LEADER\n",
     ),
+    "an election begins in two steps": (
+        races.winning_candidate,
+        "self.current_term += 1",
+        "self.mu.release(); self.mu.acquire(); self.current_term += 1",
+    ),
+    "the applier reads the log without the lock": (
+        races.compacting_follower,
+        "msg = ApplyMsg(True, self.log",
+        "self.mu.release(); msg = ApplyMsg(True, self.log[self.last_applied - self.snap_index].command, "
+        "self.last_applied); self.mu.acquire(); (self.log",
+    ),
+    "a snapshot is checked before the lock": (
+        races.installing_follower,
+        "rest = []",
+        "self.mu.release(); self.mu.acquire(); rest = []",
+    ),
+    "a snapshot's bytes are read after its index": (
+        races.compacting_leader,
+        'reply = self.peers[peer].call("Raft.install_snapshot", args)',
+        'args.data = self.snap; reply = self.peers[peer].call("Raft.install_snapshot", args)',
+    ),
     "a held vote counts": (races.repeated_candidate, STILL_STANDS, "self.state != CANDIDATE"),
     "a deposed sender goes on": (races.delayed_leader, BEFORE_SENDING, "term = self.current_term; prev ="),
     "a follower appends after a vote": (
@@ -136,6 +175,27 @@ def test_an_omitted_condition_fails_with_every_seed(tmp_path, omission):
         with pytest.raises(AssertionError) as caught:
             play(script, seed, solution=solution)
         assert not re.search("NameError|SyntaxError|AttributeError|TypeError", str(caught.value))
+
+
+WITHOUT_HARM = {
+    "an old request gets a vote": "the reply's term deposes the old candidate",
+    "a snapshot drops the log": "nobody counts the dropped entries; see 'a snapshot drops committed entries'",
+}
+
+
+@pytest.mark.parametrize("omission", [omission for omission in OMISSIONS if omission not in WITHOUT_HARM])
+def test_a_situation_runs_on_until_the_omission_does_harm(tmp_path, omission):
+    script, *edit = OMISSIONS[omission]
+    with pytest.raises(AssertionError) as caught:
+        play(script, plan=Plan(waives_risks=True), solution=go_shaped(tmp_path, edit))
+    assert RULES[Verdict.of(caught.value).rule].shows != "risk"
+
+
+def test_the_save_of_a_resumed_thread_is_probed(tmp_path):
+    solution = go_shaped(tmp_path, ("if index <= self.snap_index:", "if False:"))
+    with pytest.raises(AssertionError) as caught:
+        play(races.compacting_follower, solution=solution)
+    assert RULES[Verdict.of(caught.value).rule].kind == "safety"
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,72 @@
+"""Holds a thread of server 0 at each place in turn, while a script changes the server's state.
+
+    for hold in each_place(stage):
+        with hold.catching():
+            …                   a thread reaches a place that no earlier round has tried, and waits there
+        …                       the state changes
+        hold.release()          the thread goes on with what it has read before
+
+A place is a point just before a thread takes a lock, or just after it has released one. The host finds the places
+while the code runs, so the scripts do not depend on the names of the solution's functions.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+
+from labrpc.wire.journal import Annotated
+from tester.clusters.situations.stage import NotReached, Stage
+
+__all__ = ["Hold", "each_place"]
+
+_MOST_PLACES = 24
+_UNTIL_RELEASED = 60.0
+
+
+class Hold:
+    """One round of a script, in which the threads at one place are held."""
+
+    def __init__(self, stage: Stage, package: str, seconds: float) -> None:
+        self._coordinator, self._judge = stage.cluster.coordinator, stage.cluster.rafts[0]
+        self._package, self._seconds = package, seconds
+        self._is_catching = False
+        self.has_caught = False
+        self._coordinator.journal.subscribe(self._on_note, [Annotated])
+
+    def _on_note(self, note: Annotated) -> None:
+        if self._is_catching and note.tag == "stall":
+            self.has_caught = True
+
+    @contextlib.contextmanager
+    def catching(self) -> Iterator[None]:
+        """Holds the first thread that reaches a new place during the block."""
+        self._is_catching = True
+        self._coordinator.disturb("0", "hold", self._seconds, package=self._package)
+        yield
+        self._is_catching = False
+        if not self.has_caught:
+            self._coordinator.disturb("0", "hold", 0)
+
+    def release(self) -> None:
+        """Lets the held threads go on. What they save is probed, because it may be outdated."""
+        if self.has_caught:
+            self._judge.probe_next_saves("0")
+            self._coordinator.disturb("0", "hold", 0)
+
+
+def each_place(stage: Stage, *, package: str = "", seconds: float = _UNTIL_RELEASED) -> Iterator[Hold]:
+    """Yields one hold for each round, until a round finds no new place. Server 0 must not restart in between.
+
+    Args:
+        package: limits the holds to the threads that run code of this package. Every thread that reaches the place is
+            then held, even if it runs a call of the test.
+        seconds: how long a thread waits if it is not released.
+    """
+    if stage.cluster.coordinator.clock.is_real:
+        raise NotReached("a real thread cannot be held")
+    for _ in range(_MOST_PLACES):
+        hold = Hold(stage, package, seconds)
+        yield hold
+        if not hold.has_caught:
+            return

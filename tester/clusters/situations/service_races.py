@@ -1,0 +1,127 @@
+"""Situations in which a replica goes on while one of the service's threads is outside a critical section."""
+
+from __future__ import annotations
+
+from tester.clusters.cluster import Task
+from tester.clusters.service_cluster import RSMCluster
+from tester.clusters.situations.holds import Hold, each_place
+from tester.clusters.situations.services import Service, service_on
+from tester.clusters.situations.situation import situation
+from tester.clusters.situations.stage import MOMENT, Stage
+
+__all__ = ["delayed_request", "delayed_restore", "delayed_snapshot", "reused_index"]
+
+_SERVICE = "kvraft"
+"""The package of the threads that are held. Raft's own threads have their situations in part 2."""
+
+_COMMIT_TIME = 0.15
+"""Seconds in which a leader commits an entry, even if it sends the entry only with its next heartbeat."""
+_SNAPSHOT_DELAY = 1.0
+_MOST_REQUESTS = 12
+"""Every service takes a snapshot within this many requests, even if it counts entries instead of bytes."""
+
+
+@situation("pauses a thread of the leader's service, and resumes it after its request is committed", cluster=RSMCluster)
+def delayed_request(stage: Stage) -> None:
+    """Checks that a call gets its own result, even if the reader overtakes it and executes a further request."""
+    service = service_on(stage)
+    for hold in each_place(stage, package=_SERVICE):
+        stage.elect(0, [1, 2])
+        service.write([1, 2])
+        with hold.catching():
+            first = _write_briefly(service)
+        second = _write_briefly(service)
+        hold.release()
+        service.finish_promptly(first, second)
+
+
+def _write_briefly(service: Service) -> Task:
+    """Makes a request, and waits until it is committed. Returns the call, which a held thread may keep waiting."""
+    call = service.begin()
+    service.stage.cluster.wait_until(lambda: call.done, within=_COMMIT_TIME, every=MOMENT / 2)
+    return call
+
+
+@situation(
+    "pauses a thread of a replaced leader's service, and resumes it when that server leads again", cluster=RSMCluster
+)
+def reused_index(stage: Stage) -> None:
+    """Checks that an old call neither takes the result of a new call with the same index, nor removes its waiter."""
+    service = service_on(stage)
+    stage.elect(0, [1, 2])
+    for hold in each_place(stage, package=_SERVICE):
+        lost = [service.begin_alone() for _ in range(2)]
+        stage.elect(1, [2])
+        service.write([2])
+        with hold.catching():
+            stage.send([0], rounds=3)  # server 0 loses both entries, and gets one other
+            stage.elect(0, [1, 2])
+        stage.turn(0, [])
+        new = service.begin()
+        hold.release()
+        stage.turn(0, [1, 2])
+        service.finish_promptly(new)
+        service.finish(*lost)
+        stage.catch_up([1, 2])
+
+
+@situation(
+    "pauses a thread of the leader's service while it takes a snapshot", cluster=RSMCluster, compacting=(0, 1, 2)
+)
+def delayed_snapshot(stage: Stage) -> None:
+    """Checks that a snapshot holds exactly the state at its index, by sending it to a server that is behind.
+
+    The store cannot show this mistake, because it refuses a `put` request that it has already executed.
+    """
+    service, cluster = service_on(stage), stage.cluster
+    for hold in each_place(stage, package=_SERVICE, seconds=_SNAPSHOT_DELAY):
+        stage.elect(0, [1, 2])
+        stage.turn(0, [1])
+        with hold.catching():
+            first = _write_until_caught(service, hold)
+        resumes_at = cluster.now + _SNAPSHOT_DELAY
+        # This request may start a snapshot too. That thread still waits while server 2 receives the first snapshot.
+        cluster.sleep(0.6 * _SNAPSHOT_DELAY)
+        second = service.begin()
+        stage.wait_for(resumes_at)
+        stage.send([1, 2], rounds=3)
+        hold.release()
+        service.finish(first, second)
+        stage.catch_up([1, 2])
+        stage.elect(2, [0, 1])
+        service.write([0, 1])
+        stage.catch_up([0, 1])
+
+
+def _write_until_caught(service: Service, hold: Hold) -> Task:
+    """Makes one request after the other until a thread is held. Returns the last call, which may still be waiting."""
+    calls = [service.begin()]
+    while len(calls) < _MOST_REQUESTS:
+        service.stage.until(lambda: calls[-1].done or hold.has_caught, "a request returns")
+        if hold.has_caught:
+            break
+        service.finish(calls[-1])
+        calls.append(service.begin())
+    return calls[-1]
+
+
+@situation(
+    "pauses a thread of a follower's service while it restores a snapshot", cluster=RSMCluster, compacting=(0, 1, 2)
+)
+def delayed_restore(stage: Stage) -> None:
+    """Checks that no request is executed on the state that a snapshot is about to replace."""
+    service = service_on(stage)
+    for hold in each_place(stage, package=_SERVICE):
+        stage.elect(1, [0, 2])
+        service.write_until_compacted([2])
+        with hold.catching():
+            stage.send([0, 2])
+            stage.linger()
+        service.write([0, 2])
+        stage.send([0, 2], rounds=1)
+        stage.linger()
+        hold.release()
+        stage.catch_up([0, 2])
+        stage.elect(0, [1, 2])
+        service.write([1, 2])
+        stage.catch_up([1, 2])

@@ -1,0 +1,219 @@
+"""The moves with which a script gives requests to a service, and checks the results.
+
+The counter of part 3B and the store of part 4 have the same moves, so one script can test both.
+"""
+
+from __future__ import annotations
+
+import reprlib
+from abc import ABC, abstractmethod
+from collections.abc import Iterable
+from typing import cast
+
+from tester.clusters.clerks import Clerk
+from tester.clusters.cluster import Task
+from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster, returning
+from tester.clusters.situations.stage import MOMENT, NotReached, Stage
+from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
+
+__all__ = ["CounterService", "Service", "StoreService", "service_on"]
+
+__tracebackhide__ = True
+
+_MOST_WRITES = 30
+"""A service must take a snapshot within this many requests, or the script ends."""
+_SURELY_WAITING = 0.5
+"""A call to `submit` may give up after a second. For half that time, it cannot have given up by a narrow margin."""
+_KEY = "k"
+
+
+class Service(ABC):
+    """Gives requests to the server that acts. Each request changes the service's state."""
+
+    def __init__(self, stage: Stage) -> None:
+        self.stage = stage
+
+    @abstractmethod
+    def begin(self) -> Task:
+        """Makes a request, and returns when the server has had a moment to act on it."""
+
+    @abstractmethod
+    def finish(self, *calls: Task) -> None:
+        """Waits for the results of `calls`, and checks that they agree with all earlier results."""
+
+    @abstractmethod
+    def begin_alone(self) -> Task:
+        """Makes a request whose entry reaches nobody. The call will get whatever answer this server gives."""
+
+    @abstractmethod
+    def finish_replaced(self, call: Task) -> None:
+        """Checks a call from `begin_alone` at server 0, which has since been sent another entry for its index."""
+
+    def finish_promptly(self, *calls: Task) -> None:
+        """Like `finish`, for calls at a leader that nothing hinders any more."""
+        self.finish(*calls)
+
+    def write(self, to: Iterable[int]) -> None:
+        """Lets the leader execute one request with the servers `to`. The result shows the leader's state."""
+        self.stage.turn(self.stage.actor, to)
+        self.finish(self.begin())
+
+    def write_until_compacted(self, to: list[int]) -> None:
+        """Writes with the servers `to`, until the leader has compacted entries that the other servers lack."""
+        self.write(to)
+        disk = self.stage.cluster.coordinator.disk(str(self.stage.actor))
+        before = disk.durable.snapshot
+        for _ in range(_MOST_WRITES):
+            self.write(to)
+            if disk.durable.snapshot != before:
+                return
+        raise NotReached("the leader takes a snapshot")
+
+
+class CounterService(Service):
+    """Increments the counter by calling `submit`."""
+
+    def __init__(self, stage: Stage) -> None:
+        super().__init__(stage)
+        self._cluster = cast(RSMCluster, stage.cluster)
+        self._values: list[int] = []
+        """The results of the successful increments."""
+        self._began: dict[Task, float] = {}
+
+    def begin(self) -> Task:
+        cluster = self._cluster
+        cluster.unsure += 1
+        call = cluster.spawn(cluster.server(self.stage.actor).submit_surely, "inc")
+        self._began[call] = cluster.now
+        cluster.sleep(MOMENT)
+        return call
+
+    def finish(self, *calls: Task) -> None:
+        self.stage.until(lambda: all(call.done for call in calls), "submit returns")
+        values = [self._value_of(call) for call in calls if call.join()[0] == "OK"]
+        for value in sorted(values):
+            if value in self._values:
+                with self._cluster.examining(returning(value, count=2)):
+                    raise DISTINCT_RESULTS.failed(f"two increments returned the same value, {value}")
+            self._values.append(value)
+            self._cluster.unsure -= 1
+            self._cluster.assert_count(value, len(self._values))
+
+    def _value_of(self, call: Task) -> int:
+        value = call.join()[1]
+        if type(value) is not int:
+            with self._cluster.examining(call):
+                raise RIGHT_COUNT.failed(f"{_result_of(call)}, expected the counter's new value along with OK")
+        return value
+
+    def begin_alone(self) -> Task:
+        self.stage.turn(self.stage.actor, [])
+        return self.begin()
+
+    def finish_replaced(self, call: Task) -> None:
+        self.stage.until(lambda: call.done, "the old leader's submit returns")
+        err, value = call.join()
+        if err == "OK":
+            text = f"{_result_of(call)} on server 0, though no other server has received that request"
+            with self._cluster.examining(call):
+                raise OWN_RESULT.failed(text, 0, has_value=value is not None)
+        self._cluster.unsure -= 1
+
+    def finish_promptly(self, *calls: Task) -> None:
+        """Also checks that a call which is still waiting when its request has been executed returns OK."""
+        cluster, server = self._cluster, self._cluster.server(self.stage.actor)
+        state = server.get_state()
+        expected = max(self._values, default=0) + len(calls)
+        began = min(self._began[call] for call in calls)
+        within = began + _SURELY_WAITING - cluster.now
+        if within > 0 and cluster.wait_until(lambda: server.counter() >= expected, within=within, every=MOMENT / 2):
+            cluster.sleep(MOMENT)
+            for call in [call for call in calls if not call.done]:
+                self._demand_success(call, state)
+        self.finish(*calls)
+
+    def _demand_success(self, call: Task, state: tuple[int, bool]) -> None:
+        leader, executed_after = self.stage.actor, self._cluster.now - self._began[call]
+        self.stage.has_time_limits = True  # a call that has missed its result may wait forever
+        err, _ = call.join()
+        self.stage.has_time_limits = False
+        if err != "OK" and self._cluster.server(leader).get_state() == state:
+            text = (
+                f"{_result_of(call)} on server {leader}, though that server is still the leader and had executed the "
+                f"request within {executed_after:.1f} s; the call has missed its result"
+            )
+            with self._cluster.examining(call):
+                raise GETS_ITS_RESULT.failed(text, leader)
+
+
+def _result_of(call: Task) -> str:
+    return f"submit('inc') returned {reprlib.repr(tuple(call.join()))}"
+
+
+class StoreService(Service):
+    """Writes different values to one key through clerks, and checks that the history is linearizable."""
+
+    def __init__(self, stage: Stage) -> None:
+        super().__init__(stage)
+        self._cluster = cast(ReplicatedKVCluster, stage.cluster)
+        self._clerks: dict[Task, Clerk] = {}
+        """The clerk of each unfinished call."""
+        self._idle: list[Clerk] = []
+        self._puts = 0
+        self._version = 0
+
+    def begin(self) -> Task:
+        call = self._put()
+        self._cluster.sleep(MOMENT)
+        return call
+
+    def _put(self) -> Task:
+        """Starts a `put` call, and waits until its request is on its way to the server that acts."""
+        self._puts += 1
+        clerk = self._idle.pop() if self._idle else self._cluster.clerk()
+        before = self.stage.clients_requests[clerk.name]
+        call = self._cluster.spawn(clerk.put, _KEY, f"value {self._puts}", self._version)
+        self._clerks[call] = clerk
+        self.stage.until(
+            lambda: self.stage.clients_requests[clerk.name] > before, "a clerk asks the leader", every=0.001
+        )
+        return call
+
+    def finish(self, *calls: Task) -> None:
+        self.stage.until(lambda: all(call.done for call in calls), "put returns")
+        self._idle += [self._clerks.pop(call) for call in calls]
+        get = self._cluster.spawn(self._idle[-1].get, _KEY)
+        self.stage.until(lambda: get.done, "get returns")
+        self._cluster.assert_linearizable()
+        _, self._version, _ = get.join()
+
+    def begin_alone(self) -> Task:
+        self.stage.turn(self.stage.actor, [])
+        call = self._put()
+        # A paused clerk receives this server's answer, no matter how short its timeout is.
+        self._cluster.network.pause(self._clerks[call].name)
+        self._cluster.sleep(MOMENT)
+        return call
+
+    def begin_unanswered(self) -> Task:
+        """Makes a request that the server executes, but whose clerk hears no reply. `resume` lets the clerk retry."""
+        call = self._put()
+        clerk = self._clerks[call].name
+        self._cluster.network.pause(clerk)
+        self._cluster.network.cut(self.stage.actor, clerk)
+        self.stage.linger()
+        self._cluster.network.heal()
+        return call
+
+    def resume(self, call: Task) -> None:
+        self._cluster.network.resume(self._clerks[call].name)
+
+    def finish_replaced(self, call: Task) -> None:
+        self._cluster.sleep(1)  # server 0 has a slow clock, and may poll for its result
+        self.resume(call)
+        self.finish(call)
+
+
+def service_on(stage: Stage) -> Service:
+    """Returns the moves for the service that runs on the stage's cluster."""
+    return CounterService(stage) if isinstance(stage.cluster, RSMCluster) else StoreService(stage)

@@ -1,0 +1,114 @@
+"""The correct stores reach every scripted situation of parts 3B to 4B, and each situation exposes its mistakes."""
+
+from __future__ import annotations
+
+import pytest
+
+from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.base.verdict import Verdict
+from tester.clusters.clerks import RIGHT_RESULT
+from tester.clusters.situations import service_races, submits
+from tester.instructor.correct_designs import load_all
+from tester.judge.graded_rules import GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import attempt, changed_reference, plant, plant_mutant
+from tests.harness.tester.clusters.test_situations import play
+
+OF_THE_STORE = (
+    submits.replaced_entry,
+    submits.own_entry_returns,
+    submits.replayed_entries,
+    submits.covered_by_a_snapshot,
+    service_races.delayed_request,
+)
+SITUATIONS = [
+    *(getattr(file, name) for file in (submits, service_races) for name in file.__all__),
+    *(script.on_the_store() for script in OF_THE_STORE),
+    submits.own_entry_returns.with_restarts(),
+    submits.covered_by_a_snapshot.with_restarts(),
+    submits.retried_put.with_snapshots().with_restarts(),
+]
+STORES = {design.name: design for design in load_all(ROOT) if design.name.startswith(("reference", "store"))}
+
+
+@pytest.mark.exhaustive(but=["reference", "store-that-polls"])
+@pytest.mark.parametrize("design", STORES)
+def test_every_correct_store_reaches_every_situation(tmp_path, design):
+    solution = plant(STORES[design], tmp_path)
+    missed = [(script.action, play(script, part="4B", solution=solution)[0]) for script in SITUATIONS]
+    assert [(action, step) for action, step in missed if step] == []
+
+
+def failure_of(script, solution, seed=1):
+    with pytest.raises(AssertionError) as caught:
+        play(script, seed, part="4B", solution=solution)
+    return Verdict.of(caught.value)
+
+
+MUTANTS = [
+    ("waiter-noted-late-gives-up-after-2-seconds", service_races.delayed_request, GETS_ITS_RESULT),
+    ("waiter-noted-after-start", service_races.delayed_request, CALLS_RETURN),
+    ("entry-known-by-its-index-and-server", submits.own_entry_returns, OWN_RESULT),
+    ("submits-numbered-by-each-server", submits.replaced_entry, OWN_RESULT),
+    ("snapshot-answers-all-it-covers", submits.covered_by_a_snapshot, OWN_RESULT),
+    ("snapshot-thread-takes-the-lock-first", service_races.delayed_snapshot, RIGHT_COUNT),
+]
+
+
+@pytest.mark.parametrize(("mutant", "script", "rule"), MUTANTS, ids=[mutant for mutant, *_ in MUTANTS])
+def test_a_mutant_fails_with_every_seed(tmp_path, mutant, script, rule):
+    solution = plant_mutant(mutant, tmp_path)
+    for seed in range(1, 6):
+        assert failure_of(script, solution, seed).breaks(rule)
+
+
+START_UNDER_THE_LOCK = """        with self.mu:
+            if self.killed:
+                return None, 0
+            index, term"""
+CHANGES = {
+    "a waiter is noted without any lock": (
+        service_races.delayed_request,
+        START_UNDER_THE_LOCK,
+        "        if True:\n            index, term",
+    ),
+    "an old call removes the waiter of a new one": (
+        service_races.reused_index,
+        "if self.waiters.get(index) is waiter:",
+        "if index in self.waiters:\n                del self.waiters[index]\n                waiter.done.set()\n"
+        "            else:",
+    ),
+    "a new thread restores the snapshot": (
+        service_races.delayed_restore,
+        "self._install(message)\n",
+        "threading.Thread(target=lambda m=message: (self.raft.get_state(), self._install(m))).start()\n",
+    ),
+    "the ids begin again after a restart": (
+        submits.own_entry_returns.with_restarts(),
+        "id = random.getrandbits(62)",
+        "self.count = id = getattr(self, 'count', 1000 * self.raft.me) + 1",
+    ),
+}
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_another_mistake_of_the_same_kind_fails(tmp_path, change):
+    script, before, after = CHANGES[change]
+    solution = changed_reference(tmp_path, before, after, "kvraft/rsm.py")
+    assert "Error" not in str(failure_of(script, solution))
+
+
+def test_a_clerk_that_reports_a_retried_put_as_refused_fails(tmp_path):
+    assert failure_of(submits.retried_put, plant_mutant("never-maybe", tmp_path)).rule == "certain-version"
+
+
+@pytest.mark.parametrize("script", [service_races.delayed_request, submits.retried_put], ids=["held", "with clerks"])
+def test_processes_give_the_same_run_as_threads(script):
+    assert play(script, part="4B", servers="processes") == play(script, part="4B")
+
+
+def test_a_replicated_store_that_answers_version_for_a_missing_key_is_told_so(tmp_path):
+    solution = plant_mutant("replicated-store-refuses-a-missing-key-as-version", tmp_path)
+    verdict = Verdict.of(attempt("test_basic", 1, solution=solution))
+    assert verdict.breaks(RIGHT_RESULT)
+    assert "expected NO_KEY because the key does not exist" in str(verdict)
