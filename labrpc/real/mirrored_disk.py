@@ -61,6 +61,12 @@ class MirroredDisk(LatestContents):
         self._host = host
         self._mu = threading.Lock()
         self._count = 0
+        # Guards the next two fields. It is not `_mu`, which a thread holds while it waits for the supervisor's socket.
+        self._order_mu = threading.Lock()
+        # The number of the latest save that is finished. Invariant: all earlier saves are finished too.
+        self._finished = 0
+        # Durable saves that wait for the previous save to be finished, by number.
+        self._early: dict[int, MirroredSave] = {}
         self._disk = DiskPersister(folder, on_failure=self._on_failure)
         self._latest = Contents(self._disk.read_raft_state(), self._disk.read_snapshot())
 
@@ -81,10 +87,27 @@ class MirroredDisk(LatestContents):
         return save
 
     def _on_saved(self, number: int, save: MirroredSave) -> None:
+        """Finishes a durable save, or leaves it to the thread that has yet to finish the previous one.
+
+        The writer thread usually calls this. If the save was durable before its callback was added, the saving thread
+        calls it, and may overtake the writer. That thread must neither wait for the earlier saves nor finish them,
+        because it may hold a lock that their callbacks need.
+        """
+        with self._order_mu:
+            if number > self._finished + 1:
+                self._early[number] = save
+                return
         if self.is_calling_back():
             context.enter(self._host)  # for the callbacks of the code under test
-        self._host.emit(frames.Saved(self._host.instant(), number))
-        save.finish()
+        try:
+            self._host.emit(frames.Saved(self._host.instant(), number))
+            save.finish()
+        finally:  # a callback that raises must not hold up the later saves
+            with self._order_mu:
+                self._finished = number
+                following = self._early.pop(number + 1, None)
+            if following is not None:
+                self._on_saved(number + 1, following)
 
     def is_calling_back(self) -> bool:
         """Whether the caller runs inside the callback of a save. Such a caller must not wait for another save."""

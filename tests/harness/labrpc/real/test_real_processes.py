@@ -272,6 +272,41 @@ def test_a_save_that_is_durable_at_once_is_reported_by_who_saved(tmp_path, monke
     assert [type(effect) for effect in told.effects] == [frames.Save, frames.Saved] * 2
 
 
+@pytest.mark.parametrize("raises", [False, True], ids=["a callback is slow", "and then raises"])
+def test_a_save_that_is_durable_at_once_does_not_overtake_an_earlier_one(tmp_path, monkeypatch, raises):
+    is_handed_over, is_calling_back, may_return = threading.Event(), threading.Event(), threading.Event()
+    take = DiskPersister._take
+    # The writer waits for all three saves, and commits them together.
+    monkeypatch.setattr(DiskPersister, "_take", lambda self: is_handed_over.wait(60) and take(self))
+    told: Any = Told()
+    disk = MirroredDisk(str(tmp_path), told)
+    hand_over = disk._disk.save_async
+    monkeypatch.setattr(threading, "excepthook", lambda failure: None)
+
+    def slow_callback(_: Any) -> None:
+        is_calling_back.set()
+        may_return.wait(60)
+        if raises:
+            raise RuntimeError
+
+    def at_once(*contents: Any) -> Any:
+        future = hand_over(*contents)
+        is_handed_over.set()
+        assert is_calling_back.wait(60)
+        return future
+
+    disk.save_async(b"1").add_done_callback(slow_callback)
+    second = disk.save_async(b"2")
+    monkeypatch.setattr(disk._disk, "save_async", at_once)
+    third = disk.save_async(b"3")
+    were_done = second.done(), third.done()
+    may_return.set()
+    third.result(60)
+
+    assert were_done == (False, False)
+    assert [effect.number for effect in told.effects if type(effect) is frames.Saved] == [1, 2, 3]
+
+
 def test_a_callback_of_a_save_may_hand_over_another_but_not_wait_for_it(tmp_path, monkeypatch):
     disk = MirroredDisk(str(tmp_path), cast(Any, Told()))
     errors: queue.Queue[BaseException | None] = queue.Queue()
