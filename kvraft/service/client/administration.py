@@ -135,7 +135,8 @@ class Administration:
                 async with self._connections.open(node) as channel:
                     stub = rpc.KVStub(channel)
                     # The call itself may take long, so detect a hung node first with a quick status request.
-                    status = await self._unary("Status", pb.StatusRequest(), stub, patience)
+                    with route.observing(node):
+                        status = await self._unary("Status", pb.StatusRequest(), stub, patience)
                     route.learn(status.members)  # a leader that removes itself cannot name its successor
                     answer = await call(stub, max(deadline - time.monotonic(), 0.0))
             except (grpc.aio.AioRpcError, TimeoutError) as error:

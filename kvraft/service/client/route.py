@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import itertools
 import random
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 __all__ = ["ATTEMPT_SECONDS", "MOST_PATIENCE_SECONDS", "PAUSE_SECONDS", "PROBE_SECONDS", "Route"]
@@ -74,6 +75,13 @@ class Route:
         """
         seconds = min(seconds, MOST_PATIENCE_SECONDS)
         self._response_seconds[node] = max(seconds, (self._response_seconds.get(node, 0.0) + seconds) / 2)
+
+    @contextlib.contextmanager
+    def observing(self, node: str) -> Iterator[None]:
+        """Records the duration of the block as a response time of `node`, unless the block raises an exception."""
+        began = time.monotonic()
+        yield
+        self.observe(node, time.monotonic() - began)
 
     def learn(self, members: Any) -> None:
         """Replaces the list of nodes with the members in a `Members` message, unless a newer message was seen.

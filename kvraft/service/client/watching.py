@@ -52,8 +52,9 @@ async def watch(
             async with client.connections.open(node) as channel:
                 call = rpc.KVStub(channel).Watch(request, metadata=client.metadata)
                 async with asyncio.timeout(None if timeout is None else lost_at + timeout - time.monotonic()):
-                    await _accepted(call, node, route, expired)
+                    response_seconds = await _accepted(call, node, route, expired)
                     first = await call.read()
+                route.observe(node, response_seconds)  # only now, because `read` raises if the node was unreachable
                 seen.expect_again()
                 while first is not grpc.aio.EOF:
                     if news := seen.news([first, *first.more], route):
@@ -92,13 +93,16 @@ async def watch(
         await asyncio.sleep(min(PAUSE_SECONDS[0] * 2 ** min(failures, 8), PAUSE_SECONDS[1]))
 
 
-async def _accepted(call: Any, node: str, route: Route, expired: dict[str, float]) -> None:
-    """Waits until `node` accepts the watch, which it does at once even if it must catch up first.
+async def _accepted(call: Any, node: str, route: Route, expired: dict[str, float]) -> float:
+    """Waits until `node` accepts the watch or the call fails, and returns how many seconds that took.
+
+    A node accepts a watch at once, even if it must catch up first.
 
     Raises:
         TimeoutError: it is time to ask another node. `expired` then has the timeout that was too short for this one.
     """
     patience = route.patience_with(node, expired=expired.pop(node, 0.0))
+    began = time.monotonic()
     try:
         async with asyncio.timeout(patience if len(route.nodes) > 1 else None):
             await call.initial_metadata()
@@ -106,6 +110,7 @@ async def _accepted(call: Any, node: str, route: Route, expired: dict[str, float
         expired[node] = patience
         route.be_more_patient(node)
         raise
+    return time.monotonic() - began
 
 
 class _Seen:

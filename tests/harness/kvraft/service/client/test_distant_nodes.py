@@ -82,6 +82,25 @@ def test_a_client_finds_the_leader_again_after_its_link_has_become_slow(links):
     on_loop(ask_twice())
 
 
+async def ask_for_status(client):
+    assert (await client.status(client.nodes[0], timeout=90)).role == "leader"
+
+
+@pytest.mark.parametrize("call", [get, watch, administer, ask_for_status])
+def test_each_kind_of_call_leaves_the_next_one_enough_time_for_a_distant_node(links, call):
+    nodes, dial, set_links = links
+    round_trip = 0.4
+
+    async def ask():
+        set_links(*[Conditions(delay=round_trip / 2)] * 3)
+        async with AsyncClient(nodes, dial=dial, timeout=90) as client:
+            await call(client)
+            client._route.answered()  # as after any answer of the leader, the doubled timeouts are gone
+            return client._route.patience_with(nodes[0])
+
+    assert on_loop(ask()) >= route.RESPONSE_TIMES * round_trip
+
+
 def test_a_watch_leaves_a_frozen_node_before_grpc_gives_up(links, monkeypatch):
     nodes, dial, set_links = links
     errors = []
