@@ -172,7 +172,7 @@ def read_result(file: Path) -> Result:
         data = json.loads(file.read_bytes())
     except OSError as error:
         raise UsageError(f"cannot read {file}: {error.strerror}") from None
-    except ValueError as error:
+    except (ValueError, RecursionError) as error:
         raise UsageError(f"{file} is not JSON, so not a result of kvraft bench --json: {error}") from None
     try:
         return Result.from_json(data)

@@ -29,6 +29,8 @@ FORMATS: Final = ("auto", "jsonl", "edn")
 _JSON: Final = re.compile(r'\[?\s*\{\s*["}]')
 _EDN: Final = re.compile(r"[\[(]?[\s,]*([{;\])]|#[\w:])")
 _SNIFFED_LINES: Final = 3
+_MOST_GZIP_LAYERS: Final = 20
+"""A download may compress a file a second time. Hundreds of layers would exhaust Python's stack."""
 
 
 def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = "auto") -> History | list[JepsenEvent]:
@@ -44,11 +46,14 @@ def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = 
         raise UsageError(f"it is damaged or truncated: {error}") from error
 
 
-def _text_lines(file: Any) -> Iterator[str]:
+def _text_lines(file: Any, layers: int = 0) -> Iterator[str]:
     buffered = io.BufferedReader(file)
     head = buffered.peek(6)
     if head.startswith(b"\x1f\x8b"):
-        return _text_lines(gzip.GzipFile(fileobj=buffered))
+        if layers == _MOST_GZIP_LAYERS:
+            raise UsageError(f"it was compressed with gzip more than {_MOST_GZIP_LAYERS} times; decompress it first")
+        # Without `mode`, GzipFile takes that of `buffered`, which is a number if that is a GzipFile of Python 3.11.
+        return _text_lines(gzip.GzipFile(fileobj=buffered, mode="rb"), layers + 1)
     if head.startswith(b"JEPSEN"):
         raise UsageError("it is Jepsen's binary store; check the history.edn or history.txt beside it")
     if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):

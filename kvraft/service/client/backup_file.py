@@ -88,6 +88,8 @@ def read_backup(path: Path) -> Iterator[Key]:
                 found = _decode(line) if line else last
             except (msgspec.DecodeError, UnicodeDecodeError) as error:
                 raise UsageError(f"{path} is damaged in line {number} ({error}); use another copy") from None
+            except RecursionError:
+                raise UsageError(f"{path} is damaged in line {number} (nested too deeply); use another copy") from None
             if isinstance(found, tuple):
                 digest.update(line)
                 count += 1
@@ -127,6 +129,6 @@ def _version_of(file: IO[bytes]) -> Any:
     """Reads the first line of a backup and returns its format version, or None if the file is not a backup."""
     try:
         head = msgspec.json.decode(file.readline(1000).removeprefix(codecs.BOM_UTF8), type=dict)
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         return None
     return head.get("version") if head.get("format") == _HEAD["format"] else None

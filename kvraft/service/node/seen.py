@@ -43,7 +43,7 @@ def read_seen(data: Path) -> Record | None:
         return msgspec.json.decode((data / SEEN).read_bytes().decode("utf-8-sig"), type=Record)
     except FileNotFoundError:
         return None
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise UsageError(
             f"{data / SEEN} is damaged ({error}). If the rest of the directory is as the node left it, delete that file"
         ) from None

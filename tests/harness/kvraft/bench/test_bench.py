@@ -204,8 +204,9 @@ def test_a_bad_token(quick_disks, local, tmp_path):
         ("[1]", "holds no result"),
         ('{"format": "kvraft load", "version": 2}', "format version 2 (expected 1)"),
         ('{"format": "kvraft load", "version": 1}', "damaged"),
+        ("[" * 100_000, "is not JSON"),
     ],
-    ids=["missing", "text", "other", "version", "damaged"],
+    ids=["missing", "text", "other", "version", "damaged", "nested"],
 )
 def test_files_that_hold_no_result_are_refused(tmp_path, text, message):
     file = tmp_path / "file.json"

@@ -85,6 +85,8 @@ def test_a_value_that_is_too_long_refuses_the_first_part_already(local, file):
         (lambda data: data.replace(b"key 77", b"key 78"), "has been changed"),
         (lambda data: data.replace(b'"version":1', b'"version":2'), "of version 2"),
         (lambda data: b"\x1f\x8b\xff", "is no backup"),
+        (lambda data: data + b'{"a":' * 100_000, "nested too deeply"),
+        (lambda data: b'{"a":' + b"[" * 100_000, "is no backup; name a file"),
     ],
 )
 def test_a_damaged_backup_is_refused_before_anything_is_changed(local, file, harm, told):

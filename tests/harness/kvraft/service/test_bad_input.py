@@ -22,7 +22,8 @@ from kvraft.service import AsyncClient, Client, Limits, Listener, Refused
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.consensus.timing import Timing
-from kvraft.service.node.identity import check_identity, claim
+from kvraft.service.node.identity import check_identity, claim, joined_with, read_identity
+from kvraft.service.node.seen import read_seen
 from kvraft.service.node.settings import Settings, parse_peers, read_token
 from labrpc.errors import UsageError
 from tests.harness.kvraft.conftest import PATIENT, kvraft_process, on_loop
@@ -138,6 +139,15 @@ def test_a_damaged_log_stops_its_node_and_no_other(local):
         assert re.match(rf"kvraft: {log} is damaged at byte \d+: .*put a new server in its place", done.stderr)
         assert client.put("a", "on", 10) is Err.OK
         assert log.read_bytes() == data
+
+
+@pytest.mark.parametrize(
+    ("name", "read"), [("identity.json", read_identity), ("identity.json", joined_with), ("seen.json", read_seen)]
+)
+def test_a_file_of_a_node_that_is_nested_too_deeply_is_refused(tmp_path, name, read):
+    (tmp_path / name).write_text('{"a":' * 100_000)
+    with pytest.raises(UsageError, match=name):
+        read(tmp_path)
 
 
 def test_a_peer_that_belongs_elsewhere_is_refused(local, caplog):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import io
 from pathlib import Path
 
@@ -23,6 +24,23 @@ def read(data: bytes, model: str = "cas-register", **reading):
 
 def jepsen(*lines: str, model: str = "cas-register") -> list[Operation]:
     return read("\n".join(lines).encode(), model, failed_cas_compared=True)[0]
+
+
+def gzipped(data: bytes, times: int) -> bytes:
+    for _ in range(times):
+        data = gzip.compress(data)
+    return data
+
+
+@pytest.mark.parametrize("times", [2, 20])
+def test_a_history_may_be_compressed_several_times(times):
+    data = (DATA / "jepsen-history.edn").read_bytes()
+    assert read_any(io.BytesIO(gzipped(data, times))) == read_any(io.BytesIO(data))
+
+
+def test_a_history_that_was_compressed_too_often_is_refused():
+    with pytest.raises(UsageError, match="more than 20 times"):
+        read(gzipped(b"{}", 21))
 
 
 def test_a_log_in_porcupines_style_is_read():
