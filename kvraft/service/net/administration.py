@@ -68,11 +68,11 @@ class Administration:
         if request.key_bytes > limits.key_bytes or request.value_bytes > limits.value_bytes:
             raise UsageError(
                 f"the backup needs nodes with --max-key {request.key_bytes} and --max-value {request.value_bytes} or "
-                f"more; these have {limits.key_bytes} and {limits.value_bytes}"
+                f"more; node {node.settings.id} has {limits.key_bytes} and {limits.value_bytes}"
             )
         for key, value in zip(part.keys, part.values, strict=True):
             if problem := node.problem(key, value):
-                raise UsageError(f"key {key[:80]!r}: {problem} (--max-key, --max-value)")
+                raise UsageError(f"key {key[:80]!r}: {problem}")
         if problem := node.store.why_not_restore(request):
             raise UsageError(problem)
         node.members.check_programs(node.raft.membership)

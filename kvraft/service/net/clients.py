@@ -158,7 +158,8 @@ class Clients(Administration, Listener):
                     size, most = batch.ByteSize(), self.node.settings.limits.message_bytes
                     self.node.listeners.tell("client_bytes", size, 0)
                     if size > most and len(batch.operations) + len(batch.gets) > 1:  # one alone is answered INVALID
-                        detail = f"a message of {size} bytes, this cluster takes at most {most}"
+                        node = self.node.settings.id
+                        detail = f"the message has {size} bytes, but node {node} takes at most {most} (--max-message)"
                         await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, detail)
                     await pipeline.submit(batch)
                     del batch  # it would stay in memory until the next one comes

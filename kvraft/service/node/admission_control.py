@@ -59,9 +59,10 @@ class Intake:
             return "the key is empty"
         if 4 * len(key) <= limits.key_bytes and 4 * len(value or "") <= limits.value_bytes:
             return ""
+        node = self.settings.id
         for name, text, most in (("key", key, limits.key_bytes), ("value", value, limits.value_bytes)):
             if text is not None and (size := len(text.encode())) > most:
-                return f"the {name} has {size} bytes, this cluster takes at most {most}"
+                return f"the {name} has {size} bytes, but node {node} takes at most {most} (--max-{name})"
         return ""
 
     @property

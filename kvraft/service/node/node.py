@@ -279,7 +279,8 @@ class Node:
         operation.began = time.monotonic()
         intake = self.intake
         intake.under_way += 1
-        if problem := intake.problem(operation.key, operation.value):
+        # Only the leader's --max-value applies. It may be higher than that of this node, which redirects the client.
+        if problem := intake.problem(operation.key, operation.value if intake.is_leading else None):
             self._finish(operation, pb.Result(err=pb.INVALID, detail=problem))
         elif intake.under_way > self.settings.limits.operations:
             self._finish(operation, pb.Result(err=pb.BUSY, detail=intake.busy))

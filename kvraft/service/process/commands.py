@@ -139,7 +139,9 @@ def serve(
         ),
     ] = "index",
     max_key: Annotated[int, typer.Option(help="The maximum size of a key in the store, in bytes.")] = Limits.key_bytes,
-    max_value: Annotated[int, typer.Option(help="The maximum size of a value, in bytes.")] = Limits.value_bytes,
+    max_value: Annotated[
+        int, typer.Option(help="The maximum size of a value that this node accepts while it is the leader, in bytes.")
+    ] = Limits.value_bytes,
     max_message: Annotated[
         int, typer.Option(help="The maximum size of a message from a client, in bytes.")
     ] = Limits.message_bytes,

@@ -401,7 +401,7 @@ def test_what_is_too_large_is_refused_and_harms_nobody(local):
     cluster = local()
     limits = cluster.node(0).settings.limits
     with cluster.client() as client:
-        with pytest.raises(Refused, match=rf"the key has {limits.key_bytes + 1} bytes, this cluster takes at most"):
+        with pytest.raises(Refused, match=rf"the key has {limits.key_bytes + 1} bytes, but node \d takes at most"):
             client.put("k" * (limits.key_bytes + 1), "v", 0)
         with pytest.raises(Refused, match=r"the value has 1048578 bytes"):
             client.put("k", "ä" * (limits.value_bytes // 2 + 1), 0)
@@ -411,7 +411,23 @@ def test_what_is_too_large_is_refused_and_harms_nobody(local):
         assert len(client.get("k" * limits.key_bytes)[0]) == limits.value_bytes
 
 
-@pytest.mark.parametrize(("size", "text"), [(5_000_000, "this cluster takes"), (20_000_000, "no cluster takes")])
+@pytest.mark.parametrize("size", [200, 6 << 20], ids=["short", "longer than a follower's whole budget"])
+def test_the_limit_of_the_leader_decides_about_a_value(local, size):
+    cluster = local(limits=Limits(value_bytes=100, waiting_bytes=1 << 20))
+    cluster.stop(0)
+    cluster.start(0, limits=Limits(value_bytes=size, message_bytes=8 << 20))
+    cluster.make_leader(0)
+    followers = cluster.followers()
+
+    with Client([cluster.peers[number] for number in followers], timeout=60) as client:
+        assert client.put("a", "x" * size, 0) is Err.OK
+        with pytest.raises(Refused, match=rf"node 0 takes at most {size} \(--max-value\)"):
+            client.put("b", "x" * (size + 1), 0)
+
+    eventually(lambda: all(len(cluster.node(number).store.entry("a")[0]) == size for number in followers))
+
+
+@pytest.mark.parametrize(("size", "text"), [(5_000_000, "--max-value"), (20_000_000, "no cluster takes")])
 def test_what_is_longer_than_a_message_is_refused_and_holds_up_nobody(local, size, text):
     with local(1).client() as client:
         client.put("a", "1", 0)

@@ -61,7 +61,7 @@ def test_each_get_has_its_own_answer(local, reads):
         client.put("b", "", 0)
         futures = [client.get_later(key, reads=reads) for key in ("a", "b", "nobody", "far too long", "a")]
         assert [future.result() for future in futures[:3]] == [("2", 2, Err.OK), ("", 1, Err.OK), ("", 0, Err.NO_KEY)]
-        with pytest.raises(Refused, match="the key has 12 bytes, this cluster takes at most 10"):
+        with pytest.raises(Refused, match=r"the key has 12 bytes, but node \d takes at most 10 \(--max-key\)"):
             futures[3].result()
         assert futures[4].result() == ("2", 2, Err.OK)
 
