@@ -202,6 +202,16 @@ class EventRaft(ProductionRaft):
         can_get_it = (self.transport.is_connected(peer) and not self.progress_of[peer].has_lost_log for peer in behind)
         return self.role is Role.LEADER and not self.killed and any(can_get_it)
 
+    def lag_of(self, peer: int) -> int:
+        """Returns by how many entries `peer` is known to be behind this leader."""
+        if self.match_index[peer]:
+            return self.log.last_index - self.match_index[peer]
+        # An election resets match_index, so 0 means that the peer's log is unknown, not that it is empty.
+        may_hold = self.progress_of[peer].inherited_index
+        if self.transport.is_connected(peer):  # its refusals lower next_index, but so does the loss of its stream
+            may_hold = min(may_hold, self.next_index[peer] - 1)
+        return self.log.last_index - may_hold
+
     def lacks_majority(self) -> bool:
         """Whether this server leads, but has heard from no majority for so long that another may have been elected."""
         with self.mu:
@@ -294,7 +304,7 @@ class EventRaft(ProductionRaft):
 
     def _become_leader_locked(self) -> None:
         for progress in self.progress_of:
-            progress.begin_term(time.monotonic())
+            progress.begin_term(time.monotonic(), self.log.last_index)
         # Report the win before the new role: a listener that counts failovers checks whether there was a leader before.
         self.leadership.won(self.me, self.current_term, self.leader_heard_at)
         super()._become_leader_locked()

@@ -52,9 +52,11 @@ class Progress:
         self.asked_at = self.snapshot_sent_at = 0.0
         self.begin_term(now)
 
-    def begin_term(self, now: float) -> None:
-        """Forgets what is known about the peer, because this server has just been elected."""
+    def begin_term(self, now: float, last_index: int = 0) -> None:
+        """Forgets what is known about the peer, because this server was just elected with a log up to `last_index`."""
         self.state = State.PROBE
+        # The entries up to here are older than this term, so the peer may have got them from an earlier leader.
+        self.inherited_index = last_index
         # The requests in flight, by sequence number.
         self.flights: dict[int, Flight] = {}
         # Since when the peer has owed a reply. If it owes none, when it last replied.

@@ -72,11 +72,7 @@ class NodeGauges(Collector):
             return gauge(name, text, ["node"], {(me,): value})
 
         roles = {(me, role.value): float(raft.role is role) for role in Role}
-        lags = {
-            (me, str(peer)): float(log.last_index - raft.match_index[peer])
-            for peer in raft.others
-            if raft.role is Role.LEADER
-        }
+        lags = {(me, str(peer)): float(raft.lag_of(peer)) for peer in raft.others if raft.role is Role.LEADER}
         learners = {
             (me, str(member)): float(member in raft.membership.learners)
             for member in raft.membership.members
@@ -109,7 +105,8 @@ class NodeGauges(Collector):
             ),
             gauge(
                 "raft_replication_lag_entries",
-                "Entries that a peer has not acknowledged. Only the leader reports this.",
+                "Entries that a peer has not acknowledged. Only the leader reports this. For a peer that has been down "
+                "since the election, it counts only the entries of the current term.",
                 ["leader", "peer"],
                 lags,
             ),

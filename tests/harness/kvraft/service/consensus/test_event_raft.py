@@ -151,6 +151,27 @@ def answers(raft: EventRaft, request: Any) -> list[Any]:
 
 
 @on_a_loop
+async def test_a_new_leader_counts_older_entries_as_lag_only_once_a_peer_has_refused_them():
+    raft, disk, world = await leader(entries=49)
+    answers(raft, AppendEntriesArgs(2, 1, 50, 1, [], 50))
+    with raft.mu:
+        raft._become_candidate_locked()
+    await settle()
+    disk.complete()
+    await settle()
+    for peer, sequence, _ in world.take():
+        raft.on_reply(peer, sequence, encode(RequestVoteReply(3, True)))
+    disk.complete()
+    await settle()
+    assert [raft.lag_of(peer) for peer in (1, 2)] == [1, 1], "the new leader's no-op"
+
+    _, sequence, _ = world.take(2)[0]
+    raft.on_reply(2, sequence, encode(AppendEntriesReply(3, False, conflict_index=21)))
+
+    assert [raft.lag_of(peer) for peer in (1, 2)] == [1, 31]
+
+
+@on_a_loop
 async def test_a_vote_is_durable_before_it_is_given():
     raft, disk, _ = node()
     reply = answers(raft, RequestVoteArgs(1, 1, 0, 0))
