@@ -1,4 +1,4 @@
-# Prometheus and Grafana beside `kvraft cluster --metrics-port 9100`:
+# Prometheus and Grafana beside `kvraft scenario` or `kvraft cluster` with `--nodes 3 --metrics-port 9100`:
 #
 #     docker compose -f deploy/monitoring/docker-compose.yml up
 #

@@ -1,4 +1,5 @@
-# Prometheus for `kvraft cluster --nodes 3 --metrics-port 9100` on the same machine. More nodes: more targets.
+# Prometheus for `kvraft scenario` or `kvraft cluster` with `--nodes 3 --metrics-port 9100`, on the same machine.
+# For more nodes, add more targets.
 # For several clusters, give the targets of each, and of its clients, `labels: {cluster: NAME}`.
 global:
   scrape_interval: 5s
@@ -11,7 +12,7 @@ scrape_configs:
   - job_name: kvraft
     static_configs:
       - targets: ["127.0.0.1:9100", "127.0.0.1:9101", "127.0.0.1:9102"]
-  # Programs with a client that shows its metrics (ClientMetrics); deploy/monitoring/traffic.py is one. It may be absent.
+  # A program whose clients show their metrics (ClientMetrics), such as a scenario or traffic.py. It may be absent.
   - job_name: kvraft-clients
     static_configs:
       - targets: ["127.0.0.1:9199"]

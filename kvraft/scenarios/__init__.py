@@ -11,6 +11,7 @@
     faulty_node.py, clock.py, disk.py   a node whose disk, clock and processor can be impaired
     nodes.py                       the processes of all nodes
     direct_reads.py                sends gets to every node, even one that does not lead
+    measured_clients.py            clients that serve their metrics
     recording.py, verdict.py       what clients saw, and whether it is linearizable
     outcome.py                     which properties held
     driver.py                      runs a scenario

@@ -18,6 +18,7 @@ from kvraft.scenarios.plans import SCENARIOS
 from kvraft.scenarios.report import write_report
 from kvraft.service.node.settings import check_reads
 from kvraft.service.process import display
+from kvraft.service.process.cluster import reserved_for_metrics
 from kvraft.service.process.exits import one_line_errors
 from kvraft.service.process.options import check_writable, parse_election, with_fields
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, name_of, output_path, write_output
@@ -50,6 +51,9 @@ def register(app: typer.Typer) -> None:
     ),
     recover_within="How long the cluster may take to answer again after a fault, as a multiple of the longest election "
     "timeout.",
+    metrics_port="Serve Prometheus metrics on 127.0.0.1. Node 0 uses this port, the other nodes use the following "
+    "ports, and the clients use this port plus 99. With 0, no metrics are served. To watch a run on the dashboards "
+    "in deploy/monitoring, pass --nodes 3 --metrics-port 9100.",
 )
 def scenario(
     name: Annotated[
@@ -133,7 +137,7 @@ def run_scenario(
     """Runs a scenario, and shows on stderr what happens.
 
     Raises:
-        UsageError: the options do not fit together, or `keep` is not empty.
+        UsageError: the options do not fit together, `keep` is not empty, or a port for metrics is taken.
         HarnessError: the run itself failed.
         OSError: a file could not be written.
     """
@@ -145,9 +149,11 @@ def run_scenario(
         raise UsageError(f"{folder} is not empty; name a new directory")
     try:
         run = Run(SCENARIOS[name], options, folder, is_temporary=not is_kept)
-        print_plan(console, run)
-        with View(console, run) as view:
-            outcome = run.run(view)
+        # While a node is down, an outgoing connection might otherwise take its port, and it could not restart.
+        with reserved_for_metrics(options.metrics_ports):
+            print_plan(console, run)
+            with View(console, run) as view:
+                outcome = run.run(view)
         is_kept = is_kept or not outcome.held
         if not is_kept:
             outcome.folder = outcome.history = None

@@ -38,6 +38,12 @@ def print_plan(console: Console, run: Run) -> None:
         f"seed {options.seed}; data and logs in {run.folder}",
         soft_wrap=True,
     )
+    if ports := options.node_metrics_ports:
+        console.print(
+            f"metrics: http://127.0.0.1:{ports[0]}/metrics is node 0's, node {len(ports) - 1}'s on port {ports[-1]}, "
+            f"the clients' on port {options.client_metrics_port}",
+            soft_wrap=True,
+        )
     for step in run.plan[:MOST_STEPS]:
         console.print(f"  {_when(step)}  {describe(step)}", soft_wrap=True)
     if len(run.plan) > MOST_STEPS:

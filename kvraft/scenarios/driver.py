@@ -54,6 +54,9 @@ SETTLE_SECONDS = 60.0
 
 FINAL_READS_AT_ONCE = 200
 
+CLIENT_METRICS_OFFSET = 99
+"""How far the clients' metrics port lies above that of node 0. deploy/monitoring scrapes 9100 and 9199."""
+
 T = TypeVar("T")
 
 
@@ -68,6 +71,7 @@ class Options:
         module: the Python module that the nodes run.
         read_share: the share of gets among the operations. With 0, each client writes keys of its own.
         upgrade_from: a folder with an earlier release, which the nodes run until they are upgraded.
+        metrics_port: the port of node 0's metrics, from which the other ports follow; 0: no metrics.
 
     Raises:
         UsageError: a value is out of its bounds.
@@ -86,6 +90,7 @@ class Options:
     module: str = "kvraft.scenarios.faulty_node"
     read_share: float = 0.5
     upgrade_from: str | None = None
+    metrics_port: int = 0
 
     def __post_init__(self) -> None:
         if not 3 <= self.nodes <= 9:
@@ -94,6 +99,19 @@ class Options:
             raise UsageError(f"{self.upgrade_from} holds no release; name a checkout, or a pip install --target folder")
         if not self.recover_within > 0:
             raise UsageError(f"recover_within must be more than 0, not {self.recover_within:g}")
+
+    @property
+    def node_metrics_ports(self) -> range:
+        return range(self.metrics_port, self.metrics_port + self.nodes) if self.metrics_port else range(0)
+
+    @property
+    def client_metrics_port(self) -> int:
+        return self.metrics_port + CLIENT_METRICS_OFFSET
+
+    @property
+    def metrics_ports(self) -> list[int]:
+        """All ports on which the run serves metrics."""
+        return [*self.node_metrics_ports, self.client_metrics_port] if self.metrics_port else []
 
     def load(self) -> Load:
         """Returns the clients' load for these options. Raises UsageError if they are invalid."""
@@ -205,6 +223,7 @@ class Run:
                 reads=options.reads,
                 snapshot_bytes=self.scenario.snapshot_bytes,
                 earlier=None if options.upgrade_from is None else Path(options.upgrade_from),
+                metrics_ports=options.node_metrics_ports,
             )
             self.nodes = Nodes(
                 self.folder,
@@ -251,6 +270,7 @@ class Run:
             on_second=self._on_second,
             record=self.recording.add,
             stop=load_stop,
+            **self._how_to_connect(),
         )
         faults = threading.Thread(target=self._faults, name="faults")
         try:
@@ -272,6 +292,15 @@ class Run:
             raise KeyboardInterrupt  # the load has not begun, so there is nothing to judge
         if (error := load.exception()) is not None:
             raise HarnessError(f"the load failed: {error}") from error
+
+    def _how_to_connect(self) -> dict[str, Any]:
+        """Returns the arguments of `kvraft.load.run` that make the clients serve metrics, if the run has any."""
+        if not self.options.metrics_port:
+            return {}
+        return {
+            "connect": "kvraft.scenarios.measured_clients:connect",
+            "options": {"metrics_port": self.options.client_metrics_port},
+        }
 
     def _on_second(self, second: Second) -> None:
         if not self._has_begun.is_set():

@@ -38,6 +38,7 @@ class NodeProgram:
         module: the module for `python -m`. It gets one argument, like kvraft.scenarios.faulty_node.
         heartbeat, election, reads, snapshot_bytes: as for `kvraft serve`.
         earlier: a folder with the packages of an earlier release, which a node runs until it is upgraded.
+        metrics_ports: the port of the metrics for each place, or none at all.
     """
 
     module: str = "kvraft.scenarios.faulty_node"
@@ -46,6 +47,7 @@ class NodeProgram:
     reads: str = "index"
     snapshot_bytes: int = 64 << 20
     earlier: Path | None = None
+    metrics_ports: Sequence[int] = ()
 
 
 @dataclass
@@ -140,6 +142,7 @@ class Nodes:
                 "election": program.election,
                 "reads": program.reads,
                 "snapshot_bytes": program.snapshot_bytes,
+                "metrics_port": program.metrics_ports[number] if program.metrics_ports else 0,
                 "surroundings": seen.surroundings,
             }
             module, earlier = program.module, program.earlier if number in self.outdated else None

@@ -27,7 +27,15 @@ from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
 from labrpc.errors import UsageError
 
-__all__ = ["START_SECONDS", "Cluster", "last_words", "node_ports", "node_processes", "run_cluster"]
+__all__ = [
+    "START_SECONDS",
+    "Cluster",
+    "last_words",
+    "node_ports",
+    "node_processes",
+    "reserved_for_metrics",
+    "run_cluster",
+]
 
 REFRESH_SECONDS = 0.5
 PLAIN_SECONDS = 2.0
@@ -76,7 +84,7 @@ def run_cluster(
     """
     check_reads(reads)
     metrics_ports = range(metrics_port, metrics_port + nodes) if metrics_port else range(0)
-    _check_ports(metrics_ports)
+    reserved_for_metrics(metrics_ports).close()  # only a check, since these nodes are never restarted
     if data is not None:
         data.mkdir(parents=True, exist_ok=True)
         existing = [path for path in data.glob("node-*") if path.is_dir()]
@@ -104,29 +112,45 @@ def last_words(number: int, folder: Path) -> str:
     return lines[-1] if lines else "its log is empty"
 
 
-def _check_ports(ports: range) -> None:
-    for port in ports:
-        try:
-            with socket.socket() as probe:
-                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                probe.bind(("127.0.0.1", port))
-        except (OSError, OverflowError) as error:
-            reason = getattr(error, "strerror", None) or "it is not in 1..65535"
-            raise UsageError(f"cannot show metrics on port {port}: {reason}; choose another --metrics-port") from None
+def reserved_for_metrics(ports: Sequence[int]) -> contextlib.ExitStack:
+    """Reserves local `ports` as `node_ports` does, until the result is closed.
+
+    Raises:
+        UsageError: a port is invalid or taken.
+    """
+    with contextlib.ExitStack() as stack:
+        for port in ports:
+            try:
+                _reserve(port, stack)
+            except (OSError, OverflowError) as error:
+                reason = getattr(error, "strerror", None) or "it is not in 1..65535"
+                raise UsageError(
+                    f"cannot show metrics on port {port}: {reason}; choose another --metrics-port"
+                ) from None
+        _release_unless_on_linux(stack)
+        return stack.pop_all()
 
 
 @contextlib.contextmanager
 def node_ports(count: int) -> Iterator[list[int]]:
     """Yields `count` free local ports. On Linux they stay reserved during the block, even while a node is down."""
     with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for probe in sockets:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            probe.bind(("127.0.0.1", 0))
-        ports = [probe.getsockname()[1] for probe in sockets]
-        if sys.platform != "linux":
-            stack.close()  # on other systems, a node cannot listen on a port that is still bound here
+        ports = [_reserve(0, stack) for _ in range(count)]
+        _release_unless_on_linux(stack)
         yield ports
+
+
+def _reserve(port: int, stack: contextlib.ExitStack) -> int:
+    """Binds a socket to `port`, or to any free port for 0, until `stack` is closed. Returns the port."""
+    probe = stack.enter_context(socket.socket())
+    probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    probe.bind(("127.0.0.1", port))
+    return int(probe.getsockname()[1])
+
+
+def _release_unless_on_linux(ports: contextlib.ExitStack) -> None:
+    if sys.platform != "linux":
+        ports.close()  # on other systems, a node cannot listen on a port that is still bound here
 
 
 @contextlib.contextmanager

@@ -11,12 +11,13 @@ import math
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import threading
 import time
 import urllib.parse
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -24,10 +25,14 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from kvraft.rpc import Err
+from kvraft.scenarios.driver import Options, Run
+from kvraft.scenarios.plans import SCENARIOS
 from kvraft.service import AsyncClient, Client, Refused, Unavailable
 from kvraft.service.client_metrics import CLIENT_FAILURES, ClientMetrics
 from kvraft.service.metrics_endpoint import MetricsEndpoint
-from tests.harness.kvraft.conftest import ROOT, Processes, on_loop
+from kvraft.service.process.cluster import reserved_for_metrics
+from labrpc.errors import UsageError
+from tests.harness.kvraft.conftest import ROOT, Processes, kvraft, on_loop
 from tests.harness.waiting import eventually
 
 MONITORING = ROOT / "deploy" / "monitoring"
@@ -381,8 +386,8 @@ def prometheus_sees(prometheus: Prometheus, query: str, least: float) -> bool:
     return any(float(each["value"][1]) >= least for each in result)
 
 
-def assert_everything_is_found(prometheus: Prometheus, began: float) -> None:
-    instances = {each["metric"]["instance"] for each in prometheus.get("query", query="raft_current_term")["result"]}
+def as_grafana_asks(query: str, instances: Iterable[str]) -> str:
+    """Replaces the variables of a dashboard in `query`."""
     chosen = {
         "$job": "kvraft",
         "$cluster": "",
@@ -392,6 +397,14 @@ def assert_everything_is_found(prometheus: Prometheus, began: float) -> None:
         "$__rate_interval": "4s",
         "$__range": "60s",
     }
+    for variable, value in chosen.items():
+        query = query.replace(variable, value)
+    assert "$" not in query, query
+    return query
+
+
+def assert_everything_is_found(prometheus: Prometheus, began: float) -> None:
+    instances = {each["metric"]["instance"] for each in prometheus.get("query", query="raft_current_term")["result"]}
     assert not prometheus.values("raft_no_such_series", began)
     problems = []
     for name in ("raft", "store"):
@@ -400,10 +413,7 @@ def assert_everything_is_found(prometheus: Prometheus, began: float) -> None:
         queries += [(each["name"], each["expr"]) for each in dashboard["annotations"]["list"]]
         assert len(queries) > 40
         for title, query in queries:
-            for variable, value in chosen.items():
-                query = query.replace(variable, value)
-            assert "$" not in query, query
-            values = prometheus.values(query, began)
+            values = prometheus.values(as_grafana_asks(query, instances), began)
             if not values:
                 problems.append(f"{name}: {title}: {query}")
     assert not problems, "\n".join(problems)
@@ -412,3 +422,90 @@ def assert_everything_is_found(prometheus: Prometheus, began: float) -> None:
     for rule in group["rules"]:
         assert rule["health"] == "ok", rule
         prometheus.get("query", query=rule["query"])
+
+
+# -------------------------------------------------------------- a scenario
+
+
+def test_prometheus_scrapes_the_ports_of_the_scenario_in_the_manual():
+    page = (ROOT / "docs" / "service" / "metrics.md").read_text(encoding="utf-8")
+    nodes, port = re.search(r"^kvraft scenario \S+ --nodes (\d+) --metrics-port (\d+)", page, re.MULTILINE).groups()
+
+    scraped = re.findall(r'"127\.0\.0\.1:(\d+)"', (MONITORING / "prometheus.yml").read_text())
+
+    assert list(map(int, scraped)) == Options(nodes=int(nodes), metrics_port=int(port)).metrics_ports
+    assert Options().metrics_ports == [], "so scenarios can run side by side"
+
+
+@pytest.fixture
+def with_metrics(unused_port) -> Iterator[Options]:
+    """The options of a scenario, whose ports for metrics are reserved."""
+    for _ in range(100):
+        options = Options(nodes=3, seconds=300, clients=4, rate=40, election=(0.4, 0.8), metrics_port=unused_port())
+        try:
+            with contextlib.ExitStack() as probes:
+                for port in options.metrics_ports[1:]:  # without SO_REUSEADDR, so that other tests' ports are refused
+                    probes.enter_context(socket.socket()).bind(("127.0.0.1", port))
+            reserved = reserved_for_metrics(options.metrics_ports)
+        except (OSError, OverflowError, UsageError):
+            continue
+        with reserved:
+            yield options
+        return
+    raise AssertionError("no row of free ports")
+
+
+@pytest.mark.parametrize("taken", [2, 3], ids=["a node's", "the clients'"])
+def test_a_scenario_does_not_begin_if_a_port_for_its_metrics_is_taken(with_metrics, taken):
+    port = with_metrics.metrics_ports[taken]
+
+    with socket.create_server(("127.0.0.1", port)):
+        done = kvraft("scenario", "leader-churn", "--nodes", "3", "--metrics-port", str(with_metrics.metrics_port))
+
+    assert done.returncode == 2
+    assert done.stderr.startswith(f"kvraft: cannot show metrics on port {port}: ")
+
+
+def signs_of_a_failover(prometheus: Prometheus, nodes: list[str], began: float) -> dict[str, bool]:
+    """Returns for some panels, by title, whether their queries have shown a change of leader since `began`."""
+
+    def lines(dashboard: str, title: str) -> list[set[float]]:
+        """The values on each line of the first query of a panel."""
+        panel = next(panel for panel in panels(dashboard) if panel["title"] == title)
+        query = as_grafana_asks(panel["targets"][0]["expr"], nodes)
+        data = prometheus.get("query_range", query=query, start=began, end=time.time(), step=INTERVAL)
+        return [{float(value) for _, value in series["values"]} for series in data["result"]]
+
+    follower, leader = 0, 2
+    failover = "Failover, as clients see it"
+    return {
+        "Leader": len(lines("raft", "Leader")) >= 2,
+        "Term": any(len(terms - {0}) >= 2 for terms in lines("raft", "Term")),
+        "Role": any(roles >= {follower, leader} for roles in lines("raft", "Role")),
+        failover: any(seconds > 0 for line in lines("store", failover) for seconds in line),
+    }
+
+
+@needs_prometheus
+def test_the_dashboards_show_the_change_of_leader_in_a_scenario(tmp_path, unused_port, with_metrics):
+    *nodes, clients = (f"127.0.0.1:{port}" for port in with_metrics.metrics_ports)
+    (tmp_path / "run").mkdir()
+    run = Run(SCENARIOS["leader-churn"], with_metrics, tmp_path / "run")
+    began, signs = time.time(), {}
+
+    def stop_once_all_is_shown() -> None:
+        # From the second fault on, all targets are up only if a killed node has come back with its metrics.
+        if len(run.progress.happened) >= 2 and not run.stop.is_set():
+            signs["all are up"] = prometheus_sees(prometheus, "sum(up)", 4)
+            signs.update(signs_of_a_failover(prometheus, nodes, began))
+            if all(signs.values()):
+                run.stop.set()
+
+    targets = {"kvraft": nodes, "kvraft-clients": [clients]}
+    with contextlib.closing(Prometheus(tmp_path / "prometheus", unused_port(), targets)) as prometheus:
+        eventually(lambda: prometheus_sees(prometheus, "count(up)", 4), PATIENCE)
+        run.run(stop_once_all_is_shown)
+
+    assert signs
+    assert all(signs.values()), signs
+    assert not run.nodes.deaths

@@ -103,6 +103,8 @@ def test_mixed_has_every_fault_in_some_plan():
         (("mixed", "--election", "0.5-0.2"), "less than the longest"),
         (("mixed", "--report", "/nowhere/at/all.html"), "/nowhere/at is not a directory"),
         (("mixed", "--json", str(ROOT)), "is a directory; name a file in it"),
+        (("mixed", "--metrics-port", "70000"), "cannot show metrics on port 70000: it is not in 1..65535"),
+        (("mixed", "--metrics-port", "-1"), "cannot show metrics on port -1: it is not in 1..65535"),
         (("mixed", "--keep", str(ROOT)), "is not empty; name a new directory"),
     ],
 )
