@@ -99,6 +99,8 @@ def _remarks(result: Result) -> Iterator[str]:
             yield f"{name}: " + ", ".join(f"{outcome} {count:,}" for outcome, count in sorted(others.items()))
     if load.is_open:
         yield f"open loop, {load.rate:,.0f} op/s: times count from the instant at which an operation was due"
+        if backlog := max((second.late for second in result.series), default=0):
+            yield f"up to {backlog:,} operations were waiting for a free client, and the times include that wait"
         if result.never_begun:
             yield f"{result.never_begun:,} operations were due and never begun: the cluster cannot do this rate"
     else:

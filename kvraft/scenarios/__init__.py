@@ -13,6 +13,7 @@
     direct_reads.py                sends gets to every node, even one that does not lead
     measured_clients.py            clients that serve their metrics
     recording.py, verdict.py       what clients saw, and whether it is linearizable
+    backlog.py                     whether the clients kept up with their rate
     outcome.py                     which properties held
     driver.py                      runs a scenario
     display.py, report.py, page/   the output on the terminal, and as a page

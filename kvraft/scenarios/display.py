@@ -104,7 +104,7 @@ class View:
             state = seen.role if seen.state == "up" else seen.state
             parts.append(f"{number}: {state} {f'term {seen.term} ' if seen.state == 'up' else ''}".strip())
         rate, errors = self._numbers()
-        summary = f"{self._phase_text()}; {', '.join(parts)}; {rate:.0f} op/s, {errors} failed"
+        summary = f"{self._phase_text()}; {', '.join(parts)}; {rate:.0f} op/s, {errors} failed{self._backlog_text()}"
         return f"{run.progress.elapsed:6.1f} s  {summary}"
 
     # -------------------------------------------------------------- the live view
@@ -124,7 +124,7 @@ class View:
             head,
             self._table(),
             Text(f"links  {_links(run.network.faults, len(run.nodes))}", overflow="ellipsis", no_wrap=True),
-            Text(f"{rate:6.0f} op/s  {errors} failed  {bars}", no_wrap=True),
+            Text(f"{rate:6.0f} op/s  {errors} failed{self._backlog_text()}  {bars}", no_wrap=True),
             *self._faults(elapsed),
         )
 
@@ -166,6 +166,10 @@ class View:
         if progress.phase.startswith("checking") and progress.checked[1] > 1:
             return f"{progress.phase}: {progress.checked[0]} of {progress.checked[1]} parts"
         return progress.phase + (", stopping" if self._run.stop.is_set() and progress.phase == "running" else "")
+
+    def _backlog_text(self) -> str:
+        backlog = self._run.progress.backlog
+        return f", backlog {backlog[-1]:,}" if backlog and backlog[-1] else ""
 
     def _numbers(self) -> tuple[float, int]:
         """Returns the answers per second over the last two seconds, and the number of failed operations so far."""
@@ -217,6 +221,8 @@ def print_outcome(console: Console, outcome: Outcome) -> None:
     for promise in outcome.promises:
         mark, style = {True: ("yes", "green"), False: ("NO ", "bold red"), None: ("?  ", "yellow")}[promise.kept]
         console.print(Text.assemble("  ", (mark, style), f"  {promise.name}: {promise.detail}"), soft_wrap=True)
+    if outcome.backlog is not None and outcome.backlog.is_missed:
+        console.print(Text(f"RATE MISSED: {outcome.backlog.warning}", style="bold yellow"), soft_wrap=True)
     if outcome.happened:
         console.print(_table_of(outcome.happened, outcome.election))
         if len(outcome.happened) > MOST_STEPS:

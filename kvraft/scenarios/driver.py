@@ -22,6 +22,7 @@ from typing import Any, TypeVar
 from kvraft.load import Load, Recorded, Second
 from kvraft.load import run as run_load
 from kvraft.load.histogram import merged
+from kvraft.scenarios.backlog import Backlog
 from kvraft.scenarios.direct_reads import Probes
 from kvraft.scenarios.faults import FAULTS, Step, targets_of
 from kvraft.scenarios.network import Counts, Network
@@ -37,7 +38,7 @@ from kvraft.scenarios.outcome import (
     promise_of_recovery,
 )
 from kvraft.scenarios.plans import Scenario, make_plan
-from kvraft.scenarios.recording import Recording
+from kvraft.scenarios.recording import Recording, throughput_of
 from kvraft.scenarios.verdict import Checked, check
 from kvraft.service.client import Client, Refused, Unavailable
 from kvraft.service.process.cluster import last_words, node_ports
@@ -142,6 +143,7 @@ class Progress:
         active: the faults under way.
         happened: all faults that have begun.
         checked: (slices of the history that have been checked, all slices).
+        backlog: for each second of the load so far, the operations that were due at its end and had not begun.
     """
 
     phase: str = "starting"
@@ -149,6 +151,7 @@ class Progress:
     active: list[Happened] = field(default_factory=list)
     happened: list[Happened] = field(default_factory=list)
     checked: tuple[int, int] = (0, 0)
+    backlog: list[int] = field(default_factory=list)
 
     @property
     def elapsed(self) -> float:
@@ -303,6 +306,7 @@ class Run:
         }
 
     def _on_second(self, second: Second) -> None:
+        self.progress.backlog.append(second.late)
         if not self._has_begun.is_set():
             self.progress.began_at = second.began_at
             self.recording.begin(second.began_at)
@@ -431,9 +435,8 @@ class Run:
         happened = sorted(self.progress.happened, key=lambda fault: fault.began)
         limit = options.recover_within * options.election[1] + CLIENT_SECONDS
         judge_recoveries(happened, recording, until, limit)
-        fault_free = [recording.between(*period) for period in calm_seconds(happened, until, options.election[1])]
-        fault_free_times = merged(times for _, times in fault_free)
-        whole_length, whole_times = recording.between(0, until)
+        periods = calm_seconds(happened, until, options.election[1])
+        fault_free = [second for period in periods for second in recording.between(*period)]
         if self.scenario.must_install and not self._installed:
             self._notes.append("no node needed a snapshot, which is what this scenario is about; give it more seconds")
         if self._upgrades and options.upgrade_from is None:
@@ -450,6 +453,11 @@ class Run:
             )
         was_stopped = until < options.seconds
         self._notes.append(f"between nodes {sent / 1e6:.1f} MB, over {connections} connections in all")
+        backlog = None
+        if options.rate is not None:
+            backlog = Backlog.of(
+                options.rate, self.progress.backlog, recording.seconds, fault_free, was_stopped=was_stopped
+            )
         return Outcome(
             settings={
                 "scenario": self.scenario.name,
@@ -461,12 +469,12 @@ class Run:
             seconds=until,
             operations=recording.operations,
             outcomes=dict(recording.outcomes),
-            throughput=(
-                fault_free_times.count / max(sum(length for length, _ in fault_free), 1),
-                whole_times.count / max(whole_length, 1),
-            ),
-            times=fault_free_times,
+            throughput=(throughput_of(fault_free), throughput_of(recording.between(0, until))),
+            times=merged(second.times for second in fault_free),
             whole_times=merged(second.times for second in recording.seconds),
+            times_from_call=merged(second.times_from_call for second in fault_free),
+            whole_times_from_call=merged(second.times_from_call for second in recording.seconds),
+            backlog=backlog,
             series=[
                 (
                     stats.done,

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from kvraft.load import Histogram
+from kvraft.scenarios.backlog import Backlog
 from kvraft.scenarios.faults import Step, describe
 from kvraft.scenarios.recording import Recording
 
@@ -106,7 +107,7 @@ class Outcome:
         operations: the number of operations in the history.
         outcomes: the number of the load's operations with each outcome.
         throughput: answers per second, as (outside of faults, over the whole run).
-        times: the durations of the operations that were answered outside of faults.
+        times: the durations of the operations that were answered outside of faults, from when each was due.
         series: a tuple for each second: (operations answered, operations failed, p50 duration, p99 duration, longest
             duration, longest time without an answer that overlaps the second).
         roles: the changes of role that the nodes reported, as (when, node, role, term).
@@ -116,6 +117,8 @@ class Outcome:
         page: an HTML page that draws the operations on the key whose history is not linearizable.
         was_stopped: whether the run was ended early.
         whole_times: the durations of all of the load's operations that were answered, faults included.
+        times_from_call, whole_times_from_call: the same two sets of durations, without the wait for a free client.
+        backlog: how far the clients fell behind their rate; None: they had no fixed rate.
     """
 
     settings: Mapping[str, Any]
@@ -135,6 +138,9 @@ class Outcome:
     page: Path | None = None
     was_stopped: bool = False
     whole_times: Histogram = field(default_factory=Histogram)
+    times_from_call: Histogram = field(default_factory=Histogram)
+    whole_times_from_call: Histogram = field(default_factory=Histogram)
+    backlog: Backlog | None = None
 
     @property
     def held(self) -> bool:
@@ -156,8 +162,9 @@ class Outcome:
         of_load = sum(self.outcomes.values())
         recorded = of_load - self.outcomes.get("REFUSED", 0)
         return [
-            ("whole run, faults included", _speed(whole, self.whole_times)),
-            ("seconds without a fault", _speed(outside, self.times)),
+            *self._speed("whole run, faults included", whole, self.whole_times, self.whole_times_from_call),
+            *self._speed("seconds without a fault", outside, self.times, self.times_from_call),
+            *(self.backlog.figures() if self.backlog else ()),
             (f"operations of the load, in {self.seconds:.0f} s", f"{of_load:,}"),
             *(
                 (f"  {name} ({meaning})", f"{self.outcomes[name]:,}")
@@ -167,6 +174,16 @@ class Outcome:
             ("operations in the history", f"{self.operations:,}"),
             ("  of the load, without the refused ones", f"{recorded:,}"),
             ("  making the keys, gets asked of each node, last reads", f"{self.operations - recorded:,}"),
+        ]
+
+    def _speed(self, label: str, rate: float, from_due: Histogram, from_call: Histogram) -> list[tuple[str, str]]:
+        if not from_due.count:
+            return [(label, "no answer to measure")]
+        if self.backlog is None:  # each operation was called as soon as it was due
+            return [(label, f"{rate:,.0f} op/s; {_percentiles(from_due)}")]
+        return [
+            (label, f"{rate:,.0f} op/s; {_percentiles(from_call)}"),
+            ("  including the wait for a free client", _percentiles(from_due)),
         ]
 
     def as_json(self) -> dict[str, Any]:
@@ -202,6 +219,9 @@ class Outcome:
             "throughput": round(self.throughput[1], 1),
             "whole_run": _times_as_json(self.whole_times),
             "outside_faults": _times_as_json(self.times),
+            "whole_run_from_call": _times_as_json(self.whole_times_from_call),
+            "outside_faults_from_call": _times_as_json(self.times_from_call),
+            "backlog": None if self.backlog is None else self.backlog.as_json(),
             "series": self.series,
             "roles": self.roles,
             "notes": self.notes,
@@ -211,11 +231,9 @@ class Outcome:
         }
 
 
-def _speed(rate: float, times: Histogram) -> str:
-    if not times.count:
-        return "no answer to measure"
+def _percentiles(times: Histogram) -> str:
     p50, p99, largest = (1e3 * value for value in (times.percentile(50), times.percentile(99), times.largest))
-    return f"{rate:,.0f} op/s; p50 {p50:,.1f} ms, p99 {p99:,.0f} ms, longest {largest:,.0f} ms"
+    return f"p50 {p50:,.1f} ms, p99 {p99:,.0f} ms, longest {largest:,.0f} ms"
 
 
 def _times_as_json(times: Histogram) -> dict[str, float]:

@@ -14,7 +14,8 @@ import threading
 import time
 from array import array
 from collections import Counter
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, field
 from math import inf
 from pathlib import Path
 from typing import IO, Any, NamedTuple
@@ -22,12 +23,14 @@ from typing import IO, Any, NamedTuple
 import msgspec
 
 from kvraft.load import ANSWERS, Histogram, Recorded
-from kvraft.load.histogram import merged
 from tester.histories.history_file import Line, header
 
-__all__ = ["Acknowledged", "Recording", "Second"]
+__all__ = ["Acknowledged", "Recording", "Second", "throughput_of"]
 
 SLOT_SECONDS = 0.01
+
+DELAYED_SECONDS = 0.1
+"""An operation counts as delayed if it begins this much later than it was due. A timer alone is rarely so late."""
 
 _encode = msgspec.json.Encoder().encode
 
@@ -47,11 +50,30 @@ class Second:
         done: how many operations were answered in this second.
         failed: how many operations were called in this second and never answered.
         times: the durations of the answered operations, measured from when each was due to start.
+        times_from_call: the same durations without the wait for a free client.
+        begun: how many operations were called in this second.
+        delayed: how many of those were called more than `DELAYED_SECONDS` after they were due.
+        longest_wait: the most seconds that one of those waited for a free client.
     """
 
-    done: int
-    failed: int
-    times: Histogram
+    done: int = 0
+    failed: int = 0
+    times: Histogram = field(default_factory=Histogram)
+    times_from_call: Histogram = field(default_factory=Histogram)
+    begun: int = 0
+    delayed: int = 0
+    longest_wait: float = 0.0
+
+    def count_call(self, waited: float) -> None:
+        self.begun += 1
+        self.longest_wait = max(self.longest_wait, waited)
+        if waited > DELAYED_SECONDS:
+            self.delayed += 1
+
+
+def throughput_of(seconds: Sequence[Second]) -> float:
+    """Returns the mean number of answers in `seconds`, or 0 if there are none."""
+    return sum(second.done for second in seconds) / max(len(seconds), 1)
 
 
 class Recording:
@@ -134,6 +156,7 @@ class Recording:
         if called < 0:
             return  # it created a key, before the run
         self.outcomes[outcome] += 1
+        self._second(called).count_call(waited=called_at - due_at)
         if returned_at is None:
             self._second(called).failed += 1
             return
@@ -141,6 +164,7 @@ class Recording:
         second = self._second(returned)
         second.done += 1
         second.times.add(returned_at - due_at)
+        second.times_from_call.add(returned_at - called_at)
         slot = int(returned / SLOT_SECONDS)
         while len(self._first) <= slot:
             self._first.append(inf)
@@ -153,7 +177,7 @@ class Recording:
 
     def _second(self, at: float) -> Second:
         while len(self.seconds) <= int(at):
-            self.seconds.append(Second(0, 0, Histogram()))
+            self.seconds.append(Second())
         return self.seconds[int(at)]
 
     def gap(self, begin: float, end: float) -> float:
@@ -191,12 +215,11 @@ class Recording:
 
     def second(self, number: int) -> Second:
         """Returns the statistics of second `number` of the run. They are empty for a second not yet recorded."""
-        return self.seconds[number] if number < len(self.seconds) else Second(0, 0, Histogram())
+        return self.seconds[number] if number < len(self.seconds) else Second()
 
-    def between(self, begin: float, end: float) -> tuple[int, Histogram]:
-        """Returns the number of whole seconds in [begin, end], and the durations of the operations answered in them."""
-        numbers = range(math.ceil(begin), int(end))
-        return len(numbers), merged(self.second(number).times for number in numbers)
+    def between(self, begin: float, end: float) -> list[Second]:
+        """Returns the statistics of the whole seconds in [begin, end]."""
+        return [self.second(number) for number in range(math.ceil(begin), int(end))]
 
     def close(self) -> None:
         """Writes the rest of the file, and closes it. It may be called twice."""

@@ -50,8 +50,9 @@ def _verdict(outcome: Outcome) -> Markup:
     rows = []
     for promise in outcome.promises:
         mark, kind = {True: ("kept", "good"), False: ("broken", "bad"), None: ("undecided", "doubt")}[promise.kept]
-        marked = tag("span", mark, class_=f"mark {kind}")
-        rows.append(tag("li", marked, " ", tag("b", promise.name), tag("span", promise.detail)))
+        rows.append(_marked(mark, kind, promise.name, promise.detail))
+    if outcome.backlog is not None and outcome.backlog.is_missed:
+        rows.append(_marked("missed", "doubt", "the rate", outcome.backlog.warning))
     link = ""
     if outcome.page is not None:
         link = tag("p", "Where the history is wrong: ", tag("a", "culprit.html", href=outcome.page.absolute().as_uri()))
@@ -63,6 +64,10 @@ def _verdict(outcome: Outcome) -> Markup:
     )
     promises = tag("ul", *rows, class_="promises")
     return join([heading, tag("p", outcome.shows), tag("p", facts, class_="soft"), promises, link])
+
+
+def _marked(mark: str, kind: str, name: str, detail: str) -> Markup:
+    return tag("li", tag("span", mark, class_=f"mark {kind}"), " ", tag("b", name), tag("span", detail))
 
 
 def _faults(outcome: Outcome) -> Markup:
@@ -100,11 +105,16 @@ def _charts(outcome: Outcome) -> Markup:
     p99 = [1e3 * max(second[3] for second in part) for part in parts]
     gaps = [max(second[5] for second in part) for part in parts]
     bands = _bands(outcome.happened, seconds)
+    wait = "" if outcome.backlog is None else ", including the wait for a free client"
     charts = {
         "answers a second": [("a", done)],
-        "time of an operation, ms: p99, p50 below it (each second)": [("b", p99), ("a", p50)],
+        f"time of an operation{wait}, ms: p99, p50 below it (each second)": [("b", p99), ("a", p50)],
         "availability: the longest time without any answer, s (each second)": [("bad", gaps)],
     }
+    if outcome.backlog is not None:
+        waiting = outcome.backlog.series[: len(series)]  # the clients may go on for a while after the last second
+        most = [float(max(waiting[start : start + group])) for start in range(0, len(waiting), group)]
+        charts["backlog: operations that wait for a free client (end of each second)"] = [("b", most)]
     if any(failed):
         charts["operations without an answer, by second of their call"] = [("bad", failed)]
     figures = [_figure("faults, and the leader", _roles(outcome, seconds), _roles_height(outcome))]

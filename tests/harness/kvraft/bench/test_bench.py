@@ -16,7 +16,8 @@ from unittest import mock
 
 import pytest
 
-from kvraft.load import Load, Recorded
+from kvraft.bench.report import _remarks
+from kvraft.load import Load, Recorded, Result, Second
 from tests.harness.kvraft.conftest import ROOT, environment, kvraft, kvraft_process, processes_of
 from tests.harness.waiting import eventually
 
@@ -54,6 +55,16 @@ def test_a_load_on_a_cluster_that_runs_and_its_comparison(quick_disks, steady_cl
     done = kvraft("bench", "compare", str(old), str(old))
     assert "1.00" in done.stdout
     assert "the same settings and the same machine" in done.stdout
+
+
+@pytest.mark.parametrize("late", [0, 70])
+def test_a_backlog_is_reported_even_if_all_operations_began_in_the_end(late):
+    second = Second(second=0, began_at=0.0, done=30, errors=0, p50=0.0, p99=0.0, largest=0.0, late=late)
+    result = Result(load=Load(rate=100), addresses=(), elapsed=1.0, kinds={}, series=(second,))
+
+    remarks = "\n".join(_remarks(result))
+
+    assert (f"up to {late} operations were waiting" in remarks) is bool(late)
 
 
 @pytest.mark.exhaustive

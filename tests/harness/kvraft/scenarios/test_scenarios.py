@@ -153,8 +153,9 @@ def test_gaps_and_recoveries_are_read_off_the_answers(tmp_path):
     assert recording.next_answer(5.0) is None
     assert [(second.done, second.failed) for second in recording.seconds] == [(10, 0), (10, 0), (0, 0), (3, 0), (5, 1)]
     for begin, end, length, count in ((0.0, 2.0, 2, 20), (0.5, 2.5, 1, 10), (4.0, 9.0, 5, 5), (0.2, 0.8, 0, 0)):
-        seconds, times = recording.between(begin, end)
-        assert (seconds, times.count) == (length, count), "whole seconds, also those after the last answer"
+        seconds = recording.between(begin, end)
+        answered = sum(second.times.count for second in seconds)
+        assert (len(seconds), answered) == (length, count), "whole seconds, also those after the last answer"
     recording.close()
 
 
@@ -462,6 +463,7 @@ def test_a_sound_cluster_holds_and_leaves_nothing_behind(tmp_path):
     told = json.loads(done.stdout)
     assert told["held"]
     assert told["operations"] > 500
+    assert told["backlog"]["due"] == pytest.approx(8 * 200, rel=0.01)
     assert [fault["fault"] for fault in told["faults"]] == ["kill"]
     assert told["faults"][0]["recovery"] is not None
     assert len({term for _, _, role, term in told["roles"] if role == "leader"}) > 1, "another one took over"
