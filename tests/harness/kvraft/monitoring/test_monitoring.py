@@ -18,6 +18,7 @@ import time
 import urllib.parse
 import urllib.request
 from collections.abc import Iterable, Iterator
+from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 
@@ -145,6 +146,8 @@ class Prometheus:
             with urllib.request.urlopen(url, timeout=PATIENCE) as response:
                 return json.load(response)["data"]
         except urllib.error.HTTPError as error:
+            if error.code == HTTPStatus.SERVICE_UNAVAILABLE:  # it listens already, but is still starting
+                raise
             raise AssertionError(f"{parameters}: {error.read().decode()}") from None
 
     def values(self, query: str, began: float) -> list[float]:
