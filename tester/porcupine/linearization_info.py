@@ -52,14 +52,15 @@ def verify_linearization(
 def is_in_time(partition: Sequence[Operation], order: Sequence[int], *, partial: bool = False) -> bool:
     """Whether `order` respects the operations' times. This is `verify_linearization` without the model."""
     present = set(order)
-    if len(present) != len(order) or not all(0 <= index < len(partition) for index in order):
+    if len(present) != len(order) or not present.issubset(range(len(partition))):
         return False
     latest = -inf
     for index in order:
         operation = partition[index]
         if operation.return_time is not None and operation.return_time < latest:
             return False
-        latest = max(latest, operation.call_time)
+        if operation.call_time > latest:
+            latest = operation.call_time
     for index, operation in enumerate(partition):
         end = operation.return_time
         if end is not None and index not in present and not (partial and end >= latest):

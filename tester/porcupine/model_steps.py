@@ -27,6 +27,8 @@ IMPOSSIBLE: Final = _Impossible()
 
 _SAMPLE = 16
 """This many steps at the start are run twice, to detect a model that is nondeterministic or mutates its state."""
+_IMMUTABLE = frozenset((str, int, type(None)))
+"""Common types of states that no step can mutate. Copying them would take longer than the step."""
 _BOXES = 256
 """`Stepper.forget` drops boxes only if there are more than this."""
 
@@ -90,7 +92,7 @@ class Stepper:
 
     def _try_twice(self, state: Any, operation: int) -> None:
         try:
-            before = copy.deepcopy(state)
+            before = state if type(state) in _IMMUTABLE else copy.deepcopy(state)
             comparable = self.same(before, state)
         except AssertionError:  # a test's time limit interrupts a check with this exception
             raise

@@ -15,7 +15,6 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 from math import inf
-from operator import attrgetter
 from typing import Any, TypeAlias
 
 __all__ = ["Operation", "Time", "Timeline", "end_of"]
@@ -67,8 +66,8 @@ class Timeline:
         most_pending: int | None = None,
     ) -> None:
         self.operations = operations
-        calls = list(map(attrgetter("call_time"), operations))
-        returns = list(map(attrgetter("return_time"), operations))
+        calls = [operation.call_time for operation in operations]
+        returns: list[Any] = [operation.return_time for operation in operations]
         count = len(operations)
         by_call = sorted(range(count), key=calls.__getitem__)
         if most_pending is not None:
