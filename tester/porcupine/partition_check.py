@@ -1,8 +1,14 @@
 """Checks one partition with the fastest method that works, and finds the evidence for the verdict.
 
-The model's own `decide` is tried first. If it gives no verdict and the partition is small, the textbook search gets a
-small budget. A history of many keys is checked two to three times as fast if that budget is enough for most keys. The
-general search comes last.
+The model's own `decide` is tried first. If it gives no verdict, the textbook search runs for as long as it finds the
+partition easy, because its steps are the cheapest. Then the general search does the same. A partition that neither
+finds easy is searched by both in turns, because either can be much faster than the other:
+
+- If many orders of the open operations lead to the same state, as in a register, the general search skips most of them.
+- If each order leads to another state, as with appends, only `Foresight` can skip any. Without it, both searches try
+  about the same orders, and the textbook search is several times faster.
+
+Turns are measured in steps, never in time, so the same search decides in every run, and the evidence is the same.
 
 An operation that never returned may take effect at any later time, so it slows the general search from its call on.
 If there are many, a first search considers only the latest ones. If that finds no order, the full search follows. For a
@@ -20,16 +26,23 @@ from tester.porcupine.model import CheckResult, Decision, Model, Operation
 from tester.porcupine.model_steps import Stepper, replay
 from tester.porcupine.stage_search import StageSearch, traits_of
 from tester.porcupine.unknown_outcomes import Dive, StateGraph, Sweep
-from tester.porcupine.wing_gong_search import Prefixes, plain_search
+from tester.porcupine.wing_gong_search import Prefixes, TextbookSearch
 
 __all__ = ["PartitionCheck"]
 
 _SMALL = 400
-"""The textbook search is tried only on partitions with at most this many operations: its memory grows with them."""
-_FEW = 20
-"""The textbook search is tried only if there are at most this many clients: with more, there are too many orders."""
-_BUDGET_FACTOR, _BUDGET = 6, 50
-"""The textbook search may take `_BUDGET_FACTOR` steps of the model per operation, plus `_BUDGET` steps."""
+"""A partition with at most this many operations is small."""
+_EASY_FACTOR, _EASY_STEPS = 6, 200
+"""A search finds a partition easy while it needs at most `_EASY_FACTOR` steps or configurations per stage.
+
+The textbook search gets `_EASY_STEPS` more, which are enough for most small partitions.
+"""
+_SHORT_TURN, _LONG_TURN = 500, 40_000
+"""The steps in a turn of the textbook search. A turn of the general search takes as long as about 10,000 of them."""
+_MOST_REPEATS = 400
+"""A long turn ends early after this many repeats, which show that many orders lead to the same state."""
+_FEW_PENDING = 10
+"""The textbook search tries every subset of the operations that never returned. With more, it gets no long turns."""
 _PREFIX_OPERATIONS, _PREFIX_BUDGET = 2_000, 5_000
 """Limits on the evidence for an illegal partition, which gives each operation the longest order that contains it.
 
@@ -50,7 +63,11 @@ class PartitionCheck:
         self.verdict = CheckResult.UNKNOWN
         self.decision: Decision | None = None
         self.search: StageSearch | None = None
+        self._textbook: TextbookSearch | None = None
+        self._has_begun = False
         self._boxed = False
+        self._pending = 0
+        """How many operations never returned. They are counted when the general search starts."""
         self._limits_pending = True
         """Whether the search considers only the latest operations that never returned."""
         self._order: list[int] | None = None
@@ -59,20 +76,18 @@ class PartitionCheck:
         """The searches that take turns with the general one."""
 
     def begin(self) -> None:
-        """Tries the fast methods, and starts the general search if they do not decide."""
+        """Tries the methods that are fast if they work. If there is no verdict afterwards, call `advance`."""
+        self._has_begun = True
         if self.model.decide is not None:
             self.decision = self.model.decide(self.operations)
             if self.decision is not None:
                 self.verdict = CheckResult.OK if self.decision.legal else CheckResult.ILLEGAL
                 return
-        if len(self.operations) <= _SMALL and len({operation.client_id for operation in self.operations}) <= _FEW:
-            self._retry_boxed(self._try_textbook)
-        if self.verdict is CheckResult.UNKNOWN:
-            self._retry_boxed(self._start)
+        self._retry_boxed(self._try_textbook)
 
-    def advance(self) -> None:
-        """Runs the next slice of the search."""
-        self._retry_boxed(self._slice)
+    def advance(self, *, long_turns: bool = True) -> None:
+        """Gives the searches their next turns. Without `long_turns`, the textbook search gets only a short one."""
+        self._retry_boxed(lambda: self._slice(long_turns))
 
     def _retry_boxed(self, work: Callable[[], None]) -> None:
         """Calls `work`. If states turn out to be unhashable, retries with boxed states (see `model_steps`)."""
@@ -81,25 +96,50 @@ class PartitionCheck:
         except TypeError:
             if self._boxed or self.model.equal is not None or self.model.hash is not None:
                 raise
-            self._boxed, self._rivals = True, []
-            if work == self._slice:
-                self._start()
+            self._boxed = True
+            self._rivals, self._textbook, self._run = [], None, None  # their states are not boxed
             work()
 
     def _stepper(self) -> Stepper:
         return Stepper(self.model, self.operations, boxed=self._boxed)
 
     def _try_textbook(self) -> None:
+        """Runs the textbook search for as long as it finds the partition easy."""
         stepper = self._stepper()
-        budget = _BUDGET_FACTOR * len(self.operations) + _BUDGET
-        verdict, order = plain_search(stepper, budget=budget)
-        if verdict is CheckResult.OK:
-            self._accept(stepper, order)
-        self.verdict = verdict
+        is_small = len(self.operations) <= _SMALL
+        # Without a hash, each new state is compared with all that are kept, and the general search keeps far fewer.
+        can_hash = not stepper.boxed or self.model.hash is not None
+        if not (can_hash or is_small):
+            return
+        textbook = TextbookSearch(stepper)
+        # Without traits, `unknown_outcomes` may come next, whose evidence is only one order. So a small partition
+        # gets the steps for all its stages, however early the search is stuck.
+        least_stages = len(self.operations) if is_small and self.model.traits is None else 0
+        while textbook.verdict is CheckResult.UNKNOWN:
+            allowed = _EASY_FACTOR * max(textbook.deepest, least_stages) + _EASY_STEPS - textbook.steps
+            if allowed <= 0:
+                break
+            textbook.advance(min(allowed, _LONG_TURN))
+        self._textbook = textbook if can_hash else None
+        self._take_verdict(textbook)
+
+    def _textbook_turn(self, textbook: TextbookSearch, long_turns: bool) -> None:
+        is_long = long_turns and self.model.foresight is None and self._pending <= _FEW_PENDING
+        earlier_repeats = textbook.repeats
+        for _ in range(_LONG_TURN // _SHORT_TURN if is_long else 1):
+            textbook.advance(_SHORT_TURN)
+            if textbook.repeats - earlier_repeats >= _MOST_REPEATS:
+                break
+        self._take_verdict(textbook)
+
+    def _take_verdict(self, textbook: TextbookSearch) -> None:
+        if textbook.verdict is CheckResult.OK:
+            self._accept(textbook.stepper, textbook.order())
+        self.verdict = textbook.verdict
 
     def _start(self) -> None:
         stepper = self._stepper()
-        pending = sum(operation.return_time is None for operation in self.operations)
+        pending = self._pending = sum(operation.return_time is None for operation in self.operations)
         if pending and self.model.traits is None and not self._rivals:
             graph = StateGraph(self._stepper())
             self._rivals = [Dive(graph), Sweep(graph)]
@@ -108,7 +148,9 @@ class PartitionCheck:
         self.search = StageSearch(self.model, stepper, traits_of(stepper), most_pending=most)
         self._run = self.search.run()
 
-    def _slice(self) -> None:
+    def _slice(self, long_turns: bool) -> None:
+        if self._run is None:
+            self._start()
         for rival in self._rivals:
             reached = rival.deepest
             rival.advance()
@@ -117,6 +159,13 @@ class PartitionCheck:
             self.verdict = rival.verdict
             if rival.verdict is not CheckResult.UNKNOWN or rival.deepest is not reached:
                 return  # the next search gets a turn only while this one is stuck
+        self._general_turn()
+        assert self.search is not None
+        is_easy = self.search.configurations <= _EASY_FACTOR * self.search.deepest
+        if self.verdict is CheckResult.UNKNOWN and not is_easy and self._textbook is not None:
+            self._textbook_turn(self._textbook, long_turns)
+
+    def _general_turn(self) -> None:
         search, run = self.search, self._run
         assert search is not None
         assert run is not None
@@ -140,6 +189,7 @@ class PartitionCheck:
                 "its step must be a function of state and operation, and its traits must hold in every state"
             )
         self._order = order
+        self._textbook = None  # frees its memory while other partitions are searched
 
     # -------------------------------------------------------------- evidence for the verdict
 
@@ -148,7 +198,6 @@ class PartitionCheck:
         if self._order is None:
             finding = None if self.decision is None else self.decision.finding()
             if finding is None:
-                self._start()
                 while self.verdict is CheckResult.UNKNOWN or self._order is None:
                     self.advance()
             else:
@@ -158,10 +207,11 @@ class PartitionCheck:
 
     def look_on(self, budget: int) -> None:
         """Starts or continues the check, until there is a verdict or `budget` configurations have been explored."""
-        if self.search is None:
+        if not self._has_begun:
             self.begin()
-        while self.search is not None and self.verdict is CheckResult.UNKNOWN:
-            self.advance()
+        while self.verdict is CheckResult.UNKNOWN:
+            self.advance(long_turns=False)  # they would multiply the time that `budget` stands for
+            assert self.search is not None
             if self.search.configurations >= budget or any(rival.graph.steps >= budget for rival in self._rivals):
                 break
 
@@ -178,16 +228,20 @@ class PartitionCheck:
                 order, culprit = rival.order(), rival.graph.timeline.order[rival.deepest.stage]
                 found.offer(order)
                 return found.distinct(), culprit, explain_stuck(stepper, culprit, order)
+        textbook = self._textbook
         if budget and len(self.operations) <= _PREFIX_OPERATIONS:
             self._retry_boxed(lambda: self._offer_prefixes(found))
         search = self._retrace(budget)
-        order = search.order()
+        order, stuck = search.order(), search.stuck
         found.offer(order)
+        if stuck is None and textbook is not None and textbook.deepest >= search.deepest:
+            # The general search has not ended, and the textbook search has come at least as far.
+            order, stuck = textbook.order(), textbook.stuck
+            found.offer(order)
         if finding is not None:
             return found.distinct(), finding.culprit, finding.explanation
         if self.verdict is CheckResult.UNKNOWN:
             return found.distinct(), None, None
-        stuck = search.stuck
         if stuck is None:  # the budget ended the search before it was stuck
             placed = frozenset(order)
             left = [index for index in search.timeline.order if index not in placed]
@@ -211,7 +265,7 @@ class PartitionCheck:
         )
 
     def _offer_prefixes(self, found: Prefixes) -> None:
-        plain_search(self._stepper(), budget=_PREFIX_BUDGET, prefixes=found)
+        TextbookSearch(self._stepper(), prefixes=found).advance(_PREFIX_BUDGET)
 
     def _retrace(self, budget: int) -> StageSearch:
         """Searches again without lookahead, because such a search gets stuck exactly where the history goes wrong."""

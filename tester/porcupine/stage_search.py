@@ -42,6 +42,8 @@ are none. Configurations are immutable and are kept on an explicit stack, so the
 
 from __future__ import annotations
 
+import functools
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from typing import Any, TypeAlias
@@ -67,6 +69,7 @@ _PAUSE = 500
 """The search pauses after this many configurations."""
 
 _NO_TRAITS = Traits()
+_WITHOUT_PARTS = frozenset((str, int, float, bool, type(None)))
 
 
 def traits_of(stepper: Stepper) -> list[Traits]:
@@ -89,6 +92,7 @@ class StageSearch:
         verdict: UNKNOWN until the search has ended.
         stuck: the operation at whose return the longest order ended; None if the partition is legal.
         configurations: how many configurations have been explored.
+        deepest: the latest stage that the search has reached.
         last_progress: the value of `configurations` when the search last reached a new stage.
     """
 
@@ -118,7 +122,7 @@ class StageSearch:
         self._trusted = not stepper.boxed
         self._aspect = None if stepper.boxed else model.aspect
         self._look_ahead = look_ahead
-        self._deepest = 0
+        self.deepest = 0
         self._deepest_path: _Path = None
         self._constant: dict[int, Any] = {}
 
@@ -180,8 +184,8 @@ class StageSearch:
                     self._succeed(path)
                     return
                 credited, state = self._enter(stage, used, credited, state)
-            if stage > self._deepest:
-                self._deepest, self._deepest_path, self.last_progress = stage, path, self.configurations
+            if stage > self.deepest:
+                self.deepest, self._deepest_path, self.last_progress = stage, path, self.configurations
             self.configurations += 1
             if self.configurations % _PAUSE == 0:
                 yield
@@ -215,7 +219,7 @@ class StageSearch:
                     after = used, *self._enter(stage, used, credited, state)
             if after is None:
                 self.verdict = CheckResult.ILLEGAL
-                self.stuck = order[self._deepest]
+                self.stuck = order[self.deepest]
                 return
             used, credited, state = after
 
@@ -375,7 +379,7 @@ class StageSearch:
 
     def _succeed(self, path: _Path) -> None:
         self.verdict = CheckResult.OK
-        self._deepest, self._deepest_path = self.timeline.stages, path
+        self.deepest, self._deepest_path = self.timeline.stages, path
 
     def order(self) -> list[int]:
         """Returns the linearization, or the longest prefix found. Operations that never returned may be missing."""
@@ -385,7 +389,7 @@ class StageSearch:
             path, stage, index = path
             steps.append((stage, index))
         steps.reverse()
-        return Placement(self, steps).walk(self._deepest)
+        return Placement(self, steps).walk(self.deepest)
 
 
 def _without_states(traits: Traits) -> Traits:
@@ -405,21 +409,30 @@ def identical(stepper: Stepper, traits: list[Traits], constant: dict[int, Any]) 
         elif index in constant:
             found.append(numbers.setdefault(constant[index], len(numbers)))
         else:
-            values = operation.input, operation.output
             try:
-                found.append(numbers.setdefault((values, _types_in(values)), len(numbers)))
+                found.append(numbers.setdefault((operation.input, operation.output), len(numbers)))
             except TypeError:  # not hashable, so it counts as different from all others
                 found.append(numbers.setdefault(_Alone(), len(numbers)))
+    # Equal values can differ in their types. Finding these is slow, so it is done only where there are equal values.
+    sizes = Counter(found)
+    for index, operation in enumerate(stepper.operations):
+        if sizes[found[index]] > 1 and not traits[index].observer and index not in constant:
+            typed = found[index], _types_in(operation.input), _types_in(operation.output)
+            found[index] = numbers.setdefault(typed, len(numbers))
     return found
 
 
 def _types_in(value: Any) -> Any:
     """Returns the types of `value` and its parts. `1`, `1.0` and `True` are equal, but a model may tell them apart."""
-    if isinstance(value, tuple):
-        return type(value), *map(_types_in, value)
-    if is_dataclass(value) and not isinstance(value, type):
-        return type(value), *(_types_in(getattr(value, field.name)) for field in fields(value) if field.compare)
-    return type(value)
+    kind: type = type(value)
+    parts = value if isinstance(value, tuple) else [getattr(value, name) for name in _compared_fields(kind)]
+    kinds = tuple(map(type, parts))
+    return kind, kinds if _WITHOUT_PARTS.issuperset(kinds) else tuple(map(_types_in, parts))
+
+
+@functools.lru_cache(maxsize=64)  # `fields` takes longer than a step of most models
+def _compared_fields(kind: type) -> list[str]:
+    return [field.name for field in fields(kind) if field.compare] if is_dataclass(kind) else []
 
 
 class _Alone:

@@ -1,22 +1,29 @@
-"""The textbook search of Wing and Gong, with Lowe's memoization, for small partitions and small budgets.
+"""The textbook search of Wing and Gong, with Lowe's memoization.
 
-Calls and returns form one linked list in the order of time. The search walks through it. If it meets a call before any
-return, the operation may be linearized next: its call and return are taken out of the list, and the walk starts over.
-If it meets a return, the last choice was wrong, and is undone.
+The search tries the open operations in the order of their calls, and linearizes the first one that the model allows.
+When the operation that returns next is linearized, the search enters the next stage (see `operation_timeline`), where
+more operations are open. If no open operation leads to a new configuration, the last choice was wrong, and is undone.
 
-The search needs no tables, so it decides easy histories before a more complex search has been set up. But its memo
-holds masks as wide as the history, so it is not for long ones.
+The search knows nothing about an operation except the model's step. So it needs hardly any set-up, and a step costs
+little, but it tries every subset of the concurrent reads.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any
+from collections.abc import Iterator, Sequence
+from typing import Any, TypeAlias
 
 from tester.porcupine.model import CheckResult
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
+from tester.porcupine.operation_timeline import Timeline
 
-__all__ = ["Prefixes", "plain_search"]
+__all__ = ["Prefixes", "TextbookSearch"]
+
+_Path: TypeAlias = "tuple[_Path, int] | None"
+"""A linked list of the linearized operations, newest first: (the earlier operations, operation)."""
+
+_MEMO = 100_000
+"""At a pause, the memo is emptied if it holds more configurations. The search may then refute some of them again."""
 
 
 class Prefixes:
@@ -42,82 +49,104 @@ class Prefixes:
         return sorted(found.values(), key=len, reverse=True)
 
 
-def plain_search(
-    stepper: Stepper, *, budget: int | None = None, prefixes: Prefixes | None = None
-) -> tuple[CheckResult, list[int]]:
-    """Returns the verdict and the linearization. The verdict is UNKNOWN after more than `budget` steps of the model.
+class TextbookSearch:
+    """The textbook search of one partition. It runs only during calls of `advance`.
 
     Args:
         prefixes: collects every partial linearization at which the search got stuck.
-    """
-    operations = stepper.operations
-    entries: list[tuple[Any, int, int]] = []
-    left = 0
-    for index, operation in enumerate(operations):
-        entries.append((operation.call_time, 0, index))
-        if operation.return_time is not None:
-            entries.append((operation.return_time, 1, index))
-            left += 1
-    entries.sort()  # at equal times, calls come first, because intervals are closed
-    count = len(entries)
-    following = [*range(1, count + 1), 0]  # entry 0 is the head; entries are numbered from 1
-    preceding = [count, *range(count)]
-    operation_at = [-1] * (count + 1)
-    is_call = bytearray(count + 1)
-    return_entry = [0] * len(operations)
-    for entry, (_, kind, index) in enumerate(entries, start=1):
-        operation_at[entry] = index
-        if kind == 0:
-            is_call[entry] = 1
-        else:
-            return_entry[index] = entry
 
-    apply = stepper.apply
-    state = stepper.initial
-    done = 0  # the mask of linearized operations
-    seen: set[tuple[int, Any]] = set()
-    trail: list[tuple[int, Any]] = []  # (call entry, the state before it)
-    steps = 0
-    entry = following[0]
-    while left:
-        if is_call[entry]:
-            steps += 1
-            if budget is not None and steps > budget:
-                return CheckResult.UNKNOWN, []
-            index = operation_at[entry]
-            after = apply(state, index)
-            key = (done | 1 << index, after)
-            if after is IMPOSSIBLE or key in seen:
-                entry = following[entry]
+    Attributes:
+        verdict: UNKNOWN until the search has ended.
+        stuck: the operation at whose return the longest order ended; None unless the verdict is ILLEGAL.
+        steps: how many steps of the model the search has tried.
+        repeats: how many of these steps led to a configuration that the search had already explored.
+        deepest: the latest stage that the search has reached.
+    """
+
+    def __init__(self, stepper: Stepper, *, prefixes: Prefixes | None = None) -> None:
+        self.stepper = stepper
+        self._timeline = Timeline(stepper.operations)
+        self.verdict = CheckResult.UNKNOWN if self._timeline.stages else CheckResult.OK
+        self.stuck: int | None = None
+        self.steps = self.repeats = self.deepest = 0
+        self._prefixes = prefixes
+        self._pause_at = 0
+        self._deepest_path: _Path = None
+        self._run = self._search()
+
+    def advance(self, steps: int) -> None:
+        """Continues the search until it has a verdict, or has tried `steps` more steps of the model (at least 1)."""
+        self._pause_at = self.steps + steps
+        if self.verdict is CheckResult.UNKNOWN:
+            next(self._run, None)
+
+    def order(self) -> list[int]:
+        """Returns the linearization, or the first order that reached the deepest stage."""
+        return _in_order(self._deepest_path)
+
+    def _search(self) -> Iterator[None]:
+        apply, timeline = self.stepper.apply, self._timeline
+        bits, arrivals = timeline.bit, timeline.arrivals
+        returning = [bits[index] for index in timeline.order] + [0]  # nothing returns after the last stage
+        stage = done = 0  # `done` is the mask of the open operations that are linearized
+        state = self.stepper.initial
+        path: _Path = None
+        choices = list(arrivals[0])  # the other open operations, by call
+        position = 0  # the place in `choices` of the next operation to try
+        trail: list[tuple[int, int, Any, int, int]] = []  # what is needed to undo each step of `path`
+        seen: set[tuple[int, int, Any]] = set()
+        while True:
+            if position == len(choices):
+                if self._prefixes is not None:
+                    self._prefixes.offer(_in_order(path))
+                if path is None:
+                    self.verdict = CheckResult.ILLEGAL
+                    self.stuck = timeline.order[self.deepest]
+                    return
+                path, index = path
+                stage, done, state, position, others = trail.pop()
+                del choices[others:]
+                choices.insert(position - 1, index)
                 continue
-            seen.add(key)
-            trail.append((entry, state))
-            done |= 1 << index
-            state = after
-            before, behind = preceding[entry], following[entry]
-            following[before] = behind
-            preceding[behind] = before
-            entry = return_entry[index]
-            if entry:
-                before, behind = preceding[entry], following[entry]
-                following[before] = behind
-                preceding[behind] = before
-                left -= 1
-            entry = following[0]
-            continue
-        if prefixes is not None:
-            prefixes.offer([operation_at[call] for call, _ in trail])
-        if not trail:
-            return CheckResult.ILLEGAL, []
-        entry, state = trail.pop()
-        index = operation_at[entry]
-        done ^= 1 << index
-        back = return_entry[index]
-        if back:
-            following[preceding[back]] = back
-            preceding[following[back]] = back
-            left += 1
-        following[preceding[entry]] = entry
-        preceding[following[entry]] = entry
-        entry = following[entry]
-    return CheckResult.OK, [operation_at[call] for call, _ in trail]
+
+            if self.steps == self._pause_at:
+                yield
+                if len(seen) > _MEMO:
+                    seen.clear()
+                    self.stepper.forget([state, *(earlier for _, _, earlier, _, _ in trail)])
+            self.steps += 1
+            index = choices[position]
+            position += 1
+            after = apply(state, index)
+            if after is IMPOSSIBLE:
+                continue
+            next_stage, next_done = stage, done | bits[index]
+            while next_done & returning[next_stage]:
+                next_done ^= returning[next_stage]
+                next_stage += 1
+            configuration = (next_stage, next_done, after)
+            if configuration in seen:
+                self.repeats += 1
+                continue
+            seen.add(configuration)
+
+            path = (path, index)
+            if next_stage > self.deepest:
+                self.deepest, self._deepest_path = next_stage, path
+                if next_stage == timeline.stages:
+                    self.verdict = CheckResult.OK
+                    return
+            del choices[position - 1]
+            trail.append((stage, done, state, position, len(choices)))
+            while stage < next_stage:
+                stage += 1
+                choices += arrivals[stage]
+            done, state, position = next_done, after, 0
+
+
+def _in_order(path: _Path) -> list[int]:
+    order = []
+    while path is not None:
+        path, index = path
+        order.append(index)
+    return order[::-1]

@@ -22,11 +22,14 @@ EACH = pytest.mark.parametrize("name", OBJECTS)
 
 @pytest.mark.exhaustive(but=["general search-counter"])
 @EACH
-@pytest.mark.parametrize("small", [0, 400], ids=["general search", "textbook search"])
-def test_verdicts_are_those_of_the_definition(name, small, monkeypatch):
-    monkeypatch.setattr("tester.porcupine.partition_check._SMALL", small)
+@pytest.mark.parametrize("search", ["general search", "textbook search"])
+def test_verdicts_are_those_of_the_definition(name, search, monkeypatch):
+    first_seed = 400
+    if search == "general search":
+        first_seed = 0
+        monkeypatch.setattr("tester.porcupine.partition_check.PartitionCheck._try_textbook", lambda check: None)
     seen = set()
-    for seed in range(small, small + 400):
+    for seed in range(first_seed, first_seed + 400):
         model, history = OBJECTS[name](), shaken(name, seed)
         result, info = check_operations_verbose(model, history)
         assert (result is CheckResult.OK) == is_linearizable(model, history), seed
