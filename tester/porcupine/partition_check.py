@@ -1,8 +1,8 @@
 """Checks one partition with the fastest method that works, and finds the evidence for the verdict.
 
 The model's own `decide` is tried first. If it gives no verdict, the textbook search runs for as long as it finds the
-partition easy, because its steps are the cheapest. Then the general search does the same. A partition that neither
-finds easy is searched by both in turns, because either can be much faster than the other:
+partition easy, because its steps are the cheapest. The general search comes next. Whenever that is stuck, the textbook
+search gets a turn, whose length depends on its chances:
 
 - If many orders of the open operations lead to the same state, as in a register, the general search skips most of them.
 - If each order leads to another state, as with appends, only `Foresight` can skip any. Without it, both searches try
@@ -33,9 +33,15 @@ __all__ = ["PartitionCheck"]
 _SMALL = 400
 """A partition with at most this many operations is small."""
 _EASY_FACTOR, _EASY_STEPS = 6, 200
-"""A search finds a partition easy while it needs at most `_EASY_FACTOR` steps or configurations per stage.
+"""A partition is easy while the textbook search needs at most `_EASY_FACTOR` steps per stage, plus a reserve.
 
-The textbook search gets `_EASY_STEPS` more, which are enough for most small partitions.
+The reserve is `_EASY_STEPS`, which are enough for most small partitions, and one step for every five operations, so
+that a long partition is not given up at its first difficulty.
+"""
+_STUCK, _STUCK_PER_STAGE = 500, 20
+"""The textbook search gets turns once the general search has explored `_STUCK` configurations without progress.
+
+It can help only after it has caught up, so it waits for `_STUCK_PER_STAGE` configurations per stage that it is behind.
 """
 _SHORT_TURN, _LONG_TURN = 500, 40_000
 """The steps in a turn of the textbook search. A turn of the general search takes as long as about 10,000 of them."""
@@ -115,8 +121,9 @@ class PartitionCheck:
         # Without traits, `unknown_outcomes` may come next, whose evidence is only one order. So a small partition
         # gets the steps for all its stages, however early the search is stuck.
         least_stages = len(self.operations) if is_small and self.model.traits is None else 0
+        reserve = _EASY_STEPS + len(self.operations) // 5
         while textbook.verdict is CheckResult.UNKNOWN:
-            allowed = _EASY_FACTOR * max(textbook.deepest, least_stages) + _EASY_STEPS - textbook.steps
+            allowed = _EASY_FACTOR * max(textbook.deepest, least_stages) + reserve - textbook.steps
             if allowed <= 0:
                 break
             textbook.advance(min(allowed, _LONG_TURN))
@@ -159,17 +166,17 @@ class PartitionCheck:
             self.verdict = rival.verdict
             if rival.verdict is not CheckResult.UNKNOWN or rival.deepest is not reached:
                 return  # the next search gets a turn only while this one is stuck
-        self._general_turn()
-        assert self.search is not None
-        is_easy = self.search.configurations <= _EASY_FACTOR * self.search.deepest
-        if self.verdict is CheckResult.UNKNOWN and not is_easy and self._textbook is not None:
-            self._textbook_turn(self._textbook, long_turns)
-
-    def _general_turn(self) -> None:
-        search, run = self.search, self._run
+        search, textbook = self.search, self._textbook
         assert search is not None
-        assert run is not None
-        next(run, None)
+        self._general_turn(search)
+        if self.verdict is CheckResult.UNKNOWN and textbook is not None:
+            stuck_for = search.configurations - search.last_progress
+            if stuck_for >= max(_STUCK, _STUCK_PER_STAGE * (search.deepest - textbook.deepest)):
+                self._textbook_turn(textbook, long_turns)
+
+    def _general_turn(self, search: StageSearch) -> None:
+        assert self._run is not None
+        next(self._run, None)
         is_stuck = search.verdict is CheckResult.ILLEGAL or search.configurations - search.last_progress > _PATIENCE
         if search.verdict is CheckResult.OK:
             self._accept(search.stepper, search.order())

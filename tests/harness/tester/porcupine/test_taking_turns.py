@@ -120,6 +120,18 @@ def test_the_textbook_search_gets_short_turns_where_it_has_little_chance(model, 
     assert 0 < sum(granted) < 5_000
 
 
+def test_the_textbook_search_waits_longer_if_it_is_far_behind():
+    history = [append(n, f"{n} ", n, 20 - n) for n in range(8)]  # the textbook search tries their order last
+    text = "".join(f"{n} " for n in reversed(range(8)))
+    history += [get("reader", text, 100 + 2 * n, 101 + 2 * n) for n in range(500)]
+    history += [*(append(n, "x" * n, 2_000, 2_001) for n in range(1, 13)), get("last", "y", 2_002, 2_003)]
+
+    check = decided(STRINGS, history, turns=6)
+
+    assert check.search.configurations - check.search.last_progress > 1_000
+    assert check._textbook.steps < 5_000
+
+
 def test_states_without_a_hash_are_not_compared_with_all_earlier_ones():
     comparisons = itertools.count()
     model = Model(
