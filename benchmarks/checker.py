@@ -1,9 +1,8 @@
-"""How long does the checker take, compared with the Go library porcupine? `python -m benchmarks.checker`.
+"""How long does the checker take? `python -m benchmarks.checker`.
 
 Each history is generated and checked in a process of its own. The CPU time is the best of three. The memory is the most
-that Python allocated for one check, without the history. The Go figures are recorded ones. They were measured on the
-same machine, pinned to one core with GOMAXPROCS=1, on other histories with the same numbers of operations, clients and
-keys. In the first two rows these are porcupine's own test logs, which ours imitate.
+that Python allocated for one check, without the history. A row that says "plain model" uses a model with only `init`,
+`step` and `partition`, like one that a user writes. The other rows use the built-in models.
 """
 
 from __future__ import annotations
@@ -17,6 +16,7 @@ import tracemalloc
 from argparse import ArgumentParser
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from itertools import product
 from pathlib import Path
 from typing import TypeAlias
 
@@ -25,13 +25,13 @@ from rich.progress import track
 from rich.table import Table
 
 from tester.porcupine import CheckResult, Model, Operation, check_operations, check_operations_verbose
+from tests.harness.tester.porcupine.compare_methods import bare
 from tests.harness.tester.porcupine.generated_histories import MODELS, corrupt, simulate
 
 __all__ = ["CASES", "Case"]
 
 REPETITIONS = 3
 TIMEOUT_S = 60.0
-UNDECIDED = "> 30,000, undecided"
 
 
 _Histories: TypeAlias = "list[tuple[list[Operation], bool | None]]"
@@ -46,15 +46,15 @@ class Case:
         make: generates the histories, each with whether it is meant to be legal; None: either.
         search: whether to search for a linearization, though the model can decide without.
         verbose: whether to ask for the linearization, or the explanation, as well.
-        go: how long the Go library took, in ms.
+        plain: whether to leave out everything that makes the built-in model faster.
     """
 
     title: str
     kind: str
     make: _Make
-    go: str = ""
     search: bool = False
     verbose: bool = False
+    plain: bool = False
 
 
 def _kv(operations: int, clients: int, keys: int, *, legal: bool = True) -> _Make:
@@ -76,8 +76,14 @@ def _register(operations: int, clients: int, values: int | None, *, legal: bool 
     return make
 
 
-def _unknown(operations: int) -> _Make:
-    return lambda: [(simulate("cas", seed=1, operations=operations, values=5, lost=0.01), True)]
+def _cas(operations: int, *, lost: float = 0.0) -> _Make:
+    return lambda: [(simulate("cas", seed=1, operations=operations, values=5, lost=lost), True)]
+
+
+def _appends(operations: int, clients: int, keys: int, *, writes: float = 0.5) -> _Make:
+    return lambda: [
+        (simulate("string", seed=1, operations=operations, clients=clients, keys=keys, writes=writes), True)
+    ]
 
 
 def _etcd() -> _Histories:
@@ -100,31 +106,33 @@ def _strings() -> _Histories:
     return histories
 
 
-def _cases() -> list[Case]:
+def _with_both_models() -> list[Case]:
+    """The shapes for which the manual compares the checker with the Go library porcupine."""
     cases = [
-        Case("102 register logs like Jepsen's of etcd, sum", "cas", _etcd, "360"),
-        Case("6 logs of appends, 1 to 50 clients, sum", "string", _strings, "138 legal, 19 to 34 not, at 50"),
+        Case("102 register logs like Jepsen's of etcd, sum", "cas", _etcd),
+        Case("appends, 400 operations, 10 keys, 10 clients", "string", _appends(400, 10, 10)),
+        Case("appends, 1,700 operations, 10 keys, 50 clients", "string", _appends(1_700, 50, 10, writes=0.45)),
+        Case("appends, 10,000 operations, 10 keys, 5 clients", "string", _appends(10_000, 5, 10)),
+        Case("appends, 2,000 operations, 1 key, 10 clients", "string", _appends(2_000, 10, 1, writes=0.3)),
+        Case("versioned kv, 1,000 operations, 1 key, 15 clients", "kv", _kv(1_000, 15, 1)),
+        Case("versioned kv, 1,000 operations, 1 key, 15 clients, illegal", "kv", _kv(1_000, 15, 1, legal=False)),
+        Case("versioned kv, 20,000 operations, 10 keys, 15 clients", "kv", _kv(20_000, 15, 10)),
+        Case("register, 1,000 operations, 20 clients, 5 values", "register", _register(1_000, 20, 5)),
+        Case("register with cas, 10,000 operations, 5 clients, 5 values", "cas", _cas(10_000)),
     ]
-    go = {
-        (1_000, 15, 1): "17",
-        (1_000, 50, 1): UNDECIDED,
-        (100_000, 5, 1): "1,470",
-        (100_000, 15, 1): UNDECIDED,
-        (100_000, 50, 1): UNDECIDED,
-        (100_000, 15, 10): "224 to 383",
-    }
-    for operations, clients, keys in (*go, (10_000, 15, 1), (100_000, 5, 10), (100_000, 50, 10)):
+    return [each for case in cases for each in (case, replace(case, title=f"{case.title}, plain model", plain=True))]
+
+
+def _cases() -> list[Case]:
+    cases = [*_with_both_models(), Case("6 logs of appends, 1 to 50 clients, sum", "string", _strings)]
+    sizes = [(1_000, 50, 1), (10_000, 15, 1), *product([100_000], (5, 15, 50), (1, 10))]
+    for operations, clients, keys in sizes:
         title = f"versioned kv, {operations:,} operations, {keys} key{'s' * (keys > 1)}, {clients} clients"
-        cases.append(Case(title, "kv", _kv(operations, clients, keys), go.get((operations, clients, keys), "")))
+        cases.append(Case(title, "kv", _kv(operations, clients, keys)))
     for clients in (5, 15, 50):
         title = f"versioned kv, 100,000 operations, 1 key, {clients} clients"
         illegal = _kv(100_000, clients, 1, legal=False)
         cases.append(Case(f"{title}, illegal, explained", "kv", illegal, verbose=True))
-    cases.append(
-        Case(
-            "versioned kv, 1,000 operations, 1 key, 15 clients, illegal", "kv", _kv(1_000, 15, 1, legal=False), "2,824"
-        )
-    )
     for clients in (5, 15, 50):
         title = f"versioned kv, 100,000 operations, 1 key, {clients} clients, search alone"
         cases.append(Case(title, "kv", _kv(100_000, clients, 1), search=True))
@@ -132,17 +140,14 @@ def _cases() -> list[Case]:
         for clients in (10, 20, 30):
             for operations in (1_000, 5_000):
                 for legal in (True, False):
-                    known = "> 10,000" if legal and values is None and clients > 10 else ""
-                    if legal and (values, clients, operations) == (5, 20, 1_000):
-                        known = "6,925"
                     written = "distinct values" if values is None else f"{values} values"
                     title = f"register, {operations:,} operations, {clients} writers, {written}"
                     title += "" if legal else ", 1 answer changed" if values is None else ", 1 in 20 answers changed"
                     make = _register(operations, clients, values, legal=legal)
-                    cases.append(Case(title, "register", make, known))
+                    cases.append(Case(title, "register", make))
     for operations in (100_000, 1_000_000):
         title = f"register, {operations:,} operations, 1 % of unknown outcomes"
-        cases.append(Case(title, "cas", _unknown(operations)))
+        cases.append(Case(title, "cas", _cas(operations, lost=0.01)))
     return cases
 
 
@@ -160,6 +165,8 @@ def _measure(case: Case) -> tuple[str, float, float]:
     model: Model = MODELS[case.kind]()
     if case.search:
         model = replace(model, decide=None)
+    if case.plain:
+        model = bare(model)
     histories = case.make()
     best = float("inf")
     for _ in range(REPETITIONS):
@@ -192,14 +199,13 @@ def main() -> None:
         print(*_measure(CASES[options.case]), sep="\t")
         return
     console = Console()
-    table = Table("history", "verdict", "CPU ms", "peak MB", "Go, CPU ms", title="verdicts on this machine")
+    table = Table("history", "verdict", "CPU ms", "peak MB", title="verdicts on this machine")
     rows = [number for number, case in enumerate(CASES) if options.only in case.title]
     for number in track(rows, "checking", console=console, transient=True):
         command = [sys.executable, "-m", "benchmarks.checker", "--case", str(number)]
         done = subprocess.run(command, cwd=Path(__file__).parent.parent, capture_output=True, text=True, check=True)
         verdict, milliseconds, megabytes = done.stdout.strip().split("\t")
-        case = CASES[number]
-        table.add_row(case.title, verdict, f"{float(milliseconds):,.1f}", f"{float(megabytes):.1f}", case.go)
+        table.add_row(CASES[number].title, verdict, f"{float(milliseconds):,.1f}", f"{float(megabytes):.1f}")
     console.print(table)
 
 
