@@ -2,7 +2,7 @@
 
     history --> validate_history --> partitions --> the model's own decision: decide_versioned, decide_register, …
      (Operations or Events)          (one per key)  |  if it has none, or cannot decide:
-                                                    +-> wing_gong_search   the textbook search, with a small budget
+                                                    +-> wing_gong_search   the textbook search, first and then in turns
                                                     +-> unknown_outcomes   if operations never returned; alternates with
                                                     +-> stage_search       the general search
                                                           |  operation_timeline, open_operations: the open operations
