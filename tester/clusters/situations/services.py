@@ -97,6 +97,8 @@ class CounterService(Service):
                     raise DISTINCT_RESULTS.failed(f"two increments returned the same value, {value}")
             self._values.append(value)
             self._cluster.unsure -= 1
+            if not self._cluster.is_possible(value, len(self._values)):
+                self.stage.linger()  # once the followers have caught up, the verdict can say where they differ
             self._cluster.assert_count(value, len(self._values))
 
     def _value_of(self, call: Task) -> int:
@@ -122,28 +124,27 @@ class CounterService(Service):
     def finish_promptly(self, *calls: Task) -> None:
         """Also checks that a call which is still waiting when its request has been executed returns OK."""
         cluster, server = self._cluster, self._cluster.server(self.stage.actor)
-        state = server.get_state()
         expected = max(self._values, default=0) + len(calls)
         began = min(self._began[call] for call in calls)
         within = began + _SURELY_WAITING - cluster.now
         if within > 0 and cluster.wait_until(lambda: server.counter() >= expected, within=within, every=MOMENT / 2):
             cluster.sleep(MOMENT)
-            for call in [call for call in calls if not call.done]:
-                self._demand_success(call, state)
+            self._demand_success([call for call in calls if not call.done], executed_after=cluster.now - began)
         self.finish(*calls)
 
-    def _demand_success(self, call: Task, state: tuple[int, bool]) -> None:
-        leader, executed_after = self.stage.actor, self._cluster.now - self._began[call]
+    def _demand_success(self, waiting: list[Task], *, executed_after: float) -> None:
+        server = self._cluster.server(self.stage.actor)
+        term, _ = server.get_state()
         self.stage.has_time_limits = True  # a call that has missed its result may wait forever
-        err, _ = call.join()
+        refused = [call for call in waiting if call.join()[0] != "OK"]
         self.stage.has_time_limits = False
-        if err != "OK" and self._cluster.server(leader).get_state() == state:
+        if refused and server.get_state() == (term, True):
             text = (
-                f"{_result_of(call)} on server {leader}, though that server is still the leader and had executed the "
-                f"request within {executed_after:.1f} s; the call has missed its result"
+                f"{_result_of(refused[0])} on server {server.index}, though that server is still the leader and had "
+                f"executed the request within {executed_after:.1f} s; the call has missed its result"
             )
-            with self._cluster.examining(call):
-                raise GETS_ITS_RESULT.failed(text, leader)
+            with self._cluster.examining(refused[0]):
+                raise GETS_ITS_RESULT.failed(text, server.index)
 
 
 def _result_of(call: Task) -> str:

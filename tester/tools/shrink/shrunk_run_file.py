@@ -39,9 +39,10 @@ VERSION = 1
 
 _REVISIONS = dict.fromkeys(
     """
-    test_fast_backup test_figure8 test_figure8_unreliable test_reliable_churn test_rsm_restart_submit
-    test_snapshot_install test_snapshot_install_crash test_snapshot_install_crash_unreliable
-    test_snapshot_install_unreliable test_snapshot_size test_snapshot_speed test_speed test_unreliable_churn
+    test_fast_backup test_figure8 test_figure8_unreliable test_reliable_churn test_rsm_leader_partition
+    test_rsm_restart_submit test_rsm_snapshot test_snapshot_install test_snapshot_install_crash
+    test_snapshot_install_crash_unreliable test_snapshot_install_unreliable test_snapshot_late test_snapshot_size
+    test_snapshot_speed test_speed test_unreliable_churn
     """.split(),  # noqa: SIM905 - a table of words
     2,
 )
