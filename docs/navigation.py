@@ -22,8 +22,8 @@ _BELOW = {
         command-line grading interfaces rules test-details glossary crosswalk sandbox journal
     """,
     "teaching/index": """
-        teaching/course teaching/grading-a-class teaching/uploads teaching/moodle teaching/canvas teaching/gradescope
-        teaching/github teaching/extending gallery/README
+        teaching/course teaching/handouts teaching/grading-a-class teaching/uploads teaching/moodle teaching/canvas
+        teaching/gradescope teaching/github teaching/extending gallery/README
     """,
     "simulator/index": "simulator/own-cluster simulator/simulated-hosts simulator/grpc",
     "service/index": "service/clients service/operations service/metrics service/scenarios service/design",

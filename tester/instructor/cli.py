@@ -11,6 +11,7 @@ COMMANDS = {
             "tester.instructor.release.write_release",
             "Create the students' version of the lab, without solutions.",
         ),
+        "handouts": ("tester.instructor.printing.command", "Print your course's handouts as PDF files and a website."),
         "grade": ("tester.instructor.grade", "Grade the students' submissions, and write reports."),
         "gradebook": ("tester.instructor.results.gradebook", "Enter the points in a gradebook from Moodle or Canvas."),
         "similar": ("tester.instructor.similar.command", "List submissions that may contain copied code."),

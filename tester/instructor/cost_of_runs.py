@@ -8,14 +8,15 @@ from dataclasses import replace
 from rich.table import Table
 
 from tester.course.rules.course_rules import Course
-from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
+from tester.course.rules.run_counts import FULL_RUNS, run_count, tuned_table
 from tester.parts import TABLE
 
 __all__ = ["choices_table", "cpu_seconds", "with_runs"]
 
 _TUNED = "tuned-1"
 """The name of the run table that supplies the measurements: each test's CPU time, and the mutants that were caught."""
-_CHOICES: tuple[int | str, ...] = (3, 5, _TUNED, DEFAULT_RUNS)
+_CHOICES: tuple[int | str | None, ...] = (3, None, 5, _TUNED, FULL_RUNS)
+"""Settings of `runs`, of which None is the default."""
 _RARE = 0.1
 """A failure is called rare if it occurs in this fraction of a test's runs."""
 
@@ -50,7 +51,8 @@ def choices_table(course: Course, submissions: int) -> Table:
         f"deliberate bug, is caught if a run fails. A rare failure is one that occurs in {100 * _RARE:.0f} % of one "
         "test's runs."
     )
-    for name, rules in {"this grading": course, **{str(row): with_runs(course, row) for row in _CHOICES}}.items():
+    choices = {str(setting or "default"): with_runs(course, setting) for setting in _CHOICES}
+    for name, rules in {"this grading": course, **choices}.items():
         runs = [rule.runs for rule in rules.tests]
         times = (_duration(submissions * cpu_seconds(rules, polls=polls)) for polls in (False, True))
         seen = [round(100 * (1 - (1 - _RARE) ** count)) for count in runs]
@@ -62,7 +64,7 @@ def _duration(seconds: float) -> str:
     return f"{seconds / 60:.1f} min" if seconds < 90 * 60 else f"{seconds / 3600:.1f} h"
 
 
-def with_runs(course: Course, setting: int | str) -> Course:
+def with_runs(course: Course, setting: int | str | None) -> Course:
     rules = (replace(rule, runs=run_count(setting, rule.part, rule.test, rule.policy)) for rule in course.tests)
     return replace(course, tests=tuple(rules))
 

@@ -1,4 +1,4 @@
-"""Fills in the options that a command line leaves out, using the [instructor] table of course.toml.
+"""Fills in the options that a command line leaves out, using the [instructor] table of course.toml or default paths.
 
 The course file is the one given with --course. Without --course, the course.toml in the current folder is used, but
 only if the command line lacks a required value. The reason is safety: a course file can name tests that run as trusted
@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import inspect
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -18,10 +18,12 @@ from rich.console import Console
 
 from labrpc.base.output_paths import as_file
 from labrpc.errors import UsageError
+from raftlab.labs import MARKER
 from tester.base.course_parts import FILE
 from tester.course.commands import names, say, warn
 from tester.course.rules.course_rules import load_course
 from tester.course.rules.course_table import INSTRUCTOR
+from tester.instructor.course_secret import check_secret
 from tester.instructor.instructor_table import InstructorTable, alternatives_of, has_table
 
 __all__ = ["with_course_defaults"]
@@ -48,15 +50,14 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
         spelled = {str(param.name): _as_in_help(param.opts[0]) for param in context.command.params}
         sources = {name: context.get_parameter_source(name) for name in options if options[name] not in (None, [])}
         given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
-        options["course"] = options["course"] or _course_here(err, options, needed)
+        if options["course"] is None and _is_complete(options, needed):
+            _warn_of_unused_course(err, keys)
+        elif options["course"] is None:
+            options["course"] = _course_here(options)
         if options["course"] is not None:
             given |= {other for name in given for other in alternatives_of(name)}
             wanted = {name: key for name, key in keys.items() if name not in given}
-            found = _defaults(options["course"], wanted, names(options.get("parts", "")), spelled)
-            if found:
-                shown = (keys[name] if value is True else f"{keys[name]} = {value}" for name, value in found.items())
-                say(err, f"from {options['course']}: {', '.join(shown)}")
-            options |= {name: [str(value)] if name == "submissions" else value for name, value in found.items()}
+            options |= _from_course(err, options, wanted, needed, spelled)
         for name in (needed_name for needed_name in needed if not options[needed_name]):
             file = options["course"] or f"your {FILE}"
             other = f', or write {keys[name]} = "…" under [{INSTRUCTOR}] in {file}' if name in keys else ""
@@ -76,22 +77,33 @@ def _as_in_help(name: str) -> str:
     return name if name.startswith("-") else name.upper()
 
 
-def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Path | None:
-    """Returns the path of the current folder's course.toml if that file should supply defaults, or else None.
+def _is_complete(options: _Options, needed: Collection[str]) -> bool:
+    """Whether the command can run with these `options`. `needed` names its required parameters."""
+    return all(map(options.get, needed)) and not _lacks_seeds(options)
 
-    The file is used if the command line is incomplete and the file has an [instructor] table. `needed` names the
-    required parameters.
-    """
-    path, is_grading = Path(FILE), "submissions" in options
-    lacks_seeds = is_grading and not any(map(options.get, ("dry_run", *alternatives_of("seeds"))))
-    if all(map(options.get, needed)) and not lacks_seeds:
-        with contextlib.suppress(UsageError):
-            if not is_grading and has_table(path):  # a grading warns of any file that it does not use
-                warn(
-                    err, f"the table [{INSTRUCTOR}] in this folder's {FILE} is not used; to use it, add --course {FILE}"
-                )
-        return None
-    if not has_table(path):
+
+def _lacks_seeds(options: _Options) -> bool:
+    return "submissions" in options and not any(map(options.get, ("dry_run", *alternatives_of("seeds"))))
+
+
+def _warn_of_unused_course(err: Console, keys: Mapping[str, str]) -> None:
+    """Warns that a complete command line ignores the course.toml in the current folder."""
+    path = Path(FILE)
+    if "submissions" in keys or not path.is_file():  # a grading warns by itself
+        return
+    if {"lab", "handouts"} & {*keys.values()}:
+        warn(err, f"{FILE} in this folder is not used; to give students its rules and pages, add --course {FILE}")
+        return
+    with contextlib.suppress(UsageError):
+        if has_table(path):
+            warn(err, f"the table [{INSTRUCTOR}] in this folder's {FILE} is not used; to use it, add --course {FILE}")
+
+
+def _course_here(options: _Options) -> Path | None:
+    """Returns the path of the current folder's course.toml, or None if there is none that may supply defaults."""
+    path = Path(FILE)
+    is_students_copy = Path(MARKER).exists() and not has_table(path)
+    if not path.is_file() or is_students_copy:
         return None
     for source in options.get("submissions") or ():
         if any(Path.cwd().is_relative_to(Path(name).resolve()) for name in (source, source.rpartition("@")[0]) if name):
@@ -101,16 +113,58 @@ def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Pa
     return path
 
 
-def _defaults(path: Path, keys: Mapping[str, str], parts: list[str], spelled: Mapping[str, str]) -> _Options:
-    """Maps each parameter in `keys` to its default from the course file. Parameters without a default are left out.
+def _from_course(
+    err: Console, options: _Options, keys: Mapping[str, str], needed: Collection[str], spelled: Mapping[str, str]
+) -> _Options:
+    """Maps each parameter in `keys` to its value in the course file or its default path, and prints these values.
 
     Args:
-        keys: maps each parameter to its key in [instructor].
+        keys: maps each parameter that the command line leaves open to its key in [instructor].
         spelled: maps each parameter to its name on the command line, such as `--out`, for error messages.
     """
+    path, parts = options["course"], names(options.get("parts", ""))
     table = InstructorTable(path)
-    if not parts and "submissions" in spelled and has_table(path):
+    if not parts and "submissions" in options and (has_table(path) or not _is_complete(options, needed)):
         parts = [*load_course(path).parts]
-    found = {name: table.value(key, parts, spelled[name]) for name, key in keys.items()}
-    found |= {name: as_file(value) for name, value in found.items() if isinstance(value, Path)}
-    return {name: value for name, value in found.items() if value is not None}
+    values = {name: table.value(key, parts, spelled[name]) for name, key in keys.items()}
+    found = {name: value for name, value in values.items() if value is not None}
+    lacking = [name for name in _lacking(options | found, needed) if name in keys]
+    paths = {name: _default_path(table, keys[name], parts, spelled[name]) for name in lacking}
+    defaults = {name: default for name, default in paths.items() if default is not None}
+    if "hidden_seed_file" in defaults:
+        check_secret(path, defaults["hidden_seed_file"])
+    _say_values(err, f"from {path}", found, keys)
+    _say_values(err, f"by default for {path}", defaults, keys)
+    return {name: _as_option(name, value) for name, value in (found | defaults).items()}
+
+
+def _say_values(err: Console, source: str, values: _Options, keys: Mapping[str, str]) -> None:
+    if values:
+        shown = (keys[name] if value is True else f"{keys[name]} = {value}" for name, value in values.items())
+        say(err, f"{source}: {', '.join(shown)}")
+
+
+def _as_option(name: str, value: object) -> object:
+    if isinstance(value, Path):
+        value = as_file(value)
+    return [str(value)] if name == "submissions" else value
+
+
+def _lacking(options: _Options, needed: Collection[str]) -> list[str]:
+    """Returns the parameters that get a default path. A command that can run without them gets none."""
+    lacking = [name for name in needed if not options[name]]
+    if _lacks_seeds(options):
+        lacking.append("hidden_seed_file")
+    return [*lacking, "submitted"] if lacking else []
+
+
+def _default_path(table: InstructorTable, key: str, parts: Sequence[str], option: str) -> Path | None:
+    paths = {table.default(key, part) for part in parts or [""]}
+    if key == "submitted":  # without that list, nobody is late
+        paths = {path if path and path.exists() else None for path in paths}
+    if len(paths) > 1:
+        raise UsageError(
+            f"{option} has a different default for each of the parts {', '.join(parts)}; name one part with --parts, "
+            f"or give {option}"
+        )
+    return paths.pop()

@@ -22,6 +22,7 @@ from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS, 
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.course_tests import check_course_tests
+from tester.course.rules.run_counts import DEFAULT_RUNS, FULL_RUNS
 from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.course.runs.changed_data import watching_data
 from tester.course.runs.grades_database import FILE as GRADES
@@ -39,13 +40,14 @@ from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
 from tester.instructor.cost_of_runs import choices_table
 from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.instructor_table import InstructorTable, has_table
+from tester.instructor.instructor_table import InstructorTable, has_table, path_in
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.release.drift import drift
 from tester.instructor.results.terminal_tables import points_table, submissions_table
 from tester.instructor.results.unrun_work import foreseen_causes, unrun_causes, unrun_lines
 from tester.instructor.results.write_results import check_place, write
+from tester.instructor.semester_runs import runs_for_grading
 from tester.instructor.similar.similar_code import similar_line
 from tester.instructor.term.changed_tests import record_tests, without_partial_credit
 from tester.instructor.term.changes import changes, days_that_stay, recall_shown
@@ -81,11 +83,11 @@ class GradeRequest:
     class:
 
       python3 -c 'import secrets; print(secrets.token_hex())' > secret
-      tester grade hand-ins/ --parts 2A,2B --runs 20 \\
+      tester grade hand-ins/ --parts 2A,2B \\
           --hidden-seed-file secret --out grades
 
-    You can store the options in course.toml, as docs/teaching/index.md
-    explains. In the folder of that file, the command is then just:
+    In a folder with a course.toml, all paths have defaults, and tester release
+    creates the secret (see docs/teaching/index.md). The command is then just:
 
       tester grade --parts 2A
     """
@@ -108,7 +110,7 @@ class GradeRequest:
             min=1,
             help="How many times to run each test, each time with a different seed.",
             metavar="N",
-            show_default="as in the --course file, or else 20",
+            show_default=f"as in the --course file, or else {DEFAULT_RUNS}, and {FULL_RUNS} for tests such as storms",
         ),
     ] = None
     seeds: Annotated[
@@ -267,7 +269,10 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
         runs = (seeds or read_seeds(request.seeds)).most
     warn(err, *check_course_tests(request.course))
-    course = load_course(request.course, parts=commands.names(request.parts), runs=runs)
+    semester = runs_for_grading(request.course, request.out)
+    course = load_course(request.course, parts=commands.names(request.parts), runs=runs, default_runs=semester.default)
+    if runs is None:
+        warn(err, *semester.notes())
     course = course.with_all_runs() if request.all_runs else course
     warn(err, *course.unused)
     if request.course is None and Path(FILE).is_file():
@@ -388,7 +393,7 @@ def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Cour
 
 
 def _drift(request: GradeRequest, course: Course) -> list[str]:
-    lab = request.course and has_table(request.course) and InstructorTable(request.course).value("lab", (), "")
+    lab = request.course and path_in(request.course, "lab")
     return drift(lab, request.course, course.parts) if lab and request.course else []
 
 

@@ -1,6 +1,7 @@
 """Reads the table [instructor] of course.toml, which holds default options for the instructor's commands.
 
 Order of precedence, highest first: the command line, [instructor.2A], [instructor], the option's built-in default.
+A path that a command cannot do without has its default in `_DEFAULT_PATHS`.
 
 Paths in the table are relative to course.toml. A command that hands out a copy of course.toml first removes the table.
 """
@@ -19,19 +20,34 @@ from tester.base.course_parts import read_course, use_course
 from tester.course.rules.course_table import INSTRUCTOR, CourseTable
 from tester.parts import PARTS
 
-__all__ = ["KEYS", "InstructorTable", "alternatives_of", "has_table", "without_table"]
+__all__ = ["KEYS", "PAPERS", "InstructorTable", "alternatives_of", "has_table", "path_in", "without_table"]
 
 _PART = "{part}"
 _PATHS = (
     "lab", "wheel", "results", "hidden_seed_file", "seeds", "class_list", "names", "submissions", "submitted", "teams",
-    "gradebook", "upload", "feedback",
+    "gradebook", "upload", "feedback", "handouts",
 )  # fmt: skip
+_DEFAULT_PATHS = {
+    "lab": "lab",
+    "handouts": "handouts",
+    "results": "grades",
+    "hidden_seed_file": "secret",
+    "submissions": f"{_PART}/submissions",
+    "submitted": f"{_PART}/late.csv",
+    "gradebook": f"{_PART}/gradebook.csv",
+    "upload": f"{_PART}/upload.csv",
+}
+_PUBLIC = ("lab", "wheel", "seeds", "handouts")
+"""The paths that may lie in the students' lab."""
 _FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero", "comments")
 _TEXTS = ("column", "scheduler")
 _MOST = 1_000_000
-KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least")
+KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least", "paper")
+PAPERS = ("a4", "letter")
 
-_OF_TERM = ("lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least")
+_OF_TERM = (
+    "lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least", "handouts", "paper",
+)  # fmt: skip
 """Keys that have one value for the whole term, and so for all parts."""
 _OF_PART = ("submissions", "submitted", "teams", "column")
 """Keys that need a separate value for each part.
@@ -55,13 +71,22 @@ def has_table(path: Path) -> bool:
     return path.is_file() and INSTRUCTOR in read_course(path)
 
 
-def without_table(path: Path) -> bytes:
-    """Returns the course file's content without [instructor].
+def path_in(course: Path, key: str) -> Path | None:
+    """Returns where the course keeps its `lab` or its `results`, or None if the course has switched that key off."""
+    if not has_table(course):
+        return course.parent / _DEFAULT_PATHS[key]
+    table = InstructorTable(course)
+    return table.value(key, (), "") or table.default(key)
 
-    If the file has that table, all comments are removed too, since they may be about the table.
+
+def without_table(path: Path, **added: object) -> bytes:
+    """Returns the course file's content without [instructor], and with those of the `added` keys that it lacks.
+
+    If that changes the file, all comments are removed too, since they may be about the table.
     """
     data = read_course(path)
-    return path.read_bytes() if data.pop(INSTRUCTOR, None) is None else tomli_w.dumps(data).encode()
+    rules = {key: value for key, value in (added | data).items() if key != INSTRUCTOR}
+    return path.read_bytes() if rules == data else tomli_w.dumps(rules).encode()
 
 
 class InstructorTable:
@@ -107,6 +132,16 @@ class InstructorTable:
             )
         return found.pop()
 
+    def default(self, key: str, part: str = "") -> Path | None:
+        """Returns the default path for `key`. There is none if the table sets the key or an alternative to it."""
+        values = {**self._common, **self._of_part.get(part, {})}
+        if key not in _DEFAULT_PATHS or key in values or any(map(values.get, alternatives_of(key))):
+            return None
+        path = self._path.parent / _DEFAULT_PATHS[key].replace(_PART, part)
+        lab = self._value("lab", "")
+        is_handed_out = lab and key not in _PUBLIC and path.resolve().is_relative_to(lab.resolve())
+        return None if is_handed_out else path
+
     def _value(self, key: str, part: str) -> Any:
         own = self._of_part.get(part, {})
         is_own = key in own or any(map(own.get, alternatives_of(key)))
@@ -117,7 +152,7 @@ class InstructorTable:
 
     def _check_lab(self) -> None:
         lab = self._value("lab", "")
-        for key in (name for name in _PATHS if lab and name not in ("lab", "wheel", "seeds")):
+        for key in (name for name in _PATHS if lab and name not in _PUBLIC):
             for path in filter(None, (self._value(key, part) for part in PARTS)):
                 if path.resolve().is_relative_to(lab.resolve()):
                     raise UsageError(
@@ -154,6 +189,8 @@ def _checked(table: CourseTable, key: str) -> object:
         return table.whole(key, 1, 1, 100 if key == "least" else _MOST)
     if key in ("of", "wall_limit"):
         return table.number(key, None, 0, _MOST, above=True) if key == "of" else table.number(key, None, 1, _MOST)
+    if key == "paper":
+        return table.word(key, "", PAPERS)
     text = table.text(key, "")
     if key in _PATHS and "{" in text.replace(_PART, ""):
         raise table.wrong(key, f"is {text!r}, but only {_PART} is allowed as a placeholder")

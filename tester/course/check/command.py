@@ -17,6 +17,7 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, check_no_terminal, name_
 from labrpc.base.systems import CAN_FORK
 from labrpc.errors import UsageError
 from labrpc.virtual.busy_threads import BusyNotes
+from raftlab.labs import is_lab
 from tester.base.material import material_root
 from tester.base.text import some
 from tester.clusters.run import reference_root
@@ -40,6 +41,7 @@ from tester.course.runs.worker_pool import Limits, LocalPool
 from tester.course.submission.hand_in import write_hand_in
 from tester.course.submission.read_submission import take_file, take_folder, uncommitted
 from tester.course.submission.submission import Refusal, Submission
+from tester.course.update.marker import default_runs_of
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
@@ -94,9 +96,7 @@ class CheckRequest:
     parts: Annotated[str, PARTS] = ""
     runs: Annotated[
         int | None,
-        typer.Option(
-            min=1, help="How many times to run each test.", metavar="N", show_default="as in course.toml, or else 20"
-        ),
+        typer.Option(min=1, help="How many times to run each test.", metavar="N", show_default="as in your course"),
     ] = None
     seeds: Annotated[
         Path | None,
@@ -243,7 +243,8 @@ def _load(err: Console, file: Path | None, parts: list[str], runs: int | None) -
     """Loads the course's rules and tests. Also returns the lab's files that differ from the release, with a warning."""
     try:
         warn(err, *check_course_tests(file))
-        course = load_course(file, parts=parts, runs=runs)
+        lab = file.parent if file is not None and is_lab(file.parent) else material_root()
+        course = load_course(file, parts=parts, runs=runs, default_runs=default_runs_of(lab))
     except UsageError:  # an edit may be the cause
         warn(err, *edits_warning(material_root(), edited_files(material_root(), parts, file)))
         raise

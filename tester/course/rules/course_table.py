@@ -16,7 +16,9 @@ __all__ = ["INSTRUCTOR", "CourseTable", "suggestion"]
 INSTRUCTOR = "instructor"
 """The name of the table in course.toml that only the instructor's commands read."""
 
-_AT_THE_TOP = ("name", "parts", "runs", "policy", "threshold", "visibility", "timezone", "due", "risk_cost", "races")
+_AT_THE_TOP = (
+    "name", "notice", "parts", "runs", "policy", "threshold", "visibility", "timezone", "due", "risk_cost", "races",
+)  # fmt: skip
 _UNDER_LATE = ("percent_per_day", "most_percent", "grace_hours", "slip_days")
 _PLACES = {
     **dict.fromkeys(_AT_THE_TOP, "at the top of the file, above the first [table]"),
@@ -54,6 +56,13 @@ class CourseTable:
             raise self.wrong(key, f"is {value!r}, not a text on one line of at most 200 characters")
         return value
 
+    def paragraphs(self, key: str) -> str:
+        """Reads a text of any length, or returns "" if `key` is missing."""
+        value = self._get(key, "")
+        if not isinstance(value, str):
+            raise self.wrong(key, f"is {value!r}, not a text; write it between ''' and '''")
+        return value.strip()
+
     def word(self, key: str, default: str, known: Sequence[str]) -> str:
         value = self._get(key, default)
         if value not in known:
@@ -75,8 +84,12 @@ class CourseTable:
             raise self.wrong(key, f"is {value!r}, not a whole number in {least}..{most}")
         return value
 
-    def whole_or_word(self, key: str, default: int | str, least: int, most: int, known: Sequence[str]) -> int | str:
+    def whole_or_word(
+        self, key: str, default: int | str | None, least: int, most: int, known: Sequence[str]
+    ) -> int | str | None:
         value = self._get(key, default)
+        if value is None:
+            return None
         if not isinstance(value, str):
             return self.whole(key, value, least, most)
         if value not in known:

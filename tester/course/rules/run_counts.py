@@ -1,4 +1,4 @@
-"""Decides how many runs a test gets: a fixed number, or the test's entry in a table of tuned run counts.
+"""Decides how many runs a test gets: the default, a fixed number, or the test's entry in a table of tuned run counts.
 
     tests/mutants --tester tune-runs--> tuned-1.toml, beside this file <-- runs = "tuned-1" in course.toml
 
@@ -14,9 +14,13 @@ from msgspec import Struct
 
 from tester.base import stored_files
 
-__all__ = ["DEFAULT_RUNS", "TunedPart", "TunedTest", "run_count", "table_names", "tuned_table"]
+__all__ = ["DEFAULT_RUNS", "FULL_RUNS", "TunedPart", "TunedTest", "run_count", "table_names", "tuned_table"]
 
-DEFAULT_RUNS = 20
+DEFAULT_RUNS = 4
+"""The runs of a test if the course sets no number. Most tests script their faults, so more seeds rarely find more."""
+
+FULL_RUNS = 20
+"""The runs of a test that depends on chance or measures a pass rate. Up to version 0.7.0, every test had as many."""
 
 
 class TunedTest(Struct, frozen=True, array_like=True):
@@ -57,13 +61,22 @@ def tuned_table(name: str) -> dict[str, TunedPart]:
     return stored_files.load(Path(__file__).with_name(f"{name}.toml"), dict[str, TunedPart])
 
 
-def run_count(setting: int | str, part: str, test: str, policy: str) -> int:
-    """Returns a test's number of runs. `setting` is its `runs` in course.toml: a number or the name of a table.
+def run_count(setting: int | str | None, part: str, test: str, policy: str, default: int = DEFAULT_RUNS) -> int:
+    """Returns a test's number of runs. `setting` is its `runs` in course.toml: a number, a table's name or None.
 
-    A table is tuned to find one failing run, so it applies only under the policy `all`. The other policies measure a
-    pass rate and get `DEFAULT_RUNS`: with only 3 runs, a threshold of 0.9 would forgive no failure.
+    A table and the `default` are meant to find one failing run, so they apply only under the policy `all`. The other
+    policies measure a pass rate and get `FULL_RUNS`: with 3 runs, a threshold of 0.9 would forgive no failure.
     """
     if isinstance(setting, int):
         return setting
+    if policy != "all":
+        return FULL_RUNS
+    if setting is None:
+        return FULL_RUNS if _depends_on_chance(test) else default
     tuned = tuned_table(setting).get(part)
-    return tuned.tests[test].runs if policy == "all" and tuned and test in tuned.tests else DEFAULT_RUNS
+    return tuned.tests[test].runs if tuned and test in tuned.tests else FULL_RUNS
+
+
+def _depends_on_chance(test: str) -> bool:
+    """Whether further seeds of this test have found further bugs in real solutions."""
+    return test.endswith("_storm") or test == "test_many_elections"

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import sqlite3
 import sys
 import uuid
@@ -36,7 +37,7 @@ from tester.judge.old_verdicts import read_old_verdict
 if sys.platform != "win32":
     import fcntl
 
-__all__ = ["EXPLAINED", "FILE", "Store"]
+__all__ = ["EXPLAINED", "FILE", "Store", "stored_fact"]
 
 FILE = "grades.sqlite"
 EXPLAINED = 2
@@ -398,6 +399,18 @@ class Store:
             if isinstance(error, sqlite3.OperationalError):
                 raise _unwritable(self.path, error) from None
             raise
+
+
+def stored_fact(out: Path, name: str) -> str:
+    """Returns `Store.fact` of the grading in `out`, or "" if there is none. Another process may be grading there."""
+    if not os.path.isfile(out / FILE):
+        return ""
+    try:
+        with contextlib.closing(sqlite3.connect(out / FILE)) as database:
+            row = database.execute("SELECT value FROM facts WHERE name = ?", (name,)).fetchone()
+    except sqlite3.Error:  # `Store` explains what is wrong with the file
+        return ""
+    return "" if row is None else str(row[0])
 
 
 def _connect(path: Path) -> sqlite3.Connection:

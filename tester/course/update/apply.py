@@ -10,12 +10,13 @@ from __future__ import annotations
 
 import contextlib
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.update.changes import BESIDE, Release, TreeChanges
 from tester.course.update.content_hash import decides_points
-from tester.course.update.marker import MARKER, Marker, marker_in, marker_of
+from tester.course.update.marker import MARKER, Marker, marker_in
 from tester.course.update.released_copies import COPIES, packed_copies
 from tester.course.update.student_tree import StudentTree
 
@@ -29,7 +30,7 @@ _STAGE = Path(".raftlab", "update")
 
 def kept_folder(release: Release) -> str:
     """Returns the folder in which an update to `release` backs up edited files. Each release has its own folder."""
-    return f"{KEPT}/{marker_of(release.student, release.files, with_contents=False).digest[:8]}"
+    return f"{KEPT}/{release.marker(with_contents=False).digest[:8]}"
 
 
 def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
@@ -76,7 +77,7 @@ def check_links(folder: Path, files: list[str]) -> None:
 
 def new_marker(tree: StudentTree, release: Release, changes: TreeChanges) -> Marker:
     """Returns the marker for the updated tree. A file's hash is that of the last version that the lab wrote."""
-    new, old = marker_of(release.student, release.files), marker_in(tree.folder)
+    new, old = release.marker(), marker_in(tree.folder)
     files, contents = dict(new.files), dict(new.contents)
     for file, digest in tree.base.items():
         is_skeleton = file.partition("/")[0] in release.student
@@ -85,7 +86,7 @@ def new_marker(tree: StudentTree, release: Release, changes: TreeChanges) -> Mar
             files[file] = digest
             if old is not None and file in old.contents:
                 contents[file] = old.contents[file]
-    return Marker(release.student, files, contents)
+    return replace(new, files=files, contents=contents)
 
 
 def keep(place: Path, content: bytes) -> None:

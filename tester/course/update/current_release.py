@@ -7,10 +7,10 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.material import HARNESS_ROOT, place_of
+from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.update.changes import WORKFLOWS, Release
-from tester.course.update.marker import MARKER, marker_in
+from tester.course.update.marker import MARKER, marker_in, read_marker
 from tester.course.update.small_lab import small_lab
-from tester.parts import PACKAGES
 
 __all__ = ["LAB", "current_release", "has_solutions", "tree_to_start_from"]
 
@@ -21,11 +21,12 @@ _RELEASES = "tester.instructor.release.write_release"
 """The module that makes releases. Students do not have it."""
 
 
-def current_release(course: Path | None = None) -> Release:
+def current_release(course: Path | None = None, default_runs: int = DEFAULT_RUNS) -> Release:
     """Returns this lab's release. A student's copy of the lab already is one; a checkout of the project builds one.
 
     Args:
         course: a course file, whose rules and own parts are included in the release.
+        default_runs: the default number of runs in the lab that is to be updated, which keeps that number.
 
     Raises:
         UsageError: this lab has no release, or cannot build one for a course.
@@ -39,13 +40,20 @@ def current_release(course: Path | None = None) -> Release:
             )
         named = (*marker.files, *WORKFLOWS)
         files = {file: place.read_bytes() for file in named if (place := place_of(LAB, file)).is_file()}
-        return Release(marker.student, files, absent=marker.files.keys() - files, is_courses_own=True)
+        return Release(
+            marker.student,
+            files,
+            absent=marker.files.keys() - files,
+            is_courses_own=True,
+            default_runs=max(default_runs, marker.default_runs),  # the course may have begun before that lab did
+            course_pages=marker.course_pages,
+        )
     if not has_solutions():
         raise UsageError(
             f"the lab in {LAB} has no {MARKER}, which lists the released files; run this command from a fresh copy of "
             "the lab"
         )
-    return _release_of(importlib.import_module(_RELEASES).checked_tree(LAB, course))
+    return _release_of(importlib.import_module(_RELEASES).checked_tree(LAB, course, default_runs))
 
 
 def has_solutions() -> bool:
@@ -64,4 +72,7 @@ def tree_to_start_from(folder: Path) -> dict[str, bytes]:
 
 
 def _release_of(tree: dict[str, bytes]) -> Release:
-    return Release(tuple(PACKAGES), {file: content for file, content in tree.items() if file != MARKER})
+    marker = read_marker(tree[MARKER])
+    assert marker is not None
+    files = {file: content for file, content in tree.items() if file != MARKER}
+    return Release(marker.student, files, default_runs=marker.default_runs, course_pages=marker.course_pages)

@@ -9,9 +9,10 @@ from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
 
 from raftlab.labs import MARKER
+from tester.course.rules.run_counts import DEFAULT_RUNS, FULL_RUNS
 from tester.course.update.content_hash import content_hash, decides_points
 
-__all__ = ["MARKER", "Marker", "digest_of", "marker_in", "marker_of", "read_marker"]
+__all__ = ["MARKER", "Marker", "default_runs_of", "digest_of", "marker_in", "marker_of", "read_marker"]
 
 _FORMAT = ("raftlab-release", 1)
 
@@ -24,11 +25,15 @@ class Marker:
         student: the folders in which students write.
         files: the SHA-256 of each file as it was released, by path.
         contents: the `content_hash` of each file that decides points. Releases up to 0.6.0 did not record it.
+        default_runs: the default number of runs when the lab was first released. Updates keep it.
+        course_pages: the SHA-256 of each page or picture that the course has written itself, as the course wrote it.
     """
 
     student: tuple[str, ...]
     files: Mapping[str, str]
     contents: Mapping[str, str] = field(default_factory=dict)
+    default_runs: int = DEFAULT_RUNS
+    course_pages: Mapping[str, str] = field(default_factory=dict)
 
     def matches(self, path: str, content: bytes) -> bool:
         """Whether `content` is the released file at `path`, apart from changes that cannot affect the points."""
@@ -44,6 +49,9 @@ class Marker:
         name, version = _FORMAT
         files = dict(sorted(self.files.items()))
         data = {"format": name, "version": version, "student": list(self.student), "files": files}
+        data["default_runs"] = self.default_runs
+        if self.course_pages:
+            data["course_pages"] = dict(sorted(self.course_pages.items()))
         if self.contents:
             data["contents"] = dict(sorted(self.contents.items()))
         return (json.dumps(data, indent=1) + "\n").encode()
@@ -67,6 +75,12 @@ def marker_in(folder: Path) -> Marker | None:
         return None
 
 
+def default_runs_of(folder: Path) -> int:
+    """Returns the default number of runs in the lab in `folder`, or today's default if that is no released lab."""
+    marker = marker_in(folder)
+    return DEFAULT_RUNS if marker is None else marker.default_runs
+
+
 def read_marker(text: str | bytes) -> Marker | None:
     try:
         data = json.loads(text)
@@ -77,8 +91,15 @@ def read_marker(text: str | bytes) -> Marker | None:
     student, files = data.get("student", []), data.get("files")
     if not isinstance(student, list) or not isinstance(files, dict) or not all(map(_is_inside, [*student, *files])):
         return None
-    contents = data.get("contents")
-    return Marker(tuple(student), files, contents if isinstance(contents, dict) else {})
+    runs = data.get("default_runs")
+    if type(runs) is not int or runs < 1:  # releases up to 0.7.0 did not record it
+        runs = FULL_RUNS
+    return Marker(tuple(student), files, _table(data, "contents"), runs, _table(data, "course_pages"))
+
+
+def _table(data: Mapping[str, object], key: str) -> Mapping[str, str]:
+    table = data.get(key)
+    return table if isinstance(table, dict) else {}
 
 
 def _is_inside(path: object) -> bool:

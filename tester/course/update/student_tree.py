@@ -11,7 +11,7 @@ from labrpc.errors import UsageError
 from raftlab.labs import HARNESS, WHEELS
 from tester.course.update.marker import MARKER, Marker, marker_in, read_marker
 
-__all__ = ["StudentTree", "is_small", "read_tree"]
+__all__ = ["StudentTree", "is_small", "last_marker", "read_tree"]
 
 
 @dataclass(frozen=True)
@@ -46,7 +46,7 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
         raise UsageError(f"there is no folder {folder}")
     if any((folder / "tester" / instructors).is_dir() for instructors in ("instructor", "release")):
         raise UsageError(f"{folder} is a checkout of raftlab's repository, not a student's lab; update it with git")
-    marker = marker_in(folder) or _marker_in_git(folder)
+    marker = last_marker(folder)
     if marker is None and not (is_small(folder) or all((folder / name).is_dir() for name in ("labrpc", "tester"))):
         raise UsageError(
             f"{folder} is not a lab, since it has neither {MARKER} nor labrpc/ and tester/; name the lab folder that "
@@ -65,6 +65,11 @@ def is_small(folder: Path) -> bool:
     """Whether `folder` is a small lab, whose harness is a wheel. A full tree with a deleted harness is not one."""
     marker = marker_in(folder)
     return any(file.startswith(f"{WHEELS}/") for file in marker.files) if marker else (folder / WHEELS).is_dir()
+
+
+def last_marker(folder: Path) -> Marker | None:
+    """Returns the marker of the tree in `folder`, even if only its git history has one."""
+    return marker_in(folder) or _marker_in_git(folder)
 
 
 def _marker_in_git(folder: Path) -> Marker | None:

@@ -17,19 +17,20 @@ from tester.base.harness_version import version_in
 from tester.base.material import LABS, SKELETON, is_test_data
 from tester.course.commands import say, warn
 from tester.course.rules.course_rules import load_course
+from tester.course.rules.run_counts import FULL_RUNS
 from tester.course.update.apply import apply
 from tester.course.update.changes import Release, TreeChanges, decide, stays_with_setuptools
 from tester.course.update.current_release import LAB, current_release, has_solutions
+from tester.course.update.handout_headers import HANDOUTS, with_headers
 from tester.course.update.report import report
 from tester.course.update.small_lab import small_lab, whole_tree
-from tester.course.update.student_tree import StudentTree, is_small, read_tree
+from tester.course.update.student_tree import StudentTree, is_small, last_marker, read_tree
 from tester.parts import part_of
 
 __all__ = ["register", "update_tree"]
 
-_DRIFT, _DATA = "tester.instructor.release.drift", "tester.instructor.release.students_data"
-_TREE = "tester.instructor.release.students_tree"
-"""The modules that compare a lab with its course, choose the tests' data and check links. Students lack them."""
+_DRIFT, _TREE = "tester.instructor.release.drift", "tester.instructor.release.students_tree"
+"""The modules that compare a lab with its course, and that warn about a course's files. Students lack them."""
 
 
 def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
@@ -49,10 +50,12 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
             f"the lab in {LAB} cannot update itself: install a newer version of raftlab, or go to the folder of a "
             f"newer lab and run: python -m tester update {LAB}"
         )
-    release = current_release(course)
-    # This needs the instructor's course, which `_course_warnings` replaces with that of the tree.
-    about_data = [*importlib.import_module(_DATA).students_data().warnings()] if course else []
-    about_links = [*importlib.import_module(_TREE).link_warnings(release.files)] if course else []
+    marker = last_marker(folder)
+    release = current_release(course, FULL_RUNS if marker is None else marker.default_runs)
+    # This needs the instructor's course, which the steps below replace with that of the tree.
+    about_course = [*importlib.import_module(_TREE).course_warnings(course, release.files)] if course else []
+    if COURSE not in release.files:
+        release = _with_own_handouts(release, folder, marker.course_pages if marker else {})
     if is_small(folder):
         before = read_tree(folder, released=["pyproject.toml"], student=())
         release = small_lab(release, has_setup=stays_with_setuptools(before.base, before.files))
@@ -67,7 +70,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
         say(console, line)
     is_new = changes.written or changes.removed or changes.beside
     behind = [] if course else _behind_course(folder)
-    warn(console, *behind, *about_data, *about_links)
+    warn(console, *behind, *about_course)
     if not is_new and not behind:
         say(console, f"{folder} is up to date with the lab in {LAB}")
     elif is_new and dry_run:
@@ -77,6 +80,20 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
 def _behind_course(folder: Path) -> list[str]:
     """Returns warnings if an instructor's tree differs from the course. Only --course updates the course's files."""
     return [*importlib.import_module(_DRIFT).drift_from_course(folder)] if has_solutions() else []
+
+
+def _with_own_handouts(release: Release, folder: Path, course_pages: Mapping[str, str]) -> Release:
+    """Adjusts a `release` without a course, so that the handouts keep what the course of the lab in `folder` says."""
+    course = folder / COURSE if (folder / COURSE).is_file() else None
+    own = {file: (folder / file).read_bytes() for file in course_pages if (folder / file).is_file()}
+    kept = {*own}
+    try:
+        files = with_headers({**release.files, **own}, course, release.default_runs)
+    except UsageError:  # `_course_warnings` says why. New handouts would lack the deadlines, so the old ones stay
+        files = dict(release.files)
+        kept |= {file for file in files if file.startswith(f"{HANDOUTS}/") and (folder / file).is_file()}
+    files = {file: content for file, content in files.items() if file not in kept}
+    return replace(release, files=files, absent={*release.absent, *kept}, course_pages=course_pages)
 
 
 def _with_own_parts(release: Release, tree: StudentTree) -> Release:
@@ -139,7 +156,7 @@ def update_command(
         Path | None,
         typer.Option(
             help="For instructors: the course.toml file of your course. The update then includes the grading rules, "
-            "parts and tests that this file defines.",
+            "parts, tests and pages of that course.",
             show_default=False,
         ),
     ] = None,

@@ -16,7 +16,12 @@ __all__ = ["register"]
 _TREE = typer.Argument(
     metavar="DIR", help="The students' lab folder, which tester release created.", show_default=False
 )
-_RUNS = typer.Option(min=1, help="How many times to run each test after each push.", metavar="N")
+_RUNS = typer.Option(
+    min=1,
+    help="How many times to run each test after each push.",
+    metavar="N",
+    show_default="as in tester check, or 3 in a lab that version 0.7.0 or earlier created",
+)
 _SO_FAR = "Stop after this many minutes, and give provisional points for the runs that have finished."
 _MINUTES = typer.Option(min=1, max=355, help=_SO_FAR, metavar="N")
 _FORCE = typer.Option("--force", help="Overwrite the file if it already exists.")
@@ -32,7 +37,7 @@ def register(app: typer.Typer) -> None:
 def github_command(
     tree: Annotated[Path, _TREE],
     parts: Annotated[str, PARTS] = "",
-    runs: Annotated[int, _RUNS] = 3,
+    runs: Annotated[int | None, _RUNS] = None,
     minutes: Annotated[int, _MINUTES] = 15,
     force: Annotated[bool, _FORCE] = False,
 ) -> None:
@@ -66,7 +71,7 @@ def classroom50_command(
         ),
     ],
     parts: Annotated[str, PARTS] = "",
-    runs: Annotated[int, _RUNS] = 3,
+    runs: Annotated[int | None, _RUNS] = None,
     minutes: Annotated[
         int,
         typer.Option(min=1, max=12, help=f"{_SO_FAR} Classroom 50 itself ends the job after 15 minutes.", metavar="N"),
@@ -93,7 +98,7 @@ def classroom50_command(
 def classroom_command(
     tree: Annotated[Path, _TREE],
     parts: Annotated[str, PARTS] = "",
-    runs: Annotated[int, _RUNS] = 3,
+    runs: Annotated[int | None, _RUNS] = None,
     minutes: Annotated[int, _MINUTES] = 15,
     force: Annotated[bool, _FORCE] = False,
 ) -> None:

@@ -24,6 +24,7 @@ from tester.instructor.autograders.gradescope_zip import LEAST_MINUTES, Autograd
 from tester.instructor.cost_of_runs import cpu_seconds, with_runs
 from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.platforms.gradescope import DEFAULT_BYTES, DEFAULT_CPUS, MOST_MINUTES
+from tester.instructor.semester_runs import runs_for_students
 
 __all__ = ["register"]
 
@@ -101,7 +102,10 @@ def gradescope_command(
     names = split(parts)
     settings = AutograderSettings(tuple(names), runs, minutes, workers, allow_unsandboxed)
     warn(console, *check_course_tests(course))
-    rules = load_course(course, parts=names, runs=runs)
+    semester = runs_for_students(course)
+    rules = load_course(course, parts=names, runs=runs, default_runs=semester.default)
+    if runs is None:
+        warn(console, *semester.notes())
     warn(console, *rules.unused)
     if rules.slip_days:
         raise UsageError(

@@ -30,6 +30,7 @@ from tester.base.course_parts import course_files
 from tester.base.material import LABS, SKELETON, material_root, place_of
 from tester.clusters.run import reference_root
 from tester.course.rules.course_rules import load_course
+from tester.course.rules.run_counts import FULL_RUNS
 from tester.course.rules.seeds import read_secret
 from tester.course.submission.skeleton import skeleton
 from tester.engine.run_inputs import data_of_tests
@@ -37,6 +38,7 @@ from tester.instructor.instructor_table import without_table
 from tester.instructor.platforms.gradescope import MOST_MINUTES
 from tester.instructor.release.skeleton_files import skeleton_json
 from tester.instructor.results.results_json import as_bytes, fault_json
+from tester.instructor.semester_runs import runs_for_students
 from tester.parts import PACKAGES
 
 __all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip", "is_packed"]
@@ -125,7 +127,7 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
         "run_autograder": (_resource("run_autograder"), 0o755),
         "settings.json": (as_bytes(settings.as_json()), 0o644),
         "fault.json": (as_bytes(fault_json(_KILLED)), 0o644),
-        "course.toml": (without_table(course), 0o644),
+        "course.toml": (_rules(course), 0o644),
         "secret": (secret.read_bytes(), 0o600),
         "requirements.txt": (_requirements(root), 0o644),
     }
@@ -142,6 +144,13 @@ def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, 
         files[f"raftlab/{package}/__init__.py"] = (_PLACEHOLDER, 0o644)
     files[f"raftlab/{SKELETON}"] = (skeleton_json(skeleton()), 0o644)
     return _zipped(files)
+
+
+def _rules(course: Path) -> bytes:
+    """Returns the autograder's course.toml. Gradescope has no folder that records an earlier release's default."""
+    if runs_for_students(course).default == FULL_RUNS:
+        return without_table(course, runs=FULL_RUNS)
+    return without_table(course)
 
 
 def is_packed(data_file: str) -> bool:

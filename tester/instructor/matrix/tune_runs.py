@@ -24,7 +24,7 @@ from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
 from tester.course.commands import as_command, on_os_error, say
 from tester.course.rules.grading_options import graded_here
-from tester.course.rules.run_counts import DEFAULT_RUNS, TunedPart, TunedTest
+from tester.course.rules.run_counts import FULL_RUNS, TunedPart, TunedTest
 from tester.engine.interrupts import STOPPED
 from tester.instructor import correct_designs, mutants
 from tester.instructor.matrix.failure_rates import Rate, RateRuns
@@ -110,10 +110,10 @@ _LEAST_RUNS = 3
 _LEAST_ELECTIVE_RUNS = 5
 """The minimum for a test in an elective part. It is higher, since those parts have fewer mutants to learn from."""
 
-_TUNING_SEEDS = range(1, DEFAULT_RUNS + 1)
-_HELD_OUT_SEEDS = range(1001, 1001 + DEFAULT_RUNS)
+_TUNING_SEEDS = range(1, FULL_RUNS + 1)
+_HELD_OUT_SEEDS = range(1001, 1001 + FULL_RUNS)
 _TIMED_SEED = 1
-_COMPARED_RUNS = (3, 5, DEFAULT_RUNS)
+_COMPARED_RUNS = (3, 5, FULL_RUNS)
 
 _SANDBOXED_WORKER = "tester.course.runs.worker"
 _FILES = {WORKER: RESULTS, _SANDBOXED_WORKER: RESULTS.with_name("sandboxed.jsonl")}
@@ -153,7 +153,7 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
     core = [test for part, tests in campaign.tests.items() if part not in ELECTIVE for test in tests]
     try:
         model, cpu_s = CatchModel(least, campaign.rates()), campaign.cpu_times()
-        runs = allocate(model, cpu_s, least=least, most=DEFAULT_RUNS, share=request.share, budgeted=core or least)
+        runs = allocate(model, cpu_s, least=least, most=FULL_RUNS, share=request.share, budgeted=core or least)
         by_tuned = campaign.caught(runs)
         by_equal = {count: campaign.caught(dict.fromkeys(runs, count)) for count in _COMPARED_RUNS}
     except _Stopped:
@@ -170,8 +170,8 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
     out.print(_tests_table(table, model, runs))
     out.print()
     out.print(_parts_table(table))
-    if missed := sorted(by_equal[DEFAULT_RUNS] - by_tuned):
-        say(out, f"caught only by {DEFAULT_RUNS} runs: {', '.join(missed)}")
+    if missed := sorted(by_equal[FULL_RUNS] - by_tuned):
+        say(out, f"caught only by {FULL_RUNS} runs: {', '.join(missed)}")
     if request.out is not None:
         with on_os_error(f"{name_of(request.out)} cannot be written"):
             write_output(request.out, _as_toml(table, request.share))
@@ -194,9 +194,7 @@ class _Campaign:
     def rates(self) -> list[dict[str, Rate]]:
         """Returns the tests' failure rates on each mutant that is not held out."""
         groups = {part: order(tests, _TUNING_SEEDS) for part, tests in self.tests.items()}
-        plans = [
-            RateRuns(mutant, {mutant.part: groups[mutant.part]}, DEFAULT_RUNS, full=True) for mutant in self._tuning
-        ]
+        plans = [RateRuns(mutant, {mutant.part: groups[mutant.part]}, FULL_RUNS, full=True) for mutant in self._tuning]
         results = self._run(plans)
         rates = [plan.rates(results.known(plan.subject)) for plan in plans]
         if not any(rates):
@@ -225,7 +223,7 @@ class _Campaign:
             tests = self.tests[mutant.part]
             group = [(test, seed) for run, seed in enumerate(_HELD_OUT_SEEDS) for test in tests if run < runs[test]]
             group = _likely_first(group, earlier.known((mutant.name, Options.schedule)))
-            plans.append(PlannedRuns(mutant, {mutant.part: group}, DEFAULT_RUNS, full=False))
+            plans.append(PlannedRuns(mutant, {mutant.part: group}, FULL_RUNS, full=False))
         results = self._run(plans)
         return {plan.planted.name for plan in plans if MutantResult.of(plan, results.known(plan.subject)).catch}
 
@@ -267,16 +265,16 @@ def _tests_table(table: Mapping[str, TunedPart], model: CatchModel, runs: Mappin
 
 
 def _parts_table(table: Mapping[str, TunedPart]) -> Table:
-    default = f"with {DEFAULT_RUNS} runs"
+    default = f"with {FULL_RUNS} runs"
     shown = Table("part", "CPU s", default, "held-out mutants", "caught", default, box=None, pad_edge=False)
     for name, parts in (*((name, [part]) for name, part in table.items()), ("all", [*table.values()])):
         tests = [test for part in parts for test in part.tests.values()]
         figures = (
             sum(test.runs * test.cpu_s for test in tests),
-            sum(DEFAULT_RUNS * test.cpu_s for test in tests),
+            sum(FULL_RUNS * test.cpu_s for test in tests),
             sum(part.mutants for part in parts),
             sum(part.caught for part in parts),
-            sum(part.caught_by(DEFAULT_RUNS) for part in parts),
+            sum(part.caught_by(FULL_RUNS) for part in parts),
         )
         shown.add_row(name, *(f"{figure:.0f}" for figure in figures))
     return shown

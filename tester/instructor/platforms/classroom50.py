@@ -132,7 +132,9 @@ if __name__ == "__main__":
 '''
 
 
-def write_autograder(tree: Path, out: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
+def write_autograder(
+    tree: Path, out: Path, *, parts: Sequence[str], runs: int | None, minutes: int, force: bool
+) -> Path:
     """Writes Classroom 50's autograder.py into the folder `out`, and returns the file's path.
 
     `tree` is the folder with the students' copy of the lab, as `tester release` wrote it.

@@ -20,10 +20,11 @@ from labrpc.errors import UsageError
 from raftlab.labs import is_small_lab
 from tester.course.commands import on_os_error
 from tester.course.rules.course_rules import FILE, load_course
+from tester.course.rules.run_counts import FULL_RUNS
 from tester.course.submission.folders_and_archives import plain_name
 from tester.course.submission.submission_names import readable
 from tester.course.update.changes import WORKFLOWS
-from tester.course.update.marker import MARKER, marker_in
+from tester.course.update.marker import MARKER, default_runs_of, marker_in
 from tester.instructor.platforms.owner import Owner
 
 __all__ = [
@@ -47,6 +48,8 @@ OTHER_COLUMNS = r"assignment (name|url)|(starter code|student repository) url|po
 PLAIN_WORKFLOW, WORKFLOW = map(Path, WORKFLOWS)
 """The paths of the workflow for plain GitHub Actions, and of the workflow for GitHub Classroom."""
 
+_RUNS_IN_EARLIER_LABS = 3
+"""The runs after each push up to version 0.7.0. Those labs keep that number, because their default costs far more."""
 _SET_UP_MINUTES = 5
 
 _STEPS = """\
@@ -148,7 +151,9 @@ def owners_in(names: Iterable[str], folder: str, ending: str = "-submissions") -
     }
 
 
-def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
+def write_workflow(
+    tree: Path, file: Path, *, parts: Sequence[str], runs: int | None, minutes: int, force: bool
+) -> Path:
     """Writes a workflow into `tree`, and returns the workflow's path.
 
     Args:
@@ -165,11 +170,12 @@ def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, m
     return write_new(tree / file, text, force)
 
 
-def check_options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list[str]:
+def check_options(tree: Path, parts: Sequence[str], runs: int | None, *, needs: str) -> list[str]:
     """Returns the command-line options with which an autograder calls `tester check`.
 
     Args:
         tree: the folder with the students' copy of the lab, as `tester release` wrote it.
+        runs: the runs of each test, or None to follow the course.
         needs: the file name of a module that the autograder needs in `tree`.
 
     Raises:
@@ -180,7 +186,10 @@ def check_options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) ->
     if not (is_small_lab(tree) or any(tree.glob(f"tester/**/{needs}"))):
         raise UsageError(f"the lab in {tree} is too old to report points to GitHub; run `tester update {tree}` first")
     course = load_course(tree / FILE if (tree / FILE).exists() else None, parts=parts)
-    return [*(["--parts", ",".join(course.parts)] if parts else []), "--runs", str(runs)]
+    if runs is None and default_runs_of(tree) == FULL_RUNS:
+        runs = _RUNS_IN_EARLIER_LABS
+    options = ["--parts", ",".join(course.parts)] if parts else []
+    return options if runs is None else [*options, "--runs", str(runs)]
 
 
 def write_new(path: Path, text: str, force: bool) -> Path:

@@ -13,8 +13,8 @@ from typing import Any
 
 from labrpc.errors import UsageError
 from raftlab.labs import HARNESS, INSTALLED
-from tester.base.course_parts import FILE, course_files, read_course
-from tester.base.material import LABS, is_test_data, material_root
+from tester.base.course_parts import FILE, course_files, read_course, use_course
+from tester.base.material import LABS, is_test_data, material_root, reference_root
 from tester.base.shell_words import quoted
 from tester.base.text import some
 from tester.course.check.edited_files import edited_files
@@ -25,7 +25,9 @@ from tester.course.update.marker import digest_of, marker_in
 from tester.course.update.same_code import same_code
 from tester.course.update.small_lab import whole_tree
 from tester.course.update.student_tree import read_tree
-from tester.instructor.instructor_table import InstructorTable, has_table
+from tester.instructor.instructor_table import path_in
+from tester.instructor.release.course_pages import course_pages
+from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.secret_tests import without_secret_tests
 from tester.instructor.release.students_data import students_data
 from tester.parts import part_of
@@ -76,18 +78,27 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
 
 
 def drift_from_course(lab: Path) -> list[str]:
-    """Returns warnings if `lab` has outdated copies of the course's rules or of the course's own tests.
+    """Returns warnings if `lab` has outdated copies of the course's rules, or of its own tests or pages.
 
-    The course is read from course.toml in the current folder. Returns [] unless the setting `lab` in that file points
-    to `lab`.
+    The course is read from course.toml in the current folder. Returns [] unless `lab` is that course's lab.
     """
     course = Path(FILE)
-    named = has_table(course) and InstructorTable(course).value("lab", (), "")
+    named = course.is_file() and path_in(course, "lab")
     if not named or named.resolve() != lab.resolve():
         return []
+    use_course(course)
     tests = course_files(LABS)
     given = {path: (lab / path).read_bytes() for path in tests if (lab / path).is_file()}
-    return _outdated(named, course, [path + what for path, what in _differing_tests(given, tests).items()])
+    differing = [path + what for path, what in _differing_tests(given, tests).items()]
+    return _outdated(named, course, differing) + _outdated_pages(named, course)
+
+
+def _outdated_pages(lab: Path, course: Path) -> list[str]:
+    marker, pages = marker_in(lab), course_pages(load_manifest(reference_root().resolve()), course)
+    released = marker.course_pages if marker else {}
+    today = {path: digest_of(content) for path, content in pages.items()}
+    paths = sorted(path for path in {*released, *today} if released.get(path) != today.get(path))
+    return [f"{lab} lacks your changes to {some(paths)}; {_update(lab, course)}"] if paths else []
 
 
 def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:

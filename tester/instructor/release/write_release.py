@@ -21,21 +21,25 @@ from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course.commands import on_os_error, say, warn
 from tester.course.rules.course_tests import check_course_tests
+from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.update.changes import WORKFLOWS
-from tester.course.update.marker import MARKER, digest_of, marker_in
+from tester.course.update.marker import MARKER, digest_of, marker_in, read_marker
 from tester.course.update.small_lab import whole_tree
 from tester.course.update.students_wheel import Wheel, wheel_of
 from tester.course.update.write_tree import write_tree
 from tester.engine.graded import secret_tests_in
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.course_secret import create_secret
+from tester.instructor.release.course_pages import course_pages
 from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.pytest_marks import name_of
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_data import students_data
-from tester.instructor.release.students_tree import Tree, link_warnings, make_tree
+from tester.instructor.release.students_tree import Tree, course_warnings, make_tree
 from tester.instructor.release.tree_checks import check_tree, leaks, secret_lines, stop_if_wrong
 from tester.instructor.release.wheel_checks import check_wheel
+from tester.instructor.semester_runs import runs_for_students
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
 
 __all__ = ["check_place", "checked_tree", "register", "tree_for", "write_release", "write_tree"]
@@ -83,11 +87,14 @@ def write_release(
         )
     if git and shutil.which("git") is None:
         raise UsageError("--git needs git, which is not installed")
-    tree = checked_tree(root, course)
-    warn(console, *check_course_tests(course), *students_data().warnings(), *link_warnings(tree))
+    semester = runs_for_students(course, out)
+    tree = checked_tree(root, course, semester.default)
+    warn(console, *check_course_tests(course), *course_warnings(course, tree), *semester.notes())
     packed = None if wheel is None else _checked_wheel(root, tree)
     write_tree(tree, out, earlier)
     commit = _commit(out, {*earlier, *tree}) if git else ""
+    if course is not None:
+        create_secret(console, course, out)
     _print_summary(console, tree, out, commit)
     if packed is not None and wheel is not None:
         _print_wheel_summary(console, packed.write(wheel))
@@ -131,7 +138,7 @@ def _print_wheel_summary(console: Console, path: Path) -> None:
     say(console, f"  pip install {quoted(path)} && tester new lab   # to try it as a student would")
 
 
-def checked_tree(root: Path, course: Path | None = None) -> Tree:
+def checked_tree(root: Path, course: Path | None = None, default_runs: int = DEFAULT_RUNS) -> Tree:
     """Builds the students' tree from the project at `root`, checks it, and returns it.
 
     Raises:
@@ -139,9 +146,13 @@ def checked_tree(root: Path, course: Path | None = None) -> Tree:
     """
     manifest = load_manifest(root)
     check_course_tests(course)
-    tree = make_tree(manifest, course)
-    data = students_data().given
-    check_tree(manifest, {file: tree[file] for file in tree if not _is_courses_own(file) and file not in data})
+    tree = make_tree(manifest, course, default_runs=default_runs)
+    data, pages = students_data().given, course_pages(manifest, course)
+    ours = {file: tree[file] for file in tree if not (_is_courses_own(file) or file in data or file in pages)}
+    check_tree(manifest, ours | {file: b"" for file in pages if file in manifest.places})  # a replaced page is there
+    if pages:
+        wrong = leaks(secret_lines(manifest) | own_secret_lines(), pages)
+        stop_if_wrong(wrong, "nothing was released, because your pages would reveal solution code; reword these lines")
     if added := {file: tree[file] for file in added_tests()} | data:
         wrong = [*leaks(secret_lines(manifest), added), *leaks(own_secret_lines(), data)]
         stop_if_wrong(
@@ -238,6 +249,8 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
         )
     if own := ", ".join(filter(_is_courses_own, tree)):
         say(console, f"the lab also contains your course's files, without the lines marked as solution: {own}")
+    if (marker := read_marker(tree[MARKER])) and marker.course_pages:
+        say(console, f"the lab also contains your own pages and pictures: {', '.join(marker.course_pages)}")
     if data := [*filter(is_test_data, tree)]:
         say(console, f"the lab also contains the data files of your public tests: {some(data, 20)}")
     if commit:
@@ -310,6 +323,11 @@ def release_command(
     the folder tests/labs beside course.toml, with the data files that only public
     tests read (see docs/teaching/extending.md).
 
+    The handouts show your course's name, deadlines, points, runs and notices, and
+    your pages in the folder docs beside course.toml are handed out too (see
+    docs/teaching/handouts.md). If course.toml names no source of seeds, the
+    command creates the file secret beside it, which tester grade needs.
+
     A test that is marked @pytest.mark.secret is graded but not released, so
     students learn only its name, its part and its points. A wrong mark, such as
     @pytest.mark.hidden or @pytest.mark.Secret, would not keep the test secret.
@@ -327,8 +345,8 @@ def release_command(
       tester release ../lab-2026 --git
       tester update ../lab-2026
 
-    You can store the options in course.toml, as docs/teaching/index.md
-    explains. In the folder of that file, the command is then just:
+    In a folder with a course.toml, OUT is the folder lab by default (see
+    docs/teaching/index.md). The command is then just:
 
       tester release
     """

@@ -458,8 +458,8 @@ def gradebook_command(
 
       tester gradebook worksheet.csv --grades grades --parts 2A --out upload.csv
 
-    You can store the options in course.toml, as docs/teaching/index.md
-    explains. In the folder of that file, the command is then just:
+    In a folder with a course.toml, all paths have defaults (see
+    docs/teaching/index.md). The command is then just:
 
       tester gradebook --parts 2A
     """

@@ -268,14 +268,16 @@ def test_the_instructors_guide_ends_with_the_right_upload(tmp_path):
     course = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
     for block in of_kind("console", "term"):
         text = block.text.replace("$ tester grade ", "$ tester grade --allow-unsandboxed ")  # for any machine
-        text = text.replace("secrets.token_hex()", "10**16")  # the seeds decide Bo's points
         check(ROOT, replace(block, text=text), folder=course)
+        assert (course / "secret").is_file()
+        (course / "secret").write_text(str(10**16))  # the seeds decide Bo's points
+    assert (course / "handouts" / "2a.pdf").read_bytes().startswith(b"%PDF-")
+    assert "1 October 2030" in (course / "handouts" / "2a.html").read_text()
     rows = csv.DictReader((course / "2A" / "upload.csv").read_text().splitlines())
     points = {row["name"]: float(row["2A"]) for row in rows}
-    assert points["cid"] == 0 <= points["bo"] < points["ann"] == 100
+    assert points["cid"] == 0 <= points["bo"] < points["ann"] == 60
     assert {*tomllib.loads((course / "lab" / "course.toml").read_text())} == {
         "parts",
-        "runs",
         "timezone",
         "part",
         "late",

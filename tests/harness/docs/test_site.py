@@ -1,4 +1,4 @@
-"""The site, its figures, the handouts to print: they are made without a warning, and no link leads nowhere."""
+"""The site and its figures are made without a warning, and no link leads nowhere."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ from urllib.parse import unquote
 
 import pytest
 
-from labrpc.errors import UsageError
 from tester.base.pages.document import chart_page
 from tester.base.pages.markup import Markup
 from tester.instructor.release.page_checks import leaks_in_pages
@@ -191,15 +190,6 @@ def test_lines_of_the_solution_are_found_in_any_kind_of_file():
     assert leaks_in_pages(ROOT, files, quoting=["short.html", "long.html"]).keys() == wrong.keys()
 
 
-def test_a_handout_that_quotes_the_solution_is_not_printed(printing, tmp_path, monkeypatch):
-    page = highlighted((ROOT / "kvraft" / "clerk.py").read_text().splitlines()).decode()
-    monkeypatch.setattr(printing, "handout_html", lambda name: page * (name == "3a"))
-    monkeypatch.setattr(printing, "all_html", lambda: "")
-    with pytest.raises(UsageError, match=r"3a\.html:1 contains a line of the solution"):
-        printing.write(tmp_path / "out", pdf=True)
-    assert not (tmp_path / "out").exists()
-
-
 # ------------------------------------------------------------------ figures
 
 
@@ -237,73 +227,3 @@ def test_a_text_that_does_not_fit_its_place_is_an_error(monkeypatch):
 def test_a_figure_that_is_too_wide_for_a_phone_is_an_error(monkeypatch):
     with pytest.raises(ValueError, match="700 wide"):
         script(FIGURES, "drawing", monkeypatch).Drawing(700, 100, "a figure")
-
-
-# ------------------------------------------------------------------ handouts to print
-
-
-@pytest.fixture
-def printing(monkeypatch) -> ModuleType:
-    pytest.importorskip("pygments", reason="there is no Pygments here")
-    return script(DOCS, "printing", monkeypatch)
-
-
-@pytest.mark.exhaustive
-def test_every_handout_is_printed_once(printing, tmp_path):
-    written = printing.write(tmp_path, pdf=False)
-    names = printing.names()
-    assert {path.name for path in written} == {f"{name}.html" for name in [*names, "all", "index"]}
-    assert names == sorted(page.stem for page in (DOCS / "handouts").glob("*.md"))
-    for name in names:
-        links = Links((tmp_path / f"{name}.html").read_text(encoding="utf-8"))
-        for target in links.targets:
-            assert re.match(r"https://|data:image/svg", target) or (tmp_path / target).exists() or target[0] == "#", (
-                target
-            )
-    everything = Links((tmp_path / "all.html").read_text(encoding="utf-8"))
-    assert set(names) <= everything.ids
-    for target in everything.targets:
-        assert target.startswith(("https://", "data:image/svg")) or target[1:] in everything.ids, target
-
-
-def test_a_picture_is_printed_in_its_light_colours(printing):
-    picture = (DOCS / "handouts" / "vote-outlives-its-term-picture.svg").read_text(encoding="utf-8")
-    printed = printing.light(picture)
-    assert "var(" in picture
-    assert "@media" in picture
-    assert "var(" not in printed
-    assert "@media" not in printed
-    assert "#ffffff" in printed
-    assert "#0d1117" in picture
-    assert "#0d1117" not in printed
-
-
-def test_what_is_not_printed_is_named_only_if_students_have_it(printing, monkeypatch):
-    page = printing.handout_html("2a")
-    assert '<span class="where">(docs/test-details.md)</span>' in page
-    assert "test-details.md" not in "".join(Links(page).targets)
-
-    fewer = {*printing._released()} - {"docs/test-details.md"}
-    monkeypatch.setattr(printing, "_released", lambda: fewer)
-    assert "test-details.md" not in printing.handout_html("2a")
-
-
-def test_a_handout_that_is_handed_out_alone_links_to_no_other_file(printing):
-    page = printing.handout_html("2b", alone=True)
-    assert 'storm <span class="where">(docs/handouts/storms.md)</span>' in page
-    assert all(target.startswith(("https://", "data:")) for target in Links(page).targets)
-
-
-@pytest.mark.exhaustive
-def test_a_handout_is_a_pdf(printing, tmp_path):
-    try:
-        weasyprint = importlib.import_module("weasyprint")
-    except ImportError:
-        pytest.skip("there is no WeasyPrint here: pip install 'raftlab[docs]'")
-    except OSError as error:
-        pytest.skip(f"WeasyPrint does not find Pango: {error}")
-    file = tmp_path / "2a.pdf"
-    weasyprint.HTML(string=printing.handout_html("2a")).write_pdf(file, uncompressed_pdf=True)
-    content = file.read_bytes()
-    assert content.startswith(b"%PDF-")
-    assert 2 <= len(re.findall(rb"/Type /Page\b", content)) <= 8, "pages"

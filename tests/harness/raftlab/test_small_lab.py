@@ -74,7 +74,7 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
     (other / "raft/raft.py").write_text("mine = True")
     assert "`tester update`" in harness_warning(other)
 
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: release)
+    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
     update_tree(Console(quiet=True), folder=other, dry_run=False, restore=False)
 
     monkeypatch.setenv("RAFTLAB_CHECKED", "")
@@ -87,7 +87,7 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
 def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
     shutil.move(lab / lost, lab.parent)
     assert is_small_lab(lab)
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: release)
+    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
     update_tree(Console(quiet=True), folder=lab, dry_run=False, restore=False)
     assert {path.relative_to(lab).as_posix(): path.read_bytes() for path in lab.rglob("*") if path.is_file()} == files
 

@@ -173,7 +173,9 @@ IS_CORRECTED = "from labrpc.errors import IS_CORRECTED"
 
 def update(lab: Path, release, monkeypatch: pytest.MonkeyPatch) -> None:
     corrected = {**release.files, "labrpc/errors.py": release.files["labrpc/errors.py"] + b"IS_CORRECTED = True\n"}
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: replace(release, files=corrected))
+    monkeypatch.setattr(
+        "tester.course.update.update_tree.current_release", lambda *_: replace(release, files=corrected)
+    )
     update_tree(Console(quiet=True), folder=lab, dry_run=False, restore=False)
 
 

@@ -19,6 +19,7 @@ from tester.instructor.instructor_table import KEYS, without_table
 from tester.instructor.release import write_release
 from tester.instructor.results import gradebook
 from tests.harness.conftest import ROOT
+from tests.harness.tester.course.handed_in import make_folder
 
 EXAMPLE = re.sub(
     r"^# (?=\[instr|\w+ = )", "", (ROOT / "docs/course.toml").read_text().split("another.\n")[1], flags=re.M
@@ -87,6 +88,37 @@ def test_a_parts_table_overrides_the_common_one(own, options):
     assert meaning(line, f'parts = ["2A"]\n{SHORT}[instructor.2A]\n{own}') == long
 
 
+@pytest.mark.parametrize(
+    ("short", "course", "rest"),
+    [
+        ("release", "", "lab"),
+        ("grade --parts 2A", "", "2A/submissions --out grades --hidden-seed-file secret --submitted 2A/late.csv"),
+        ("grade", 'parts = ["2B"]', "2B/submissions --out grades --hidden-seed-file secret"),
+        ("grade bo --parts 2A --at-deadline --dry-run", "", "--out grades"),
+        ("grade bo --parts 2A", "instructor = {seeds = 's', submitted = false}", "--out grades --seeds s"),
+        ("gradebook --parts 2A", "", "2A/gradebook.csv --grades grades --out 2A/upload.csv"),
+    ],
+)
+def test_a_path_that_is_needed_has_a_default(short, course, rest):
+    make_folder(Path(), {"secret": b"", "2A/late.csv": b""})
+    assert meaning(short, course) == meaning(f"{short} {rest} --course course.toml", "")
+
+
+def test_a_command_that_needs_no_default_gets_no_list_of_late_work():
+    make_folder(Path(), {"2A/late.csv": b""})
+    [request], _ = meaning("grade bo --parts 2A --out o --seeds s --course course.toml", "")
+    assert request.submitted is None
+
+
+def test_the_course_file_of_a_students_lab_supplies_no_defaults():
+    Path("release.json").touch()
+    assert "OUT is missing" in str(run("release", "runs = 3").exception)
+
+
+def test_a_release_names_the_course_file_that_it_does_not_use():
+    assert "course.toml in this folder is not used" in run("release lab", "runs = 3").output
+
+
 @pytest.mark.parametrize("course", ["runs = 3", EXAMPLE, "not TOML"], ids=["rules", "table", "broken"])
 @pytest.mark.parametrize(
     "line",
@@ -104,8 +136,12 @@ def test_a_complete_command_line_does_not_depend_on_the_folder(line, course):
 @pytest.mark.parametrize(
     ("line", "course", "said"),
     [
-        ("grade bo", "runs = 3", "--out is missing"),
-        ("grade --parts 2A", SHORT, "SUBMISSIONS is missing"),
+        ("grade bo --parts 2A --seeds s", "instructor.results = false", "--out is missing"),
+        ("grade --parts 2A", SHORT + "submissions = false", "SUBMISSIONS is missing"),
+        ("grade --parts 2A", "", "run `tester release`, which creates it"),
+        ("grade --parts 2A,2B", "", "name one part with --parts"),
+        ("grade . --parts 2A", "", "may be a student's"),
+        ("gradebook --parts 2A", 'instructor.lab = "2A"', "GRADEBOOK is missing"),
         ("grade . --parts 2A", SHORT, "may be a student's"),
         ("grade ..@v1 --parts 2A", SHORT, "may be a student's"),
         ("grade bo --parts 2A,2B", SHORT, "submitted has different values for the parts 2A, 2B"),

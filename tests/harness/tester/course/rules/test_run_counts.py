@@ -12,7 +12,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import Course, course_from
-from tester.course.rules.run_counts import run_count, tuned_table
+from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.job_plan import jobs_of
 from tester.course.submission.submission import Submission
@@ -39,9 +39,33 @@ def test_the_numbers_of_a_released_table_never_change():
     assert numbers.items() <= runs(TUNED, parts=[part.name for part in LAB_PARTS]).items()
 
 
-@pytest.mark.parametrize("text", ["", f'{TUNED}policy = "fraction"', f'{TUNED}policy = "threshold"\nthreshold = 0.9'])
-def test_earlier_courses_and_policies_that_measure_a_share_have_20_runs(text):
-    assert set(runs(text).values()) == {20}
+@pytest.mark.parametrize("text", ['policy = "fraction"', 'policy = "threshold"\nthreshold = 0.9'])
+def test_policies_that_measure_a_share_have_20_runs(text):
+    assert set(runs(text).values()) == set(runs(TUNED + text).values()) == {20}
+
+
+def test_by_default_only_the_tests_that_depend_on_chance_have_20_runs():
+    rules = course("", parts=[part.name for part in LAB_PARTS])
+    storms = {rules.of_part(part.name)[-1].test for part in LAB_PARTS}
+    assert {rule.test for rule in rules.tests if rule.runs != DEFAULT_RUNS} == {*storms, "test_many_elections"}
+    assert {rule.runs for rule in rules.tests} == {DEFAULT_RUNS, 20}
+
+
+def test_an_explicit_number_is_for_every_test_even_if_it_is_the_default():
+    assert set(runs(f"runs = {DEFAULT_RUNS}").values()) == set(runs("", runs=DEFAULT_RUNS).values()) == {DEFAULT_RUNS}
+
+
+@pytest.mark.parametrize(
+    ("page", "words"),
+    [
+        ("grading.md", "each test runs {} times"),
+        ("handouts/0.md", "most tests run {} times"),
+        ("teaching/course.md", "each test runs {} times"),
+        ("course.toml", "the default is {},"),
+    ],
+)
+def test_the_manual_gives_the_default(page, words):
+    assert words.format(DEFAULT_RUNS) in " ".join((ROOT / "docs" / page).read_text().split())
 
 
 def test_a_courses_own_tests_and_parts_have_20_runs():
@@ -62,7 +86,7 @@ def test_an_unknown_table_is_an_error_that_names_the_known_ones(name):
 
 def test_tuned_runs_are_among_the_20_so_nobody_earns_less():
     submissions, seeds = [Submission("ann", "digest", {"raft/raft.py": b""})], HiddenSeeds(b"0123456789abcdef")
-    tuned, usual = (set(jobs_of(course(text), submissions, seeds)) for text in (TUNED, ""))
+    tuned, usual = (set(jobs_of(course(text), submissions, seeds)) for text in (TUNED, "runs = 20"))
     assert tuned < usual
     assert RUNS.items() <= Counter(job.test for job in tuned).items()
 
@@ -74,11 +98,12 @@ def test_runs_of_a_slow_test_cost_more():
     assert cpu_seconds(course("")) < quick < slow
 
 
-@pytest.mark.parametrize("setting", ["3", "5", '"tuned-1"', "20"])
+@pytest.mark.parametrize("setting", ["", "3", "5", '"tuned-1"', "20"])
 def test_the_manual_plans_with_the_hours_of_a_dry_run(setting):
-    rules = course(f"runs = {setting}", parts=[part.name for part in LAB_PARTS if not part.elective])
+    rules = course(setting and f"runs = {setting}", parts=[part.name for part in LAB_PARTS if not part.elective])
     plain, polling = (round(100 * cpu_seconds(rules, polls=polls) / 3600) for polls in (False, True))
-    assert f"| `{setting}` | {plain} hours | {polling} hours |" in (ROOT / "docs/teaching/course.md").read_text()
+    row = f"`{setting}`" if setting else "The default"
+    assert f"| {row} | {plain} hours | {polling} hours |" in (ROOT / "docs/teaching/course.md").read_text()
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,197 @@
+"""Writes a course's name, deadlines, points, runs and notices into the handouts.
+
+    docs/handouts/2a.md + course.toml --> the same page, with a header below its title and the course's points
+
+Nothing else in a page changes, so corrections to the page still reach the course. A page that already has a header,
+because an instructor has copied it from a lab, gets a new header in place of the old one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path, PurePosixPath
+from urllib.parse import quote
+
+from tester.base.text import listed
+from tester.course.rules.course_rules import Course, LateRule, TestRule, load_course
+from tester.course.rules.rounding import shown
+from tester.course.rules.run_counts import DEFAULT_RUNS
+from tester.engine.graded import graded_parts
+
+__all__ = ["HANDOUTS", "as_markdown", "handout_of", "title_of", "with_headers"]
+
+HANDOUTS = "docs/handouts"
+_GENERAL = "0"
+"""The handout that belongs to no part."""
+
+_HEADER = re.compile(r"^<!-- course -->\n.*?^<!-- end -->\n\n?", re.MULTILINE | re.DOTALL)
+_TITLE = re.compile(r"\A\s*# (?P<title>.*)\n+")
+_NAME = re.compile(rf"{HANDOUTS}/(0|[0-9][a-z])[_.-][^/]*")
+_POINTS_OF_TEST = re.compile(r"^(?P<before>[-|] `(?P<name>test_\w+)` [(|] ?)[\d.]+(?P<unit> points?)?", re.MULTILINE)
+_POINTS_OF_PART = re.compile(r"^(?P<before>\| \[(?P<name>[0-9][A-Z])\].*\| )[\d.]+(?= \|$)", re.MULTILINE)
+
+
+def with_headers(files: Mapping[str, bytes], course: Path | None, default_runs: int) -> dict[str, bytes]:
+    """Returns the `files` of a lab, with the handouts as the students of `course` read them.
+
+    Raises:
+        UsageError: the course's rules are invalid.
+    """
+    if course is None and default_runs == DEFAULT_RUNS:  # the handouts describe these rules already
+        return dict(files)
+    assigned = load_course(course).parts
+    rules = load_course(course, parts=graded_parts(), default_runs=default_runs)
+    names = [file for file in sorted(files) if PurePosixPath(file).match(f"{HANDOUTS}/*.md")]
+    pages = {file: _HEADER.sub("", files[file].decode(errors="replace").replace("\r\n", "\n")) for file in names}
+    written = dict(files)
+    for file, text in pages.items():
+        header = [*_header(file, pages, rules, assigned)]
+        written[file] = _with_header(_with_points(text, rules), header).encode()
+    return written
+
+
+def handout_of(file: str) -> str:
+    """Returns the part to which a file among the handouts belongs, "0" for handout 0, and "" for any other file."""
+    match = _NAME.fullmatch(file)
+    return match[1].upper() if match else ""
+
+
+def title_of(file: str, text: str) -> str:
+    """Returns the title of the page `file`, as Markdown. A page without a title is called by its file's name."""
+    match = _TITLE.match(f"{text}\n")
+    return match["title"].strip() if match else as_markdown(PurePosixPath(file).stem)
+
+
+def as_markdown(text: str) -> str:
+    """Escapes plain text, so that Markdown shows its characters, its lines and its paragraphs as they are."""
+    paragraphs = re.split(r"\n\s*\n", text.strip())
+    return "\n\n".join("\\\n".join(map(_escaped_line, paragraph.splitlines())) for paragraph in paragraphs)
+
+
+def _escaped_line(line: str) -> str:
+    inline = re.sub(r"[\\`*_\[\]<>|&~$]", r"\\\g<0>", line.strip())
+    # These signs would start a heading or a list, but only at the start of a line.
+    return re.sub(r"^(\d+(?=[.)])|(?=[-+#=]))", r"\1\\", inline)
+
+
+def _with_header(text: str, paragraphs: Sequence[str]) -> str:
+    if not paragraphs:
+        return text
+    quoted = "".join(f"> {line}".rstrip() + "\n" for line in "\n\n".join(paragraphs).splitlines())
+    title = _TITLE.match(f"{text}\n")
+    head, rest = (f"{title[0].strip()}\n\n", text[title.end() :]) if title else ("", text)
+    return f"{head}<!-- course -->\n{quoted}<!-- end -->\n\n{rest}"
+
+
+def _with_points(text: str, course: Course) -> str:
+    """Replaces the points in a handout's list or table of tests, and in the table of parts."""
+    points = {rule.test: shown(rule.worth) for rule in course.tests}
+    points |= {part: _total(course, part) for part in course.parts}
+
+    def replaced(match: re.Match[str]) -> str:
+        if match["name"] not in points:  # it is not graded
+            return match[0]
+        number = points[match["name"]]
+        return match["before"] + (_many(number, "point") if match.groupdict().get("unit") else number)
+
+    return _POINTS_OF_PART.sub(replaced, _POINTS_OF_TEST.sub(replaced, text))
+
+
+def _header(file: str, pages: Mapping[str, str], course: Course, assigned: Sequence[str]) -> Iterator[str]:
+    """Yields the paragraphs of the header of `file`. Only the main page of a handout gets more than the name."""
+    if course.name.strip():
+        yield f"**{as_markdown(course.name)}**"
+    part = handout_of(file)
+    if file != f"{HANDOUTS}/{part.lower()}.md":
+        return
+    if part == _GENERAL:
+        yield from _schedule(course, assigned)
+    elif part in course.parts:
+        is_assigned = part in assigned
+        yield from _deadline(course, part) if is_assigned else ["This part is not in your course's list of parts."]
+        yield _scoring(course, part, pages[file])
+    if others := [_link(other, pages[other]) for other in pages if handout_of(other) == part and other != file]:
+        yield f"Also read {listed(others)}."
+    yield from (as_markdown(course.notices[name]) for name in ("", part) if course.notices.get(name))
+
+
+def _link(file: str, text: str) -> str:
+    return f"[{title_of(file, text)}]({quote(PurePosixPath(file).name)})"
+
+
+def _schedule(course: Course, assigned: Sequence[str]) -> Iterator[str]:
+    if dated := [part for part in assigned if part in course.due]:
+        yield "\n".join(f"- Part {part} is due on {_date(course, part)}." for part in dated)
+        yield from filter(None, [_lateness(course.late, course.slip_days)])
+    yield f"Your course grades {'part' if len(assigned) == 1 else 'parts'} {listed(assigned)}."
+
+
+def _deadline(course: Course, part: str) -> Iterator[str]:
+    due = f"**Due on {_date(course, part)}.**" if part in course.due else ""
+    if text := f"{due} {_lateness(course.late, course.slip_days)}".strip():
+        yield text
+
+
+def _date(course: Course, part: str) -> str:
+    due = course.due[part]
+    zone = course.timezone.key.replace("_", " ") if course.timezone else due.tzname()
+    if course.timezone:
+        due = due.astimezone(course.timezone)
+    return f"{due:%A}, {due.day} {due:%B %Y}, at {due:%H:%M} ({zone})"
+
+
+def _lateness(late: LateRule, slip_days: int | None) -> str:
+    if not late.percent_per_day:
+        return ""
+    most = f", up to {late.most_percent:g}%" if late.most_percent < 100 else ""
+    sentences = [f"Each [late day](../grading.md#late-work) costs {late.percent_per_day:g}% of your points{most}."]
+    if late.grace_hours:
+        sentences.append(f"There is a grace period of {_many(f'{late.grace_hours:g}', 'hour')}.")
+    if slip_days:
+        sentences.append(f"You have {_many(str(slip_days), 'slip day')} for the whole course.")
+    return " ".join(sentences)
+
+
+def _scoring(course: Course, part: str, text: str) -> str:
+    """Describes how the part's tests earn points, and names those tests that the handout's `text` does not."""
+    rules = _rules_of(course, part)
+    sentences = [f"This part is worth {_many(_total(course, part), 'point')}."]
+    sentences += _each_test({rule.test: f"runs {_times(rule.runs)}" for rule in rules})
+    sentences += _each_test({rule.test: rule.condition for rule in rules})
+    if added := [rule for rule in rules if f"`{rule.test}`" not in text]:
+        sentences.append(f"The points include {listed(_with_worth(added))}.")
+    return " ".join(sentences)
+
+
+def _each_test(predicates: Mapping[str, str]) -> Iterator[str]:
+    """Yields sentences that state each test's predicate. They name only the tests that differ from most others."""
+    (usual, _), *others = Counter(predicates.values()).most_common()
+    for predicate, _ in others:
+        tests = [f"`{test}`" for test in predicates if predicates[test] == predicate]
+        yield f"{tests[0]} {predicate}." if len(tests) == 1 else f"Each of {listed(tests)} {predicate}."
+    yield f"Every other test {usual}." if others else f"Each test {usual}."
+
+
+def _with_worth(rules: Iterable[TestRule]) -> Iterator[str]:
+    for rule in rules:
+        kind = "the secret test " if rule.is_secret else ""
+        yield f"{kind}`{rule.test}` ({_many(shown(rule.worth), 'point')})"
+
+
+def _rules_of(course: Course, part: str) -> list[TestRule]:
+    """Returns the rules of the part's tests. If the course was loaded from a lab, its secret tests are `withheld`."""
+    return [rule for rule in (*course.tests, *course.withheld) if rule.part == part]
+
+
+def _total(course: Course, part: str) -> str:
+    return shown(course.points_of(part) + course.secret_points([part]))
+
+
+def _times(runs: int) -> str:
+    return "once" if runs == 1 else f"{runs} times"
+
+
+def _many(number: str, noun: str) -> str:
+    return f"{number} {noun}" if number == "1" else f"{number} {noun}s"

@@ -1,0 +1,5 @@
+"""`tester handouts`: turns the pages of the students' lab into a website and PDF files.
+
+pages.py    renders Markdown as HTML, for the screen and for paper
+command.py  chooses the pages, and writes the files
+"""

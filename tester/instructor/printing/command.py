@@ -1,0 +1,131 @@
+"""The command line of `tester handouts`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Annotated
+from urllib.parse import quote
+
+import typer
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.material import reference_root
+from tester.course.commands import on_os_error, say, warn
+from tester.course.rules.course_rules import load_course
+from tester.course.update.handout_headers import HANDOUTS, handout_of
+from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.instructor_table import PAPERS
+from tester.instructor.printing.pages import GENERATOR, Pages, name_of
+from tester.instructor.release.page_checks import leaks_in_pages
+from tester.instructor.release.students_tree import course_warnings
+from tester.instructor.release.tree_checks import stop_if_wrong
+from tester.instructor.release.write_release import checked_tree
+from tester.instructor.semester_runs import runs_for_students
+from tester.parts import PARTS
+
+__all__ = ["register"]
+
+
+def register(app: typer.Typer) -> None:
+    epilog = "Exit codes: 0 if the handouts were written, 2 for a usage error, and 3 for an internal error of raftlab."
+    app.command("handouts", epilog=epilog)(with_course_defaults(handouts_command, "paper", out="handouts"))
+
+
+def handouts_command(
+    out: Annotated[Path, typer.Argument(help="The folder for the website and the PDF files.", show_default=False)],
+    course: Annotated[
+        Path | None,
+        typer.Option(
+            help="Your course's settings file, course.toml. The handouts then show its deadlines, points and notices.",
+            show_default=False,
+        ),
+    ] = None,
+    paper: Annotated[str, typer.Option(help="The size of the paper.", metavar="|".join(PAPERS))] = "a4",
+    pdf: Annotated[bool, typer.Option(help="Write the PDF files as well as the website.")] = True,
+) -> None:
+    """Print your course's handouts as PDF files and a website.
+
+    The website has the same pages as the lab that tester release writes, and
+    starts at index.html. There is a PDF file for the handout of each part in your
+    course, and all.pdf contains all of them. Nothing in the folder reveals a
+    solution, so you can publish it. docs/teaching/handouts.md explains how to add
+    your own words.
+
+    In a folder with a course.toml, OUT is the folder handouts by default. For
+    example:
+
+      tester handouts --paper letter
+    """
+    if paper.lower() not in PAPERS:
+        raise UsageError(f"--paper {paper} is not a known size of paper; use {' or '.join(PAPERS)}")
+    earlier = _earlier_files(out)
+    as_pdf = _pdf_maker() if pdf else None
+    console, root = Console(highlight=False), reference_root().resolve()
+    semester = runs_for_students(course)
+    tree = checked_tree(root, course, semester.default)
+    warn(console, *course_warnings(course, tree), *semester.notes())
+    rules = load_course(course, parts=[*PARTS] if course is None else [])
+    pages = Pages(tree, rules.name, paper.lower())
+    printed = _handouts_of(rules.parts, pages.files) if as_pdf else []
+    files = {name: page.encode() for name, page in pages.site(printed).items()}
+    # The lab was checked as Markdown, in which marks can break up a line of code.
+    stop_if_wrong(
+        [*leaks_in_pages(root, files).values()], "nothing was printed, since students must not see these lines"
+    )
+    if as_pdf:
+        files |= {f"{name_of(file)}.pdf": as_pdf(pages.on_paper(file)) for file in printed}
+        files["all.pdf"] = as_pdf(pages.booklet(printed))
+    _write(out, files, earlier)
+    say(console, f"{out / 'index.html'}: a website with {len(pages.files)} pages, which you can publish")
+    if as_pdf:
+        say(console, f"{out / 'all.pdf'}: {len(printed)} handouts, each of which also has a PDF file of its own")
+
+
+def _handouts_of(parts: Iterable[str], files: Iterable[str]) -> list[str]:
+    """Returns the handouts of `parts`, and those that belong to no part."""
+    wanted = {"", "0", *parts}
+    return [file for file in files if file.startswith(f"{HANDOUTS}/") and handout_of(file) in wanted]
+
+
+def _pdf_maker() -> Callable[[str], bytes]:
+    """Returns a function that converts HTML to PDF. Raises `UsageError` if WeasyPrint does not work here."""
+    try:
+        from weasyprint import HTML
+    except ImportError:
+        raise UsageError(
+            "PDF files need raftlab's extra `docs`; install raftlab again with that extra, as in `pip install "
+            '"PATH[docs]"`, or write only the website with --no-pdf'
+        ) from None
+    except OSError as error:
+        raise UsageError(
+            f"PDF files need the library Pango ({error}); install it, as with `apt-get install libpangoft2-1.0-0` or "
+            "`brew install pango`, or write only the website with --no-pdf"
+        ) from None
+    return lambda page: bytes(HTML(string=page).write_pdf())
+
+
+def _earlier_files(out: Path) -> list[Path]:
+    """Returns the files that this command has written into `out` before, which are those that its front page lists.
+
+    Raises:
+        UsageError: `out` is a file, or has pages of another origin, as a results folder does.
+    """
+    if out.exists() and not out.is_dir():
+        raise UsageError(f"{out} is a file; name a folder")
+    with on_os_error(f"{out} cannot be read"):
+        found = [*out.glob("*.html"), *out.glob("*.pdf")]
+        front = (out / "index.html").read_text("utf-8", "replace") if out / "index.html" in found else ""
+    if found and GENERATOR not in front:
+        raise UsageError(f"{out} has web pages or PDF files that might be overwritten; name another folder")
+    return [file for file in found if f'href="{quote(file.name)}"' in front]
+
+
+def _write(out: Path, files: Mapping[str, bytes], earlier: Iterable[Path]) -> None:
+    with on_os_error(f"the handouts cannot be written into {out}"):
+        out.mkdir(parents=True, exist_ok=True)
+        for file in earlier:  # one that is no longer printed would keep its old deadline
+            file.unlink()
+        for name, content in files.items():
+            (out / name).write_bytes(content)

@@ -1,0 +1,177 @@
+"""Renders the pages of a students' lab as HTML.
+
+Each result is one file that contains its pictures. Paper has no dark scheme and no links, so pictures are light, and a
+link to a page that is not printed becomes that page's path. The same lab gives the same HTML.
+"""
+
+from __future__ import annotations
+
+import base64
+import mimetypes
+import posixpath
+import re
+import tomllib
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from html import escape, unescape
+from pathlib import Path
+from urllib.parse import quote, unquote
+
+from markdown_it import MarkdownIt
+from pygments import highlight
+from pygments.formatters import HtmlFormatter
+from pygments.lexers import get_lexer_by_name
+from pygments.util import ClassNotFound
+
+from tester.course.update.handout_headers import HANDOUTS, title_of
+
+__all__ = ["GENERATOR", "Pages", "light", "name_of"]
+
+GENERATOR = '<meta name="generator" content="tester handouts">'
+"""Marks the pages that this module has made, so that a later command may replace them."""
+
+_ADDRESS = re.compile(r"[a-z][a-z0-9+.-]*:|//")
+
+
+@dataclass(frozen=True)
+class Pages:
+    """The pages of a lab.
+
+    Attributes:
+        tree: the lab's files, by path.
+        course: the course's name, or "".
+        paper: a size of paper in CSS, such as "a4".
+    """
+
+    tree: Mapping[str, bytes]
+    course: str
+    paper: str
+
+    @property
+    def files(self) -> list[str]:
+        """The paths of all pages. The handouts come first, in the course's order, each before its further pages."""
+        files = (file for file in self.tree if file.startswith("docs/") and file.endswith(".md"))
+        return sorted(files, key=lambda file: (not file.startswith(f"{HANDOUTS}/"), name_of(file)))
+
+    def site(self, printed: Sequence[str]) -> dict[str, str]:
+        """Returns the website's files by name. Its front page links to the PDF files of the pages in `printed`."""
+        addresses = {file: f"{quote(name_of(file))}.html" for file in self.files}
+        site = {f"{name_of(file)}.html": self._alone(file, addresses) for file in self.files}
+        rows = {file: f'<a href="{addresses[file]}">{self._title(file)}</a>' for file in self.files}
+        handouts = [f'{rows.pop(file)} (<a href="{quote(name_of(file))}.pdf">PDF</a>)' for file in printed]
+        if printed:
+            handouts.append('<a href="all.pdf">All of these as one PDF file</a>')
+        further = f"<h2>Further pages</h2>{_list([*rows.values()])}" if printed else _list([*rows.values()])
+        front = f"<h1>{self._heading}</h1>{self._version}{_list(handouts) if printed else ''}{further}"
+        return {"index.html": self._document(self._heading, front), **site}
+
+    def on_paper(self, file: str) -> str:
+        """Returns one page that is handed out alone. It names the other pages by their paths, without a link."""
+        return self._alone(file, {})
+
+    def booklet(self, files: Sequence[str]) -> str:
+        """Returns `files` as one document, with a table of contents."""
+        addresses = {file: f"#{quote(name_of(file))}" for file in files}
+        rows = "".join(f'<li><a href="{addresses[file]}">{self._title(file)}</a></li>' for file in files)
+        articles = (f'<article id="{escape(name_of(file))}">{self._body(file, addresses)}</article>' for file in files)
+        start = f"<nav><h1>{self._heading}</h1>{self._version}<ol>{rows}</ol></nav>"
+        return self._document(self._heading, "\n".join([start, *articles]))
+
+    @property
+    def _heading(self) -> str:
+        return f"{escape(self.course or 'raftlab')}: the handouts"
+
+    @property
+    def _version(self) -> str:
+        return f'<p class="of">raftlab {tomllib.loads(self.tree["pyproject.toml"].decode())["project"]["version"]}</p>'
+
+    def _title(self, file: str) -> str:
+        """Returns a page's title as HTML without tags."""
+        return re.sub(r"<[^>]*>", "", MarkdownIt().renderInline(title_of(file, self.tree[file].decode())))
+
+    def _alone(self, file: str, addresses: Mapping[str, str]) -> str:
+        body = re.sub(r"<(h[1-6])>(.*?)</\1>", _with_anchor, self._body(file, addresses))
+        return self._document(self._title(file), f"<article>{body}</article>")
+
+    def _document(self, title: str, body: str) -> str:
+        style = Path(__file__).with_name("pages.css").read_text(encoding="utf-8")
+        style += f"@page {{ size: {self.paper}; }}\n{HtmlFormatter(style='default').get_style_defs('pre')}"
+        return (
+            '<!doctype html>\n<html lang="en"><meta charset="utf-8">\n'
+            f'<meta name="viewport" content="width=device-width">{GENERATOR}\n'
+            f"<title>{title}</title>\n<style>{style}</style>\n{body}\n</html>\n"
+        )
+
+    def _body(self, file: str, addresses: Mapping[str, str]) -> str:
+        """Returns a page's text as HTML. It links to the pages in `addresses`, and names the others."""
+        markdown = MarkdownIt("commonmark", {"highlight": _highlighted}).enable("table")
+        markdown.add_render_rule("softbreak", lambda *_: " ")
+        # An instructor's comments are not meant for a public site.
+        html = re.sub(r"<!--.*?-->", "", markdown.render(self.tree[file].decode()), flags=re.DOTALL)
+        html = re.sub(r'<img src="([^"]+)"', lambda found: self._picture(file, found), html)
+        link = re.compile(r'<a href="([^"]+)"[^>]*>(.*?)</a>', re.DOTALL)
+        html = link.sub(lambda found: _linked(file, found, addresses), html)
+        return html.replace("</h1>", f"</h1>{self._version}", 1)
+
+    def _picture(self, file: str, found: re.Match[str]) -> str:
+        path = _target(file, found[1])
+        if path not in self.tree:  # it is on another site
+            return found[0]
+        content = self.tree[path]
+        if path.endswith(".svg"):
+            content = light(content.decode(errors="replace")).encode()
+        width = ' width="340"' if path.startswith("docs/figures/") else ""
+        return f'<img src="data:{mimetypes.guess_type(path)[0]};base64,{base64.b64encode(content).decode()}"{width}'
+
+
+def name_of(file: str) -> str:
+    """Returns the name, without a suffix, of the files that are made from a page: `2a`, or `guides-debugging`."""
+    return file.removeprefix(f"{HANDOUTS}/").removeprefix("docs/").removesuffix(".md").replace("/", "-")
+
+
+def light(svg: str) -> str:
+    """The picture in its light colours, without CSS variables and media queries, which WeasyPrint does not support."""
+    start = re.search(r"svg \{ (--[^}]*)\}", svg)
+    colours = dict(re.findall(r"--([\w-]+): (#\w+);", start[1])) if start else {}
+    svg = re.sub(r"@media \(prefers-color-scheme: dark\) \{.*?\} \}\n", "", svg, flags=re.DOTALL)
+    svg = re.sub(r"svg \{ --[^}]*\}\n", "", svg)
+    svg = re.sub(r"var\(--([\w-]+)\)", lambda found: colours.get(found[1], found[0]), svg)
+    # A font in one line, as CSS has it, is not read; nor are the names of a system's own fonts.
+    svg = re.sub(r"font: (\w+) [^;]*monospace;", r'font-size: \1; font-family: "DejaVu Sans Mono", monospace;', svg)
+    return svg.replace("ui-monospace, SFMono-Regular, ", "").replace('system-ui, "Segoe UI", Roboto, ', "")
+
+
+def _highlighted(code: str, language: str, _: str) -> str:
+    try:
+        return str(highlight(code, get_lexer_by_name(language), HtmlFormatter(nowrap=True)))
+    except ClassNotFound:
+        return escape(code)
+
+
+def _list(items: Sequence[str]) -> str:
+    return f"<ul>{''.join(f'<li>{item}</li>' for item in items)}</ul>"
+
+
+def _with_anchor(heading: re.Match[str]) -> str:
+    """Gives a heading the name by which links in Markdown refer to it."""
+    words = unescape(re.sub(r"<[^>]*>", "", heading[2])).lower()
+    anchor = re.sub(r"[^\w -]", "", words).replace(" ", "-")
+    return f'<{heading[1]} id="{anchor}">{heading[2]}</{heading[1]}>'
+
+
+def _target(file: str, address: str) -> str:
+    """Returns the path in the lab to which a relative `address` in the page `file` leads."""
+    path = unquote(unescape(address).partition("#")[0])
+    return posixpath.normpath(posixpath.join(posixpath.dirname(file), path)) if path else file
+
+
+def _linked(file: str, found: re.Match[str], addresses: Mapping[str, str]) -> str:
+    address, text = found[1], found[2]
+    if _ADDRESS.match(address):
+        return found[0]
+    path = _target(file, address)
+    if path in addresses:
+        _, sign, anchor = address.partition("#")
+        is_in_booklet = addresses[path].startswith("#")  # its headings have no anchors, because they repeat
+        return f'<a href="{addresses[path]}{"" if is_in_booklet else sign + anchor}">{text}</a>'
+    return text if path == file or path in text else f'{text} <span class="where">({escape(path)})</span>'

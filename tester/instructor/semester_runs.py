@@ -1,0 +1,56 @@
+"""Finds the default number of runs of a course's semester, which is the number with which that semester began.
+
+The lab and the results folder each record their number, so that a newer raftlab does not change it between two parts.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from pathlib import Path
+from typing import NamedTuple
+
+from tester.base.course_parts import FILE, active_course
+from tester.course.rules.course_rules import default_runs_in
+from tester.course.rules.run_counts import DEFAULT_RUNS
+from tester.course.runs.grades_database import stored_fact
+from tester.course.update.marker import marker_in
+from tester.instructor.instructor_table import path_in
+
+__all__ = ["SemesterRuns", "runs_for_grading", "runs_for_students"]
+
+
+class SemesterRuns(NamedTuple):
+    """A default number of runs, and the folder that has recorded it. The folder is None in a new semester."""
+
+    default: int = DEFAULT_RUNS
+    folder: Path | None = None
+
+    def notes(self) -> list[str]:
+        """Explains the number, if it is not today's default and the active course does not override it."""
+        if self.default == DEFAULT_RUNS or "runs" in active_course():
+            return []
+        return [
+            f"tests run {self.default} times by default, because an earlier version of raftlab created {self.folder}; "
+            f"to change that number, set `runs` in {FILE}, or begin a new semester without that folder"
+        ]
+
+
+def runs_for_grading(course: Path | None, results: Path) -> SemesterRuns:
+    """Returns the number for a grading into `results`. A new folder follows what the course's lab tells students."""
+    return _first_recorded([results, course and path_in(course, "lab")])
+
+
+def runs_for_students(course: Path | None, lab: Path | None = None) -> SemesterRuns:
+    """Returns the number for handouts, for an autograder, or for a release into `lab`."""
+    of_course = [] if course is None else [path_in(course, "results"), path_in(course, "lab")]
+    return _first_recorded([lab, *of_course])
+
+
+def _first_recorded(folders: Iterable[Path | None]) -> SemesterRuns:
+    for folder in filter(None, folders):
+        if marker := marker_in(folder):
+            return SemesterRuns(marker.default_runs, folder)
+        if stored := stored_fact(folder, "course"):
+            return SemesterRuns(default_runs_in(json.loads(stored)), folder)
+    return SemesterRuns()

@@ -1,0 +1,63 @@
+"""When `tester release` creates the secret, and when a missing secret stays an error."""
+
+from __future__ import annotations
+
+import io
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+
+from tester.course.rules.seeds import read_secret
+from tester.instructor.course_secret import create_secret
+from tests.harness.own_pytest import run_tester
+from tests.harness.tester.course.handed_in import make_folder
+
+SECRET = Path("secret")
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def create(rules: str = "", lab: str = "lab") -> str:
+    Path("course.toml").write_text(rules)
+    printed = io.StringIO()
+    create_secret(Console(file=printed), Path("course.toml"), Path(lab))
+    return printed.getvalue()
+
+
+def test_a_secret_is_created_once_and_only_its_owner_can_read_it():
+    assert "a new secret" in create()
+    first = read_secret(SECRET).seed("ann", "test", 0)
+    assert SECRET.stat().st_mode & 0o777 == 0o600
+    assert create() == ""
+    assert read_secret(SECRET).seed("ann", "test", 0) == first
+
+
+def test_a_link_to_a_missing_secret_is_not_followed():
+    SECRET.symlink_to("on-a-stick")
+    create()
+    assert not Path("on-a-stick").exists()
+
+
+@pytest.mark.parametrize(
+    ("rules", "lab"),
+    [('instructor.hidden_seed_file = "secret"', "lab"), ('instructor.seeds = "seeds"', "lab"), ("", ".")],
+    ids=["a given path", "public seeds", "inside the lab"],
+)
+def test_no_secret_is_created(rules, lab):
+    create(rules, lab)
+    assert not SECRET.exists()
+
+
+@pytest.mark.parametrize(
+    ("rules", "used"),
+    [("", "grades/grades.sqlite"), ('instructor.results = "out"', "out/grades.sqlite"), ("", "autograder.zip")],
+)
+def test_a_secret_that_is_lost_after_a_grading_is_not_replaced(rules, used):
+    make_folder(Path(), {used: b""})
+    assert "grading has begun" in create(rules)
+    code, printed = run_tester("grade", "--parts", "2A")
+    assert (code, "restore the secret" in printed, SECRET.exists()) == (2, True, False)

@@ -1,0 +1,117 @@
+"""A semester keeps the default number of runs with which its lab or its results folder began."""
+
+from __future__ import annotations
+
+import json
+import tomllib
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from tester.course.check import command as check
+from tester.course.rules.run_counts import DEFAULT_RUNS
+from tester.course.runs.grades_database import Store
+from tester.course.update.marker import MARKER, default_runs_of, marker_of
+from tester.instructor.platforms.github import check_options
+from tester.instructor.term.facts import stored_course
+from tests.harness.own_pytest import run_tester
+from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse, stand_ins
+
+
+def marked_lab(folder: Path, *, is_old: bool) -> Path:
+    """Makes `folder` look like a small lab of today, or of version 0.7.0."""
+    marker = json.loads(marker_of(["raft"], {}).text())
+    if is_old:
+        del marker["default_runs"]
+    (folder / "tests" / "labs").mkdir(parents=True, exist_ok=True)
+    (folder / MARKER).write_text(json.dumps(marker))
+    return folder
+
+
+@pytest.fixture
+def course(tmp_path):
+    with stand_ins():
+        course = QuickCourse(tmp_path)
+        course.write("seeds", "\n".join(map(str, range(20))))
+        course.write("course.toml", "")
+        yield course
+
+
+def make_results_old(course: QuickCourse) -> None:
+    with Store(course.folder / "grades") as store:
+        stored = json.loads(store.fact("course"))
+        del stored["default_runs"]
+        store.set_fact("course", json.dumps(stored))
+
+
+def runs_of(course: QuickCourse, part: str) -> set[int]:
+    with Store(course.folder / "grades") as store:
+        return {rule.runs for rule in stored_course(store).of_part(part)}
+
+
+def test_an_older_results_folder_keeps_20_runs_through_the_semester(course):
+    course.grade("2A", [File("Ann")], runs=20)
+    make_results_old(course)
+
+    course.upload("2A", "name,2A\nAnn,")
+    course.grade("2B", [File("Ann")])
+    said = course.grade("2C", [File("Ann")])
+
+    assert runs_of(course, "2B") == runs_of(course, "2C") == {20}
+    assert any("an earlier version" in line for line in said)
+
+
+def test_an_explicit_number_overrides_that_of_an_older_folder(course):
+    course.grade("2A", [File("Ann")])
+    make_results_old(course)
+    course.write("course.toml", "runs = 2")
+
+    said = course.grade("2B", [File("Ann")])
+
+    assert runs_of(course, "2B") == {2}
+    assert not any("an earlier version" in line for line in said)
+
+
+@pytest.mark.parametrize(("is_old", "runs"), [(True, 20), (False, DEFAULT_RUNS)])
+def test_a_new_results_folder_follows_the_courses_lab(course, is_old, runs):
+    marked_lab(course.folder / "lab", is_old=is_old)
+    course.grade("2A", [File("Ann")])
+    assert runs_of(course, "2A") == {runs}
+
+
+@pytest.mark.parametrize(("is_old", "runs", "options"), [(True, 20, ["--runs", "3"]), (False, DEFAULT_RUNS, [])])
+def test_a_check_and_a_workflow_follow_their_lab(tmp_path, monkeypatch, is_old, runs, options):
+    lab = marked_lab(tmp_path, is_old=is_old)
+    monkeypatch.setattr(check, "material_root", lambda: lab)
+    assert check._load(None, None, ["2A"], None)[0].tests[0].runs == runs
+    assert check_options(lab, [], None, needs="") == options
+    assert check_options(lab, [], 7, needs="") == ["--runs", "7"]
+
+
+@pytest.mark.parametrize(("is_old", "rules", "packed"), [(True, "", 20), (True, "runs = 2", 2), (False, "", None)])
+def test_gradescope_follows_the_courses_lab(tmp_path, monkeypatch, is_old, rules, packed):
+    monkeypatch.chdir(tmp_path)
+    marked_lab(tmp_path / "lab", is_old=is_old)
+    Path("course.toml").write_text(rules)
+    Path("secret").write_text("0123456789abcdef")
+
+    code, printed = run_tester("gradescope", "--parts", "2A")
+
+    with zipfile.ZipFile("autograder.zip") as archive:
+        assert (code, tomllib.loads(archive.read("course.toml").decode()).get("runs")) == (0, packed)
+    assert ("only the runs that finish will count" in printed) == (packed == 20)
+
+
+def test_an_older_lab_keeps_20_runs_when_it_is_updated_or_released_again(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("course.toml").write_text("")
+    marked_lab(Path("lab"), is_old=True)
+
+    for command in ("update lab --restore", "update lab --course course.toml", "release other"):
+        words = [*command.split(), "--course", "course.toml"] if command.startswith("release") else command.split()
+        code, printed = run_tester(*words)
+
+        lab = Path(words[1])
+        assert (code, default_runs_of(lab)) == (0, 20), printed
+        assert "Each test runs 20 times" in (lab / "docs/handouts/2a.md").read_text()
