@@ -22,7 +22,7 @@ __all__ = ["FIRST_TEST", "SET_UP", "add_python_option", "exit_at_errors", "main"
 SET_UP = "py install.py" if os.name == "nt" else "python3 install.py"
 """The command that sets up a lab, in its folder."""
 
-FIRST_TEST = "pytest -m 2A"
+FIRST_TEST = "pytest -m 2A --seed 1"
 
 
 def main(folder: Path) -> None:

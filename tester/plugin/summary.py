@@ -8,10 +8,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tester.base.course_parts import course_risk_cost
+from tester.base.course_parts import course_races, course_risk_cost
 from tester.base.text import listed, wrapped_lines
 from tester.engine.risks import cost_sentence, is_only_risk
-from tester.plugin import points, unproven_passes
+from tester.judge.data_races import NO_RACE
+from tester.plugin import next_steps, points, unproven_passes
 from tester.plugin.last_screen import LastScreen
 from tester.plugin.options import SETTINGS
 from tester.plugin.pytest_internals import mark_as_shown
@@ -42,6 +43,8 @@ class Summary:
         self._points = list(
             points.summary(reporter.stats, settings.options.clock, with_time=config.get_verbosity() > 0)
         )
+        if self._points and course_races() == "off" and any(run.verdict.breaks(NO_RACE) for run in runs):
+            self._points.append("data races count here only because of --race; they cost no points when you are graded")
         self._last_screen = None
         if runs and has_reports and self._columns is not None:
             first = bugs[0][0] if bugs else self._unwritten[0].runs[0]
@@ -60,6 +63,10 @@ class Summary:
         if self._last_screen is not None:
             self._last_screen.write(reporter)
         self._write(iter(self._points))
+        if not any(map(reporter.stats.get, ("failed", "error"))):
+            passed = (failure_kinds.test_of(report) for report in reporter.stats.get("passed", ()))
+            for line in next_steps.advice(reporter.config, passed, self._columns):
+                reporter.write_line(line)
 
     def _failures(self) -> Iterator[str]:
         ended = (report for outcome in ("passed", "failed") for report in self._reporter.stats.get(outcome, ()))

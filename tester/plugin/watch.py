@@ -22,11 +22,13 @@ from labrpc.errors import UsageError
 from tester.clusters.options import forget_compiled_code
 from tester.engine import interrupts
 from tester.engine.attempt import attempt
+from tester.plugin import next_steps
 from tester.plugin.collected_test import PytestTest, is_lab_test
 from tester.plugin.conclusion import conclude
 from tester.plugin.fixtures import new_run
 from tester.plugin.likeliest_first import seed_of, test_of
 from tester.plugin.options import SETTINGS
+from tester.plugin.report import terminal_columns
 
 __all__ = ["WAITING", "Watch"]
 
@@ -91,6 +93,13 @@ class Watch:
                 self._say(f"{test_of(item.nodeid)} now passes with seed {seed}", green=True)
             if item is items[-1] and rounds and not rounds & rounds - 1:  # after 1, 2, 4, … rounds
                 self._say(f"all {len(items)} tests pass with {rounds} seed{'s' * (rounds > 1)}", green=True)
+            if item is items[-1] and rounds == 1:
+                self._advise(items)
+
+    def _advise(self, passed: Sequence[pytest.Item]) -> None:
+        tests = (test_of(item.nodeid) for item in passed)
+        for line in next_steps.advice(self._config, tests, terminal_columns(self._config)):
+            self._say(line)
 
     def _runs(self, items: Sequence[pytest.Item]) -> Iterator[tuple[int, pytest.Item, int]]:
         """Yields (round, test, seed) without end. Round 0 is the run that failed last, if there is one."""

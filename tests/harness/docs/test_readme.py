@@ -56,7 +56,7 @@ def test_the_readme_begins_with_the_commands_that_a_new_user_needs():
     _, first_section, *_ = (ROOT / "README.md").read_text().split("\n## ")
     commands = [line for line in first_section.splitlines() if line.startswith("$ ")]
     assert commands[:2] == ["$ make demo", "$ make test"]
-    assert commands[-1] == "$ pytest -m 2A"
+    assert commands[-1] == "$ pytest -m 2A --seed 1"
 
 
 def section(page: str, heading: str) -> str:

@@ -94,7 +94,7 @@ def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, 
     variables = outside_of_pytest("PYTHONPATH") | {"PATH": old_then_new}
 
     printed = paste("zsh", [*set_up, *failing], lab, variables)
-    assert f"  {set_up[1]}\n  pytest -m 2A\n" in printed
+    assert f"  {set_up[1]}\n  pytest -m 2A --seed 1\n" in printed
     assert "rule is-implemented" in flattened(printed)
 
     follow_handout_0(lab)
