@@ -22,6 +22,7 @@ from tester.course.update.apply import apply
 from tester.course.update.changes import Release, TreeChanges, decide, stays_with_setuptools
 from tester.course.update.current_release import LAB, current_release, has_solutions
 from tester.course.update.handout_headers import HANDOUTS, with_headers
+from tester.course.update.marker import Marker
 from tester.course.update.report import report
 from tester.course.update.small_lab import small_lab, whole_tree
 from tester.course.update.student_tree import StudentTree, is_small, last_marker, read_tree
@@ -54,8 +55,8 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     release = current_release(course, FULL_RUNS if marker is None else marker.default_runs)
     # This needs the instructor's course, which the steps below replace with that of the tree.
     about_course = [*importlib.import_module(_TREE).course_warnings(course, release.files)] if course else []
-    if COURSE not in release.files:
-        release = _with_own_handouts(release, folder, marker.course_pages if marker else {})
+    if marker is not None and COURSE not in release.files:
+        release = _with_own_handouts(release, folder, marker)
     if is_small(folder):
         before = read_tree(folder, released=["pyproject.toml"], student=())
         release = small_lab(release, has_setup=stays_with_setuptools(before.base, before.files))
@@ -82,10 +83,10 @@ def _behind_course(folder: Path) -> list[str]:
     return [*importlib.import_module(_DRIFT).drift_from_course(folder)] if has_solutions() else []
 
 
-def _with_own_handouts(release: Release, folder: Path, course_pages: Mapping[str, str]) -> Release:
+def _with_own_handouts(release: Release, folder: Path, marker: Marker) -> Release:
     """Adjusts a `release` without a course, so that the handouts keep what the course of the lab in `folder` says."""
-    course = folder / COURSE if (folder / COURSE).is_file() else None
-    own = {file: (folder / file).read_bytes() for file in course_pages if (folder / file).is_file()}
+    course = folder / COURSE if COURSE in marker.files and (folder / COURSE).is_file() else None
+    own = {file: (folder / file).read_bytes() for file in marker.course_pages if (folder / file).is_file()}
     kept = {*own}
     try:
         files = with_headers({**release.files, **own}, course, release.default_runs)
@@ -93,7 +94,7 @@ def _with_own_handouts(release: Release, folder: Path, course_pages: Mapping[str
         files = dict(release.files)
         kept |= {file for file in files if file.startswith(f"{HANDOUTS}/") and (folder / file).is_file()}
     files = {file: content for file, content in files.items() if file not in kept}
-    return replace(release, files=files, absent={*release.absent, *kept}, course_pages=course_pages)
+    return replace(release, files=files, absent={*release.absent, *kept}, course_pages=marker.course_pages)
 
 
 def _with_own_parts(release: Release, tree: StudentTree) -> Release:

@@ -108,10 +108,9 @@ def test_an_older_lab_keeps_20_runs_when_it_is_updated_or_released_again(tmp_pat
     Path("course.toml").write_text("")
     marked_lab(Path("lab"), is_old=True)
 
-    for command in ("update lab --restore", "update lab --course course.toml", "release other"):
-        words = [*command.split(), "--course", "course.toml"] if command.startswith("release") else command.split()
-        code, printed = run_tester(*words)
+    for command in ("update lab --restore", "update lab --course course.toml", "release other --course course.toml"):
+        code, printed = run_tester(*command.split())
 
-        lab = Path(words[1])
+        lab = Path(command.split()[1])
         assert (code, default_runs_of(lab)) == (0, 20), printed
         assert "Each test runs 20 times" in (lab / "docs/handouts/2a.md").read_text()

@@ -137,7 +137,8 @@ def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
     with pytest.raises(UsageError, match="replace it with --force"):
         command("classroom", tree, "--parts", "2B")
     command("classroom", tree, "--parts", "2B", "--force")
-    assert "--parts 2B --runs 3 " in (tree / WORKFLOW).read_text()
+    assert "--parts 2B " in (tree / WORKFLOW).read_text()
+    assert "--runs" not in (tree / WORKFLOW).read_text(), "a new lab's workflow follows the course"
     assert f"{tree / WORKFLOW} also grades each push" in command("github", tree).stderr
 
 
