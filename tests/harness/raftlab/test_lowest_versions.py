@@ -173,5 +173,6 @@ def test_the_tests_of_the_extras_pass(lowest, tmp_path):
 
 
 def test_the_site_and_a_handout_are_built(lowest, tmp_path):
-    tests = "test_a_handout_is_a_pdf", "test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere"
-    run_own_tests(lowest, tmp_path, *(f"tests/harness/docs/test_site.py::{test}" for test in tests))
+    pdf = "tests/harness/tester/instructor/printing/test_handouts.py::test_a_handout_is_a_pdf_on_the_chosen_paper"
+    site = "tests/harness/docs/test_site.py::test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere"
+    run_own_tests(lowest, tmp_path, pdf, site)

@@ -346,8 +346,9 @@ def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inp
         return " ".join(CliRunner().invoke(app, [*map(str, fixed), *options.split()]).stderr.split())
 
     assert "may lose points" in said("--minutes 3")
-    [enough] = re.findall(r"use --minutes (\d+)", said("--parts 2A"))
-    fits = said(f"--parts 2A --minutes {enough}")
+    assert "--minutes" not in said("--parts 2A"), "the default runs fit the default limit"
+    [enough] = re.findall(r"use --minutes (\d+)", said("--parts 2A --runs 20"))
+    fits = said(f"--parts 2A --runs 20 --minutes {enough}")
     assert (f"about {enough} minutes" in fits, "--minutes" in fits, "--workers" in fits) == (True, False, False)
     assert "--workers" in said("--workers 2")
 

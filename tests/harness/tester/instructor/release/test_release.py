@@ -564,7 +564,7 @@ def test_of_what_lies_in_a_release_the_next_commits_only_its_own(tmp_path, git, 
 
 
 def test_a_tree_that_fails_its_checks_is_not_written(tmp_path, monkeypatch):
-    def leaking(manifest, course):
+    def leaking(manifest, course, **_):
         return {**make_tree(manifest, course), "raft/raft.py": (ROOT / "raft" / "raft.py").read_bytes()}
 
     monkeypatch.setattr("tester.instructor.release.write_release.make_tree", leaking)
