@@ -1,7 +1,13 @@
-"""Scripted situations, which set up the moments at which a condition of Figure 2, 7, 8 or 13 decides Raft's safety.
+"""Scripted situations, which set up the moments at which one condition decides the safety of Raft or of a service.
 
     @about(logs.figure_8)      the test has passed --> a new cluster --> the script, on a `Stage` --> the judge
 
 Random faults seldom reach such a moment, and the next heartbeat often repairs the damage. A script therefore chooses
 who acts, holds messages back, and silences the leader once the damage is done. It never makes up or reads a message.
+
+    situation.py, stage.py        run a script, and provide its moves
+    holds.py                      holds a thread at each of its locks in turn
+    services.py                   the moves for the counter and the store
+    votes.py, logs.py, commits.py, snapshots.py, races.py      the scripts for Raft
+    submits.py, service_races.py  the scripts for the services
 """

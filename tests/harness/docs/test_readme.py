@@ -82,6 +82,7 @@ def test_the_headline_counts_and_their_commits_are_those_of_their_page():
     anchors = [
         "real-bugs",
         "bugs-that-their-authors-had-not-noticed",
+        "harmful-mistakes-in-raft-and-above-it",
         "how-many-runs-are-needed",
         "real-solutions",
         "reports",
