@@ -99,7 +99,7 @@ class CounterService(Service):
             self._cluster.unsure -= 1
             if not self._cluster.is_possible(value, len(self._values)):
                 self.stage.linger()  # once the followers have caught up, the verdict can say where they differ
-            self._cluster.assert_count(value, len(self._values))
+            self._cluster.assert_count(value, len(self._values), is_idle=True)
 
     def _value_of(self, call: Task) -> int:
         value = call.join()[1]
