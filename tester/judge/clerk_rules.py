@@ -142,7 +142,7 @@ class _Attempt:
             return None
         err, version = err_of(self.reply), (self.reply if self.method == _GET else self.args).fields.get("version")
         if err == "OK" and type(version) is int:
-            return version + (self.method == _PUT)
+            return version + 1 if self.method == _PUT else version  # a put names the version that it replaces
         return 0 if err == "NO_KEY" else None
 
 
@@ -179,41 +179,59 @@ class ClerkRules:
     def observe(self, event: Any) -> None:
         """Records the clerks' requests and their replies from one event of the journal."""
         kind = type(event)
-        if kind is Reported:
-            lock = self.releasing.get(event.host)
-            if event.kind == "died" and lock is not None and self._is_overwritten(event.host, lock):
-                clause = self.who_wrote_over(event.host, lock) or f"clerk {event.host[1:]}'s lock was overwritten"
-                text = f"{clause}, and release() failed: {event.text}"
-                self._coordinator.rule_broken(self.lock_taken(text, event.host, lock))
-            return
         if kind is Sent:
-            if event.reply_to == 0 and is_clerk(event.source):
-                self.requests[event.source] = self.requests.get(event.source, 0) + 1
-                if event.target == self._unjudged:
-                    return
-                if event.method == _PUT and (body := message_body(event.payload)) is not None:
-                    self._puts[event.message] = event.source, body
-                attempts = self._attempts.get(event.source)
-                if attempts is not None:
-                    args = message_body(event.payload)
-                    attempt = _Attempt(event.source, event.message, event.method, args, self._event)
-                    attempt.known_version = self._versions.get((event.source, attempt.key), 0)
-                    attempts.append(attempt)
-                    self._requests[event.message] = attempt
-            elif event.reply_to:
-                put = self._puts.pop(event.reply_to, None)
-                if put is not None and (reply := message_body(event.payload)) is not None and err_of(reply) == "OK":
-                    self._done.append((put[0], put[1].fields.get("key")))
-                if event.reply_to in self._requests:
-                    self._replies[event.message] = self._requests[event.reply_to], event.payload, self._event
+            if event.reply_to:
+                self._reply_sent(event)
+            elif is_clerk(event.source):
+                self._request_sent(event)
         elif kind in (Delivered, Dropped) and event.message in self._replies:
-            attempt, payload, number = self._replies.pop(event.message)
-            if kind is Delivered:
-                attempt.reply, attempt.reply_event = message_body(payload), number
-                place = attempt.clerk, attempt.key
-                self._versions[place] = max(self._versions.get(place, 0), attempt.shown_version or 0)
+            self._reply_ended(event)
         elif kind is Returned:
             self._returns[event.host] = self._event
+        elif kind is Reported and event.kind == "died":
+            self._check_failed_release(event)
+
+    def _request_sent(self, event: Sent) -> None:
+        self.requests[event.source] = self.requests.get(event.source, 0) + 1
+        if event.target == self._unjudged:
+            return
+        if event.method == _PUT and (body := message_body(event.payload)) is not None:
+            self._puts[event.message] = event.source, body
+        attempts = self._attempts.get(event.source)
+        if attempts is None:  # the test has not called a get or a put of this clerk
+            return
+        attempt = _Attempt(event.source, event.message, event.method, message_body(event.payload), self._event)
+        attempt.known_version = self._versions.get((event.source, attempt.key), 0)
+        attempts.append(attempt)
+        self._requests[event.message] = attempt
+
+    def _reply_sent(self, event: Sent) -> None:
+        # An OK shows that the put has taken effect, even if the reply is then lost.
+        if event.reply_to in self._puts:
+            clerk, request = self._puts.pop(event.reply_to)
+            reply = message_body(event.payload)
+            if reply is not None and err_of(reply) == "OK":
+                self._done.append((clerk, request.fields.get("key")))
+        if event.reply_to in self._requests:
+            self._replies[event.message] = self._requests[event.reply_to], event.payload, self._event
+
+    def _reply_ended(self, event: Delivered | Dropped) -> None:
+        attempt, payload, number = self._replies.pop(event.message)
+        if type(event) is Dropped:
+            return
+        attempt.reply = message_body(payload)
+        attempt.reply_event = number
+        place = attempt.clerk, attempt.key
+        self._versions[place] = max(self._versions.get(place, 0), attempt.shown_version or 0)
+
+    def _check_failed_release(self, death: Reported) -> None:
+        """Blames the loss of the lock instead of the exception, if a clerk dies while it releases a stolen lock."""
+        lock = self.releasing.get(death.host)
+        if lock is None or not self._is_overwritten(death.host, lock):
+            return
+        clause = self.who_wrote_over(death.host, lock) or f"clerk {death.host[1:]}'s lock was overwritten"
+        text = f"{clause}, and release() failed: {death.text}"
+        self._coordinator.rule_broken(self.lock_taken(text, death.host, lock))
 
     @property
     def _event(self) -> int:
@@ -310,41 +328,55 @@ def _put_violations(
     returned = f"put({asked.key!r}, version {asked.version}) returned {result.err}"
     if result.err not in ("OK", "NO_KEY", "VERSION", "MAYBE"):
         yield KNOWN_RESULT, f"{returned}; put() must return OK, NO_KEY, VERSION or MAYBE"
-    errors = [err_of(attempt.reply) for attempt in _answered(attempts)]
-    shown = {get.shown_version for get in gets} - {None, asked.version}
-    answers = {*errors, *("VERSION" if version else "NO_KEY" for version in shown)}
+
+    answers = _answers_to_put(asked, attempts, gets)
+    if result.err == "MAYBE":
+        if violation := _needless_maybe(returned, attempts, answers):
+            yield violation
+    elif result.err not in answers:
+        text = f"{returned}, but no server answered {result.err}; a clerk must pass on the server's answer"
+        yield TOLD_RESULT, text
+
+    # A refusal promises that the put has no effect, but it speaks only for the attempt that was refused.
     unanswered = [attempt for attempt in attempts if attempt.reply is None]
-    if result.err != "MAYBE":
-        if result.err not in answers:
-            yield (
-                TOLD_RESULT,
-                f"{returned}, but no server answered {result.err}; a clerk must pass on the server's answer",
-            )
-    elif not answers & {"OK", "VERSION", "NO_KEY"}:
-        yield (
-            TOLD_RESULT,
-            f"{returned}, but no server answered VERSION; a clerk must retry until a server accepts or refuses the put",
-        )
-    elif not answers & {"VERSION", "NO_KEY"}:
-        yield (
-            JUSTIFIED_MAYBE,
-            f"{returned}, though a server answered OK and none refused the put; the clerk must return OK",
-        )
+    if result.err in _BROKEN_PROMISES and unanswered and _may_take_effect(unanswered[0], asked, gets):
+        rule, why = _BROKEN_PROMISES[result.err]
+        yield rule, f"{returned}, but {why}"
+
+
+_BROKEN_PROMISES = {
+    "VERSION": (CERTAIN_VERSION, "one attempt got no reply and may have taken effect (the result must be MAYBE)"),
+    "NO_KEY": (
+        CERTAIN_NO_KEY,
+        "one attempt got no reply and may still take effect, once the key exists (the result should be MAYBE)",
+    ),
+}
+"""For each refusal, the rule that a clerk breaks by returning it too surely, and the explanation."""
+
+
+def _answers_to_put(asked: KvInput, attempts: list[_Attempt], gets: list[_Attempt]) -> set[str | None]:
+    """Returns what servers have answered to a put. A get that shows another version counts as a refusal."""
+    answers: set[str | None] = {err_of(attempt.reply) for attempt in _answered(attempts)}
+    for version in {get.shown_version for get in gets} - {None, asked.version}:
+        answers.add("VERSION" if version else "NO_KEY")
+    return answers
+
+
+def _needless_maybe(returned: str, attempts: list[_Attempt], answers: set[str | None]) -> tuple[Rule, str] | None:
+    """Returns the violation if a put ended in MAYBE although its clerk knew more, or had to keep trying."""
+    if not answers & {"OK", "VERSION", "NO_KEY"}:
+        why = "but no server answered VERSION; a clerk must retry until a server accepts or refuses the put"
+        return TOLD_RESULT, f"{returned}, {why}"
+    if not answers & {"VERSION", "NO_KEY"}:
+        why = "though a server answered OK and none refused the put; the clerk must return OK"
+        return JUSTIFIED_MAYBE, f"{returned}, {why}"
+    if not attempts:
+        return JUSTIFIED_MAYBE, f"{returned}, though the clerk never sent the request"
     # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
-    elif len(attempts) == 1 and errors[:1] in (["VERSION"], ["NO_KEY"]):
-        yield (
-            JUSTIFIED_MAYBE,
-            f"{returned} after its only attempt was refused; the put certainly had no effect, so return the server's "
-            "error",
-        )
-    elif not attempts:
-        yield JUSTIFIED_MAYBE, f"{returned}, though the clerk never sent the request"
-    if result.err == "VERSION" and unanswered and _may_take_effect(unanswered[0], asked, gets):
-        why = "one attempt got no reply and may have taken effect (the result must be MAYBE)"
-        yield CERTAIN_VERSION, f"{returned}, but {why}"
-    if result.err == "NO_KEY" and unanswered and _may_take_effect(unanswered[0], asked, gets):
-        why = "one attempt got no reply and may still take effect, once the key exists (the result should be MAYBE)"
-        yield CERTAIN_NO_KEY, f"{returned}, but {why}"
+    if len(attempts) == 1 and _answered(attempts) and err_of(attempts[0].reply) in ("VERSION", "NO_KEY"):
+        why = "after its only attempt was refused; the put certainly had no effect, so return the server's error"
+        return JUSTIFIED_MAYBE, f"{returned} {why}"
+    return None
 
 
 def _events_of(rule: Rule, attempts: list[_Attempt]) -> Iterator[int]:

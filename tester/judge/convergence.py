@@ -44,36 +44,63 @@ class Convergence(Check):
             since: only appends sent at this time (in ns) or later count.
             waited: the seconds that have passed since then, for the verdict's text.
         """
-        prefix, names = self._group.prefix, [str(number) for number in range(self.size)]
-        is_running = all(self._group.coordinator.is_up(prefix + name) for name in names)
+        is_running = all(self._group.coordinator.is_up(self._group.prefix + name) for name in self._names)
         if self.size == 1 or not is_running:
             return None
-        term = max(self.servers[name].sent_term for name in names)  # not the term of a pre-vote, or one lost in a crash
+        # The term of a pre-vote does not count, nor does one that was lost in a crash.
+        term = max(self.servers[name].sent_term for name in self._names)
         appends = [append for append in self._answered.values() if append.term == term and append.message.sent >= since]
-        group = self._group.name or None
         if self.trace.has_own_messages and len(appends) < self.size - 1:
             return None  # its heartbeats may be among those messages
         if not appends:
-            who = f"group {group}" if group else "the cluster"
-            when = f" in its newest term, {term}," if term > 0 else ""  # the leader of an older term may still act
-            text = f"{who} has no leader{when} after {waited:g} s without any fault"
-            return LEADER_IN_TIME.broken(text, *(prefix + name for name in names), group=group)
+            return self._no_leader(term, waited)
+        return self._lagging_server(term, appends, waited)
+
+    @property
+    def _names(self) -> list[str]:
+        return [str(number) for number in range(self.size)]
+
+    def _no_leader(self, term: int, waited: float) -> Verdict:
+        group = self._group.name or None
+        who = f"group {group}" if group else "the cluster"
+        when = f" in its newest term, {term}," if term > 0 else ""  # the leader of an older term may still act
+        text = f"{who} has no leader{when} after {waited:g} s without any fault"
+        hosts = [self._group.prefix + name for name in self._names]
+        return LEADER_IN_TIME.broken(text, *hosts, group=group)
+
+    def _lagging_server(self, term: int, appends: list[Append], waited: float) -> Verdict | None:
+        """Returns a verdict on the first server that is behind the leader, whose answered `appends` are given."""
+        prefix = self._group.prefix
         leader = appends[0].message.source
         index = max(self._applied.last_command(leader), *(append.commit for append in appends))
-        following = {leader, *(append.message.target for append in appends)}
-        for name in names:
-            if name not in following:
-                why = f"does not follow server {prefix}{leader}, the leader of term {term}"
-            elif self._applied.lacks(name, index) and name == leader:
-                why = f"has not applied index {index}, though it is the leader and has committed that index"
-            elif self._applied.lacks(name, index):
-                why = f"has not applied index {index}, which leader {prefix}{leader} has committed"
-            else:
-                continue
-            text = f"after {waited:g} s without a fault or a new command, server {prefix}{name} {why}"
+        for name in self._names:
             heard = [append.message.order for append in appends if append.message.target == name]
-            events = heard or [max(append.message.order for append in appends)]
+            if name != leader and not heard:
+                why = f"does not follow server {prefix}{leader}, the leader of term {term}"
+            else:
+                why = self._why_behind(name, leader, index)
+            if not why:
+                continue
             return CONVERGES.broken(
-                text, prefix + name, prefix + leader, events=events, term=term, index=index or None, group=group
+                f"after {waited:g} s without a fault or a new command, server {prefix}{name} {why}",
+                prefix + name,
+                prefix + leader,
+                events=heard or [_latest(appends)],
+                term=term,
+                index=index or None,
+                group=self._group.name or None,
             )
         return None
+
+    def _why_behind(self, server: str, leader: str, index: int) -> str:
+        """Says that `server` has not applied the committed `index`. Returns "" if it has."""
+        if not self._applied.lacks(server, index):
+            return ""
+        if server == leader:
+            return f"has not applied index {index}, though it is the leader and has committed that index"
+        return f"has not applied index {index}, which leader {self._group.prefix}{leader} has committed"
+
+
+def _latest(appends: list[Append]) -> int:
+    """Returns the number of the event that sent the latest of `appends`."""
+    return max(append.message.order for append in appends)

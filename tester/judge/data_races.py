@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.wire.races import Access, Race
+from tester.base.text import some
 
 __all__ = ["NO_RACE", "describe", "verdict_on"]
 
@@ -44,8 +45,7 @@ def describe(race: Race) -> str:
     why = f"{who} without {race.guard}, which guards the variable elsewhere" if race.guard else "no lock guards it"
     lines = [f"data race on {race.variable}: {why}", *_lines(race.first), *_lines(race.second, callers=not race.guard)]
     if race.others:
-        more = len(race.others) - _MOST_OTHERS
-        lines.append(f"likewise {', '.join(race.others[:_MOST_OTHERS])}{f' and {more} more' * (more > 0)}")
+        lines.append(f"likewise {some(race.others, _MOST_OTHERS)}")
     return "\n  ".join(lines)
 
 

@@ -284,4 +284,4 @@ class ElectionTimers(Check):
         """Returns the last time at which the server started an election, led, booted, resumed or reset its timer."""
         server, reset, candidacy = self.servers[name], self._resets.get(name), self._candidacies.get(name)
         since = reset.at if reset else 0, candidacy.seen if candidacy else 0
-        return max(server.led[1], server.booted_at, server.resumed_at, *since)
+        return max(server.led.last_sent_at, server.booted_at, server.resumed_at, *since)

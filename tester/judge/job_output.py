@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict
@@ -69,43 +70,66 @@ class ExpectedOutput:
 
     def fault_in(self, outputs: Mapping[str, tuple[str, str]]) -> Verdict | None:
         """Returns a verdict on the first mistake in `outputs`, or None. `outputs` is a result of `Storage.outputs`."""
-        others = sorted(outputs.keys() - self._files)
-        outputs = {name: file for name, file in outputs.items() if name in self._files}
-        for name, (_, writer) in sorted(outputs.items()):
+        texts: dict[str, str] = {}
+        for name in sorted(outputs.keys() & self._files):
+            content, writer = outputs[name]
             if writer:
                 text = f"{name} is incomplete: {host_title(str(writer))} has begun to write it, and has not finished"
                 return WHOLE_FILES.broken(text, str(writer))
-        lines = [(name, line) for name, (text, _) in sorted(outputs.items()) for line in str(text).split("\n") if line]
-        absent = " and no ".join(name for name in self._files if name not in outputs)
-        if absent and others:
+            texts[name] = str(content)
+
+        absent = " and no ".join(name for name in self._files if name not in texts)
+        others = sorted(outputs.keys() - self._files)
+        if absent and others:  # the workers have probably misnamed their files
             text = (
                 f"there is no {absent}; the workers wrote the file {others[0]}, but this job must write "
                 f"{', '.join(self._files)}"
             )
             return OUTPUT_FILES.broken(text)
-        if sorted(line for _, line in lines) == sorted(self._lines.values()):
-            text = f"there is no {absent} (a reduce task without keys must write an empty file)"
-            return OUTPUT_FILES.broken(text) if absent else None
-        found: dict[str, tuple[str, str]] = {}
-        for name, line in lines:
-            key = max((key for key in self._lines if line.startswith(f"{key} ")), key=len, default=None)
+
+        lines = _lines_of(texts)
+        if sorted(line.text for line in lines) != sorted(self._lines.values()):
+            return self._fault_in_lines(lines, absent)
+        if absent:
+            return OUTPUT_FILES.broken(f"there is no {absent} (a reduce task without keys must write an empty file)")
+        return None
+
+    def _fault_in_lines(self, lines: list[_Line], absent: str) -> Verdict:
+        """Explains how `lines` differ from the correct ones. `absent` names the missing files, if any."""
+        found: dict[str, _Line] = {}
+        for line in lines:
+            key = self._key_of(line.text)
             if key is None:
-                text = (
-                    f"{name} has the line {line[:80]!r}, but each line must be a key of the job, a space and a result"
+                return RIGHT_LINES.broken(
+                    f"{line.file} has the line {line.text[:80]!r}, but each line must be a key of the job, a space "
+                    "and a result"
                 )
-                return RIGHT_LINES.broken(text)
             if key in found:
-                text = (
-                    f"key {key!r} is in {found[key][0]} and again in {name} (all values of a key must go to one "
-                    "reduce task)"
+                return KEY_ONCE.broken(
+                    f"key {key!r} is in {found[key].file} and again in {line.file} (all values of a key must go to "
+                    "one reduce task)"
                 )
-                return KEY_ONCE.broken(text)
-            found[key] = name, line
-        for key, (name, line) in found.items():
-            if line != self._lines[key]:
-                written, right = contrasted(line, self._lines[key], 80)
-                text = f"{name} has the line {written}, but a sequential run gives {right}"
-                return RIGHT_LINES.broken(text)
+            found[key] = line
+
+        for key, line in found.items():
+            if line.text != self._lines[key]:
+                written, right = contrasted(line.text, self._lines[key], 80)
+                return RIGHT_LINES.broken(f"{line.file} has the line {written}, but a sequential run gives {right}")
+
+        # Every line is right, so some must be missing.
         lacking = sorted(self._lines.keys() - found.keys())
         text = f"the output lacks {len(lacking)} of {len(self._lines)} keys, such as {lacking[0]!r}"
         return ALL_KEYS.broken(f"{text}; there is no {absent}" if absent else text)
+
+    def _key_of(self, line: str) -> str | None:
+        """Returns the longest key that begins `line`. Splitting the line would fail for a key with a space in it."""
+        return max((key for key in self._lines if line.startswith(f"{key} ")), key=len, default=None)
+
+
+class _Line(NamedTuple):
+    file: str
+    text: str
+
+
+def _lines_of(texts: Mapping[str, str]) -> list[_Line]:
+    return [_Line(file, line) for file, text in texts.items() for line in text.split("\n") if line]

@@ -8,6 +8,7 @@ A put counts at the moment when the server sends its OK, even if that reply is l
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from labrpc.wire.codec import Record
@@ -41,30 +42,59 @@ def latest_call(trace: RunTrace, clerk: str, name: str, key: str) -> Call | None
     )
 
 
+class _Write(NamedTuple):
+    """A put that has taken effect. `sent` and `accepted` are the numbers of its request's and its reply's events."""
+
+    clerk: str
+    key: object
+    value: object
+    sent: int
+    accepted: int
+
+
 def lock_story(trace: RunTrace, holder: str, key: str) -> LockStory:
-    acquire, release = (latest_call(trace, holder, name, key) for name in ("acquire", "release"))
+    acquire = latest_call(trace, holder, "acquire", key)
     if acquire is None or acquire.end is None:
         return LockStory()
-    writes = [
-        (request, reply)
-        for reply in trace.messages.values()
-        if reply.order > acquire.order and reply.method == "KV.put" and err_of(reply.body) == "OK"
-        if (request := trace.messages.get(reply.reply_to)) and isinstance(request.body, Record)
-    ]
-    who = f"clerk {holder[1:]}"
-    if not any(request.source == holder for request, _ in writes):
-        text = f"{who}'s acquire() returned though none of its puts took effect"
+    writes = list(_writes_after(trace, acquire.order))
+    if not any(write.clerk == holder for write in writes):
+        text = f"clerk {holder[1:]}'s acquire() returned though none of its puts took effect"
         return LockStory(text, holder, acquire.end_order, (acquire.order, acquire.end_order))
-    writes = [(request, reply) for request, reply in writes if request.body.fields.get("key") == key]
-    own = max((reply.order for request, reply in writes if request.source == holder), default=acquire.end_order)
-    for request, reply in (write for write in writes if write[1].order > own):
-        value = request.body.fields.get("value")
-        value = f"{value[:_LONGEST_VALUE]}…" if isinstance(value, str) and len(value) > _LONGEST_VALUE else value
-        wrote = f"clerk {request.source[1:]} wrote {value!r} into lock {key!r}"
-        when = f"while {who} held it" if reply.order > acquire.end_order else f"before {who}'s acquire() returned"
-        if release is not None and acquire.order < release.order < reply.order:
-            if release.order < own:
-                return LockStory(f"{wrote} after {who}'s release() had written it", holder, own, (own, reply.order))
-            when = f"before {who}'s release() had written it"
-        return LockStory(f"{wrote} {when}", request.source, request.order, (request.order, reply.order))
+
+    writes = [write for write in writes if write.key == key]
+    own = max((write.accepted for write in writes if write.clerk == holder), default=acquire.end_order)
+    for write in writes:
+        if write.accepted > own:
+            return _overwritten(acquire, latest_call(trace, holder, "release", key), own, write)
     return LockStory()
+
+
+def _writes_after(trace: RunTrace, event: int) -> Iterator[_Write]:
+    for reply in trace.messages.values():
+        if reply.order <= event or reply.method != "KV.put" or err_of(reply.body) != "OK":
+            continue
+        request = trace.messages.get(reply.reply_to)
+        if request is not None and isinstance(request.body, Record):
+            fields = request.body.fields
+            yield _Write(request.source, fields.get("key"), fields.get("value"), request.order, reply.order)
+
+
+def _overwritten(acquire: Call, release: Call | None, own: int, write: _Write) -> LockStory:
+    """Tells how another clerk's `write` followed the holder's last one, which was accepted in the event `own`."""
+    holder = f"clerk {acquire.host[1:]}"
+    value = write.value
+    if isinstance(value, str) and len(value) > _LONGEST_VALUE:
+        value = f"{value[:_LONGEST_VALUE]}…"
+    wrote = f"clerk {write.clerk[1:]} wrote {value!r} into lock {write.key!r}"
+
+    if release is not None and acquire.order < release.order < write.accepted:
+        if release.order < own:
+            # The holder had given the lock up, so the other clerk was free to write.
+            text = f"{wrote} after {holder}'s release() had written it"
+            return LockStory(text, acquire.host, own, (own, write.accepted))
+        when = f"before {holder}'s release() had written it"
+    elif write.accepted > acquire.end_order:
+        when = f"while {holder} held it"
+    else:
+        when = f"before {holder}'s acquire() returned"
+    return LockStory(f"{wrote} {when}", write.clerk, write.sent, (write.sent, write.accepted))

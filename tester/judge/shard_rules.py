@@ -269,8 +269,11 @@ class ShardRules:
         is_ignored = _is_ignored(move, highest)
 
         def violation(rule: Rule, text: str) -> None:
-            more = "; the group must ignore this request because of its configuration number" * is_ignored
-            self._violation(NO_STRAY_REQUEST if is_ignored else rule, event, move.shard, text, more)
+            if is_ignored:
+                more = "; the group must ignore this request because of its configuration number"
+                self._violation(NO_STRAY_REQUEST, event, move.shard, text, more)
+            else:
+                self._violation(rule, event, move.shard, text)
 
         first, group = self._first_sent.get((move.kind, *change), (event.source, move.group))
         if not is_ignored:
@@ -346,38 +349,58 @@ class ShardRules:
 
     def _operation_answered(self, operation: _Operation, request: Record, event: Sent) -> None:
         reply = message_body(event.payload)
-        err, group, shard = err_of(reply), group_of(event.source), shard_of(operation.key)
+        err = err_of(reply)
         if reply is None or err not in ("OK", "NO_KEY", "VERSION"):
             return
         name = event.method.removeprefix("KV.")
         if name == "put" and self._last_put.get(event.target, operation) is not operation:
             return  # the put is over, so a table of duplicates may answer it with the newer put's result (§8)
-        answered = f"group {group} answered {host_title(event.target)}'s {name}({operation.key!r}) with"
-        frozen = operation.frozen.get(group)
-        if frozen is not None and self._installs.get((group, shard), 0) <= frozen.move.number:
-            text = (
-                f"{answered} {err}, though it had answered {frozen} (a group must answer WRONG_GROUP for a frozen "
-                "shard until it installs that shard again)"
-            )
-            # VERSION is true if the put's version is spent. If it is false, the history is not linearizable.
-            rule = FROZEN_SAYS_SO if err == "VERSION" else FROZEN_REFUSES
-            self._violation(rule, event, shard, text, earlier=[frozen.event], key=operation.key)
-        version = 0 if err == "NO_KEY" else (reply if name == "get" else request).fields.get("version")
-        if type(version) is not int:
+        self._check_not_frozen(operation, event, err)
+
+        version = _version_named(reply if name == "get" else request, err)
+        if version is None:
             return
+        # A put names the version that its clerk expects, so only a get or a missing key can show an old one.
+        if name == "get" or err == "NO_KEY":
+            self._check_not_older(operation, event, err, version)
+        if err == "OK":
+            self._record_version(operation.key, version + 1 if name == "put" else version, event)
+
+    def _check_not_frozen(self, operation: _Operation, answer: Sent, err: str) -> None:
+        group, shard = group_of(answer.source), shard_of(operation.key)
+        frozen = operation.frozen.get(group)
+        if frozen is None or self._installs.get((group, shard), 0) > frozen.move.number:
+            return
+        text = (
+            f"{_answered_with(operation, answer)} {err}, though it had answered {frozen} (a group must answer "
+            "WRONG_GROUP for a frozen shard until it installs that shard again)"
+        )
+        # VERSION is true if the put's version is spent. If it is false, the history is not linearizable.
+        rule = FROZEN_SAYS_SO if err == "VERSION" else FROZEN_REFUSES
+        self._violation(rule, answer, shard, text, earlier=[frozen.event], key=operation.key)
+
+    def _check_not_older(self, operation: _Operation, answer: Sent, err: str, version: int) -> None:
+        """Checks that the `version` in an answer is at least the one that was known when the operation began."""
         known = operation.version
-        if (name == "get" or err == "NO_KEY") and known is not None and version < known.version:
-            since = [step for step in self._answers.get(shard, ()) if step.at >= known.at and step.move.group == group]
-            between = f"; in between, group {group} last answered {since[-1]}" if since else ""
-            text = (
-                f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered with "
-                f"version {known.version} at {seconds(known.at)} (a key's version never decreases)"
-            )
-            earlier = [known.event, *(step.event for step in since[-1:])]
-            self._violation(NO_LOST_PUT, event, shard, text, between, earlier=earlier, key=operation.key)
-        shown = _Version(version + (name == "put"), group, event.at, len(self._coordinator.journal))
-        if err == "OK" and self._versions.setdefault(operation.key, shown).version < shown.version:
-            self._versions[operation.key] = shown
+        if known is None or version >= known.version:
+            return
+        group, shard = group_of(answer.source), shard_of(operation.key)
+        result = f"version {version}" if version else err
+        text = (
+            f"{_answered_with(operation, answer)} {result}, though group {known.group} had answered with "
+            f"version {known.version} at {seconds(known.at)} (a key's version never decreases)"
+        )
+        # The group's latest step of a move is the likeliest place where it lost the put.
+        since = [step for step in self._answers.get(shard, ()) if step.at >= known.at and step.move.group == group]
+        between, earlier = "", [known.event]
+        if since:
+            between = f"; in between, group {group} last answered {since[-1]}"
+            earlier.append(since[-1].event)
+        self._violation(NO_LOST_PUT, answer, shard, text, between, earlier=earlier, key=operation.key)
+
+    def _record_version(self, key: str, version: int, answer: Sent) -> None:
+        if key not in self._versions or self._versions[key].version < version:
+            self._versions[key] = _Version(version, group_of(answer.source), answer.at, len(self._coordinator.journal))
 
     def _violation(
         self,
@@ -402,3 +425,15 @@ def _is_ignored(move: Move, highest: _Answer | None) -> bool:
     """Whether a correct group changes nothing for `move`, given the `highest` answer that it had sent before."""
     accepted = max(highest.move.number if highest else 0, int(move.group == _FIRST_GROUP))
     return move.number < max(accepted, 1) or (move.kind == INSTALL and move.number == accepted)
+
+
+def _version_named(message: Record, err: str) -> int | None:
+    """Returns the version in `message`, or 0 if the key is missing. Returns None if the field is not a number."""
+    version = 0 if err == "NO_KEY" else message.fields.get("version")
+    return version if type(version) is int else None
+
+
+def _answered_with(operation: _Operation, answer: Sent) -> str:
+    """Begins a sentence about an answer, as in "group 1 answered clerk 0's get('k') with"."""
+    call = f"{answer.method.removeprefix('KV.')}({operation.key!r})"
+    return f"group {group_of(answer.source)} answered {host_title(answer.target)}'s {call} with"

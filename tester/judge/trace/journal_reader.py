@@ -134,14 +134,29 @@ class Reader:
         }
         run_trace.notes = [note for note in run_trace.notes if note.order > first]
         run_trace.intervals = [interval for interval in run_trace.intervals if interval.end_order > first]
-        run_trace.begin = min((note.at for note in run_trace.notes), default=now)
-        run_trace.begin = min([run_trace.begin, *(message.sent for message in run_trace.messages.values())])
+        self._prune_calls_and_faults(first)
+        run_trace.begin = self._first_time(now)
+        self._prune_states(first)
+
+    def _prune_calls_and_faults(self, first: int) -> None:
+        """Drops those that had ended by the event `first`. One that is still going on stays, however old it is."""
+        run_trace = self._run_trace
         run_trace.calls = [call for call in run_trace.calls if call.end is None or call.end_order > first]
         run_trace.bands = [band for band in run_trace.bands if band.end_order is None or band.end_order > first]
+
+    def _first_time(self, now: int) -> int:
+        """Returns the time of the earliest note or message that is kept, or `now` if no note is kept."""
+        first_note = min((note.at for note in self._run_trace.notes), default=now)
+        return min([first_note, *(message.sent for message in self._run_trace.messages.values())])
+
+    def _prune_states(self, first: int) -> None:
+        """Drops old roles and old progress, but keeps the state in which each server was at the event `first`."""
+        run_trace = self._run_trace
         self._end_roles()
         run_trace.roles = [span for span in run_trace.roles if span.end >= min(run_trace.begin, run_trace.end)]
         before = {point.lane: point for point in run_trace.progress if point.order <= first}
-        run_trace.progress = [*before.values(), *(point for point in run_trace.progress if point.order > first)]
+        after = [point for point in run_trace.progress if point.order > first]
+        run_trace.progress = [*before.values(), *after]
 
     def so_far(self, end: int) -> RunTrace:
         """Like `finish`, but more events may follow. The returned trace is valid until the next event."""
@@ -157,15 +172,8 @@ class Reader:
         run_trace.end = max(run_trace.end, end)
         run_trace.servers.sort(key=host_order)
         self._end_roles()
-        has_groups = any(map(group_of, run_trace.servers))
-        without_raft = {
-            name for name in run_trace.servers if not run_trace.has_raft or (has_groups and not group_of(name))
-        }
-        for span in run_trace.roles:
-            if span.role != "-" and span.lane in without_raft:
-                span.role = ""
-        without_log = without_raft - {point.lane for point in run_trace.progress if point.last_index}
-        run_trace.progress = [point for point in run_trace.progress if point.lane not in without_log]
+        self._clear_raft_states(self._servers_without_raft())
+        # A role that took no time cannot be drawn, but each server's last role is needed to describe the server.
         last = {span.lane: span for span in run_trace.roles}
         run_trace.roles = [span for span in run_trace.roles if span.end > span.start or span is last[span.lane]]
         self._holdings.finish()
@@ -177,6 +185,23 @@ class Reader:
         run_trace.roles.sort(key=lambda span: (span.start, span.end))
         run_trace.clerks.sort(key=host_order)
         return run_trace
+
+    def _servers_without_raft(self) -> set[str]:
+        servers = self._run_trace.servers
+        if not self._run_trace.has_raft:
+            return set(servers)
+        # In a cluster with groups, only the servers of a group run Raft.
+        outside = {name for name in servers if not group_of(name)}
+        return outside if any(map(group_of, servers)) else set()
+
+    def _clear_raft_states(self, servers: set[str]) -> None:
+        """Removes the roles and the empty logs that were presumed for `servers`, which turned out not to run Raft."""
+        run_trace = self._run_trace
+        for span in run_trace.roles:
+            if span.role != "-" and span.lane in servers:
+                span.role = ""
+        without_log = servers - {point.lane for point in run_trace.progress if point.last_index}
+        run_trace.progress = [point for point in run_trace.progress if point.lane not in without_log]
 
     def _end_roles(self) -> None:
         starts: dict[str, int] = {}

@@ -241,7 +241,10 @@ def _nested(value: Any, longest: int) -> str:
     if isinstance(value, str):
         return _quoted(value, 9 if _LONG_ID.fullmatch(value) else longest)
     if type(value) is int:
-        return repr(value) if abs(value) < _LONG_NUMBER else f"{str(value)[: 4 + (value < 0)]}…"
+        if abs(value) < _LONG_NUMBER:
+            return repr(value)
+        sign = "-" if value < 0 else ""
+        return f"{sign}{str(abs(value))[:4]}…"
 
     def inner(part: Any) -> str:
         return _nested(part, longest)

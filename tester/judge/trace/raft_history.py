@@ -43,7 +43,7 @@ class RaftHistory(TraceListener):
             run_trace.roles.append(span)
         if state.received_term <= max(state.sent_term, 0) or not state.is_up:
             del spans[:-1]
-        spans[-1].last_append = state.led[1]
+        spans[-1].last_append = state.led.last_sent_at
         while log.edits:
             run_trace.log_edits.append(LogEdit(at, host, *log.edits.pop(0)))
         indices = max(len(log.terms) - 1, state.applied_index), log.terms[-1], state.commit_index, state.applied_index

@@ -140,13 +140,22 @@ class RaftRun:
         newest = max(leaders, key=lambda span: span.term or 0, default=None)
         if newest is None or newest.lane == server:
             return ""
-        # A candidate of a newer term may have won, and not have sent anything yet.
-        rivals = {span.lane for span in begun if span.role == "C" and (span.term or 0) > (newest.term or 0)}
-        has_ended = newest.end < at and newest is not self.roles_of(newest.lane)[-1]
-        if has_ended or server in rivals or at - newest.last_append > (0 if rivals else _STILL_LEADS_NS):
+        if not self._leads_surely(newest, at, begun, server):
             return ""
         has_led = any(span.lane == server for span in leaders)
         return f"was {'no longer' if has_led else 'not'} the leader (server {newest.lane} was)"
+
+    def _leads_surely(self, leader: RoleSpan, at: int, begun: list[RoleSpan], server: str) -> bool:
+        """Whether the newest `leader` still led at `at` ns, and `server` did not. `begun` has the roles until then."""
+        if leader.end < at and leader is not self.roles_of(leader.lane)[-1]:
+            return False
+        # A candidate of a newer term may have won, and not have sent anything yet.
+        term = leader.term or 0
+        rivals = {span.lane for span in begun if span.role == "C" and (span.term or 0) > term}
+        if server in rivals:
+            return False
+        longest_silence = 0 if rivals else _STILL_LEADS_NS
+        return at - leader.last_append <= longest_silence
 
     def saves_before(self, incarnation: Incarnation) -> tuple[list[Note], set[int]]:
         """Returns the saves that the server began in its previous incarnation, and the numbers of the durable ones."""

@@ -10,8 +10,19 @@ not answered or led. The term is then unknown until the server shows one again.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
-__all__ = ["ServerTrace"]
+__all__ = ["Led", "ServerTrace"]
+
+
+class Led(NamedTuple):
+    """The last term that a server has led, and when it last sent something as the leader."""
+
+    term: int
+    last_sent_at: int
+
+
+_NEVER_LED = Led(0, 0)
 
 
 @dataclass(slots=True)
@@ -32,8 +43,7 @@ class ServerTrace:
 
     For safety, this term must survive a crash. A later term may be lost, as if its messages had never arrived.
     """
-    led: tuple[int, int] = (0, 0)
-    """(the last term that it led, when it last sent something as the leader)."""
+    led: Led = _NEVER_LED
     booted_at: int = 0
     resumed_at: int = 0
     """When its last pause ended. At that moment the server sends its pending messages and finds its timer overdue."""
@@ -80,8 +90,14 @@ class ServerTrace:
 
     def boots(self, at: int, has_state: bool) -> None:
         """Begins an incarnation, with or without Raft state on its disk."""
-        self._before_crash = (self.term or self._before_crash) + self.has_saved_since
-        self.booted_at, self.is_up, self.sent_term, self._roles, self._unread = at, True, -1, "", None
+        self._before_crash = self.term or self._before_crash
+        if self.has_saved_since:  # it may have saved a higher term that no message has shown
+            self._before_crash += 1
+        self.booted_at = at
+        self.is_up = True
+        self.sent_term = -1
+        self._roles = ""
+        self._unread = None
         self.received_term = self.commit_index = self.applied_index = 0
         if not has_state:
             self._saved = 0
