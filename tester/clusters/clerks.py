@@ -7,6 +7,7 @@ clerk.put("x", "1", 0) --call from the test--> Clerk on its host --KV.put--> ser
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from labrpc import shard_of
@@ -176,10 +177,11 @@ class Clerk:
             raise self._wrong_result(control, text)
         if result is None:
             raise UsageError(f"clerk {self.name} is not running")
-        err, value, version = (result, "", 0) if control == "put" else (result[2], result[0], result[1])
-        output = KvOutput(err, value, version)
-        output = clerks.conclude(position, asked, output, clerks.clock.return_time())
-        return output.err if control == "put" else result
+        if control == "put":
+            return clerks.conclude(position, asked, KvOutput(result, "", 0), clerks.clock.return_time()).err
+        value, version, err = result
+        clerks.conclude(position, asked, KvOutput(err, value, version), clerks.clock.return_time())
+        return result
 
 
 class Lock:
@@ -275,11 +277,10 @@ class Clerks:
         self, position: int, asked: KvInput, output: KvOutput, at: float, only: Rule | None = None
     ) -> KvOutput:
         """Checks the result of the get or put at `history[position]`, and records it. Returns the recorded output."""
-        begun, recorded = self.history[position], output
+        begun = self.history[position]
         clerk = host_of(begun)
-        answer = self.rules.only_answer(clerk, asked) if output.err == "MAYBE" else ""
-        if answer == "NO_KEY" or (answer == "OK" and only is None):  # with `only`, students design the replies
-            recorded = KvOutput(answer)
+        recorded = self._sharpened(clerk, asked, output, only)
+        # `judge` forgets the operation's requests, so they are counted first.
         is_in_doubt = recorded.err == "MAYBE" and self.rules.attempts_at(clerk, asked) > 1
         is_retried = asked.op == "put" and self.rules.requests_in_operation(clerk) > 1
         self.rules.judge(clerk, asked, output, only=only)
@@ -289,6 +290,15 @@ class Clerks:
         if recorded.err != "OK" and (output.err == "MAYBE" or (output.err == "NO_KEY" and is_retried)):
             self._retried.append((self.history[position], output.err))
         return recorded
+
+    def _sharpened(self, clerk: str, asked: KvInput, output: KvOutput, only: Rule | None) -> KvOutput:
+        """Replaces a MAYBE with the servers' only answer, if that is NO_KEY or OK; see `Clerk.put`."""
+        if output.err != "MAYBE":
+            return output
+        answer = self.rules.only_answer(clerk, asked)
+        if answer == "NO_KEY" or (answer == "OK" and only is None):  # with `only`, students design the replies
+            return KvOutput(answer)
+        return output
 
     @property
     def checked_history(self) -> list[Operation]:
@@ -310,15 +320,20 @@ class Clerks:
             return broken
         found = refutation_of(model, checked)
         if found is None:
-            text = (
-                "the history is linearizable only if a retried put took effect after it had returned NO_KEY (the "
-                f"result should be MAYBE); if that put had no effect: {broken.why}"
-            )
-            late = [put for put, err in self._retried if err == "NO_KEY"]
-            late = [put for put in late if any(op.input.key == put.input.key for op in broken.named)] or late
-            events = events_of(late[-_MOST_LATE_PUTS:], read(self.coordinator.journal))
-            self.coordinator.rule_broken(CERTAIN_NO_KEY.broken(text, events=events, call="put", is_refused=False))
+            self.coordinator.rule_broken(self._hasty_no_key(broken))
         return found
+
+    def _hasty_no_key(self, broken: Refutation) -> Verdict:
+        """Returns the verdict on a history that is `broken` unless a put took effect after it had returned NO_KEY."""
+        text = (
+            "the history is linearizable only if a retried put took effect after it had returned NO_KEY (the "
+            f"result should be MAYBE); if that put had no effect: {broken.why}"
+        )
+        late = [put for put, err in self._retried if err == "NO_KEY"]
+        keys = [operation.input.key for operation in broken.named]
+        suspects = [put for put in late if put.input.key in keys] or late
+        events = events_of(suspects[-_MOST_LATE_PUTS:], read(self.coordinator.journal))
+        return CERTAIN_NO_KEY.broken(text, events=events, call="put", is_refused=False)
 
     def story(self) -> OperationStory:
         """Returns the trace of the run so far. This reads the whole journal, so use it only for error messages."""
@@ -346,32 +361,48 @@ class Clerks:
 
         clerk 3's put('k', 'a', version 0) ended in OK, though the key had version 1; it was answered by server 0
         """
-        story, clerk, asked = self.story(), host_of(operation), operation.input
-        puts = (op.input for op in reversed(self.history) if (op.input.op, op.input.key) == ("put", asked.key))
-        last_put = next((put.value for put in puts), None)
-        clauses = [f"{host_title(clerk)}'s {_describe_result(operation, last_put)}, {why}"]
+        story = self.story()
+        clerk = host_of(operation)
+        asked = operation.input
+        clauses = [f"{host_title(clerk)}'s {_describe_result(operation, self._last_value_put(asked.key))}, {why}"]
         hosts = [clerk]
+        rule = RIGHT_RESULT
         if _ended_in(operation, "NO_KEY") and (operation, "MAYBE") in self._retried:
             clauses.append("NO_KEY was the server's answer, which the clerk reported as MAYBE")
-        if _ended_in(operation, "MAYBE"):
+
+        if _ended_in(operation, "MAYBE"):  # the question is why the clerk retried, and not who answered
             cause, fields["sent_again_after"] = story.why_sent_again(operation)
             clauses.append(cause)
+            messages = story.retry_of(operation)
+            if fields.get("nothing_failed"):
+                rule = JUSTIFIED_MAYBE
         else:
-            for source, what in (
-                (operation, "the request"),
-                (self._read_before(operation), "the put's version came from a get() that"),
-            ):
-                if source is not None and (who := self._answerer(source, story)).server:
-                    clauses.append(f"{what} was answered by {who.told}")
-                    hosts.append(who.server)
-                    fields["index"] = fields.get("index") or who.log_index
+            for what, who in self._answerers(operation, story):
+                clauses.append(f"{what} was answered by {who.told}")
+                hosts.append(who.server)
+                fields["index"] = fields.get("index") or who.log_index
+            messages = story.replies_behind(operation)[-1:]
+
         fields.update(call=asked.op, is_refused=_ended_in(operation, "VERSION"), shard=shard_of(asked.key))
-        text = "; ".join(filter(None, clauses))
-        call = events_of([operation], story.trace)
-        messages = story.retry_of(operation) if _ended_in(operation, "MAYBE") else story.replies_behind(operation)[-1:]
-        events = sorted((*call, *(message.order for message in messages)))
-        rule = JUSTIFIED_MAYBE if _ended_in(operation, "MAYBE") and fields.get("nothing_failed") else RIGHT_RESULT
-        return rule.broken(text, *hosts, events=events, **{"key": asked.key, **fields})
+        events = sorted((*events_of([operation], story.trace), *(message.order for message in messages)))
+        return rule.broken("; ".join(filter(None, clauses)), *hosts, events=events, **{"key": asked.key, **fields})
+
+    def _last_value_put(self, key: str) -> str | None:
+        for operation in reversed(self.history):
+            if operation.input.op == "put" and operation.input.key == key:
+                value: str = operation.input.value
+                return value
+        return None
+
+    def _answerers(self, operation: Operation, story: OperationStory) -> Iterator[tuple[str, Answerer]]:
+        """Yields the servers whose answers may have caused a wrong result, each with the words for its request."""
+        requests = {
+            "the request": operation,
+            "the put's version came from a get() that": self._read_before(operation),
+        }
+        for what, request in requests.items():
+            if request is not None and (who := self._answerer(request, story)).server:
+                yield what, who
 
     def _read_before(self, put: Operation) -> Operation | None:
         """Returns the get from which the refused `put` took its version, or None.
@@ -381,9 +412,12 @@ class Clerks:
         if put.input.op != "put" or put.output is None or put.output.err == "OK":
             return None
         earlier = [op for op in self.history if op.client_id == put.client_id and op.call_time < put.call_time]
-        read = earlier[-1] if earlier else put
-        is_same_key = (read.input.op, read.input.key) == ("get", put.input.key) and read.output is not None
-        return read if is_same_key and read.output.version == put.input.version else None
+        if not earlier:
+            return None
+        get = earlier[-1]
+        if (get.input.op, get.input.key) != ("get", put.input.key) or get.output is None:
+            return None
+        return get if get.output.version == put.input.version else None
 
     def first_in_doubt(self) -> Operation | None:
         """Returns the first put that was sent more than once and ended in MAYBE, if any."""
@@ -396,17 +430,20 @@ class Clerks:
             NotLinearizable: it is not. The message names an operation that fits into no order, and explains why.
         """
         found = self._refutation(kv_model())
-        if found is not None:
-            story = self.story()
-            more, servers, index = self._describe_effects(found.named, story)
-            if (put := self._refused_writer(found.culprit)) is not None:
-                more += f"; {host_title(host_of(put))}'s {_describe_result(put)}, though the get returned its value"
-            is_refused = any(_ended_in(op, "VERSION") for op in found.named)
-            call, key = (None, None) if found.culprit is None else (found.culprit.input.op, found.culprit.input.key)
-            if put is not None and put not in found.named:
+        if found is None:
+            return
+        story = self.story()
+        more, servers, index = self._describe_effects(found.named, story)
+        is_refused = any(_ended_in(operation, "VERSION") for operation in found.named)
+        if (put := self._refused_writer(found.culprit)) is not None:
+            more += f"; {host_title(host_of(put))}'s {_describe_result(put)}, though the get returned its value"
+            if put not in found.named:
                 found = found._replace(named=[*found.named, put])
-            verdict = found.verdict(story.trace, more, *servers, index=index, call=call, key=key, is_refused=is_refused)
-            raise verdict.error(NotLinearizable)
+        call = key = None
+        if found.culprit is not None:
+            call, key = found.culprit.input.op, found.culprit.input.key
+        verdict = found.verdict(story.trace, more, *servers, index=index, call=call, key=key, is_refused=is_refused)
+        raise verdict.error(NotLinearizable)
 
     def _refused_writer(self, get: Operation | None) -> Operation | None:
         """Returns a refused put that must have written the value that `get` read, or None.
@@ -426,21 +463,32 @@ class Clerks:
 
         Returns the text, the servers that answered, and the first log index that the text mentions.
         """
-        applied, text, servers, index = self._applied, "", [], None
+        applied = self._applied
         if applied is None:
             return "", [], None
-        titles = [f"{host_title(host_of(op))}'s {op.input.op}" for op in named]
-        for number, (operation, title) in enumerate(zip(named, titles, strict=True)):
-            if titles.count(title) > 1:
-                title = f"{host_title(host_of(operation))}'s {'later' if number else 'earlier'} {operation.input.op}"
+        text = ""
+        servers: list[str] = []
+        index = None
+        for operation, title in zip(named, _titles(named), strict=True):
             since = min((effect_time(other, applied) for other in named if other is not operation), default=0)
-            server, who, restored = story.answerer(operation, since=since)
-            servers += [server] if server else []
-            index = index or log_index(operation, applied) or restored
-            clauses = [log_place(operation, applied), f"was answered by {who}" if who else ""]
-            if any(clauses):
-                text += f"; {title} {' and '.join(clause for clause in clauses if clause)}"
+            who = story.answerer(operation, since=since)
+            if who.server:
+                servers.append(who.server)
+            index = index or log_index(operation, applied) or who.log_index
+            answered = f"was answered by {who.told}" if who.told else ""
+            if clauses := " and ".join(filter(None, (log_place(operation, applied), answered))):
+                text += f"; {title} {clauses}"
         return text, servers, index
+
+
+def _titles(operations: list[Operation]) -> Iterator[str]:
+    """Names each operation, as in "clerk 0's get". Two that would have the same name are "earlier" and "later"."""
+    kinds = [(host_title(host_of(operation)), operation.input.op) for operation in operations]
+    for number, (clerk, call) in enumerate(kinds):
+        if kinds.count((clerk, call)) == 1:
+            yield f"{clerk}'s {call}"
+        else:
+            yield f"{clerk}'s {'later' if number else 'earlier'} {call}"
 
 
 def _describe_result(operation: Operation, expected: object = None) -> str:

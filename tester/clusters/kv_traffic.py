@@ -69,7 +69,8 @@ class TrafficClient:
             self._versions[key] += 1
             self.ok += 1
         else:
-            self.maybe += err == "MAYBE"
+            if err == "MAYBE":
+                self.maybe += 1
             _, self._versions[key], _ = self._clerk.get(key)
 
 

@@ -68,8 +68,8 @@ class MapReduceCluster(ClassCluster):
         arguments = {"files": list(inputs), "reduces": reduces, "inputs": dict(inputs)}
         super().__init__(run, _SERVERS, arguments=arguments, patience=_TIME_LIMIT, time_limit=_TIME_LIMIT, **options)
         self._job = job
-        files = f"{len(inputs) or 'no'} input file{'s' * (len(inputs) != 1)}"
-        tasks = f"{reduces} reduce task{'s' * (reduces != 1)}"
+        files = "1 input file" if len(inputs) == 1 else f"{len(inputs) or 'no'} input files"
+        tasks = "1 reduce task" if reduces == 1 else f"{reduces} reduce tasks"
         self._stage = f"in job {len(run.clusters)} of the test, with {files} and {tasks}"
         self._scenario = f"the test runs a job with {files} and {tasks}"
         self._expected = ExpectedOutput(job, inputs, reduces)

@@ -82,7 +82,8 @@ class Steps:
             request = self._identity(event)
             is_step = request not in self._requests
             self._requests.add(request)
-        self._steps_left -= is_step
+        if is_step:
+            self._steps_left -= 1
         if not self._steps_left:
             self._cluster.network.disconnect(self.name)
 

@@ -147,8 +147,12 @@ class Bank:
         """
         cluster, clerk = self.cluster, self.clerk
         deadline = max(cluster.now, self.apart_until) + GOES_ON_WITHIN
-        job = {"get": lambda random, _: clerk.get(self.accounts[random.below(len(self.accounts))])[2],
-               "put": self.rewrite, "commit": self.transfer}[kind]  # fmt: skip
+        jobs = {
+            "get": lambda random, _: clerk.get(self.accounts[random.below(len(self.accounts))])[2],
+            "put": self.rewrite,
+            "commit": self.transfer,
+        }
+        job = jobs[kind]
         while (ending := job(cluster.random, clerk)) not in ("OK", "MAYBE", "COMMITTED") and cluster.now < deadline:
             cluster.sleep(0.2)
         if cluster.now >= deadline:

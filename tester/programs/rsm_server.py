@@ -85,8 +85,10 @@ class Counter:
 
     def do_op(self, req: Any) -> int:
         amount = AMOUNTS[type(req)]
-        self.incs += amount > 0
-        self.decs += amount < 0
+        if amount > 0:
+            self.incs += 1
+        elif amount < 0:
+            self.decs += 1
         return self.value
 
     def snapshot(self) -> bytes:

@@ -51,10 +51,11 @@ def demand_parallel(cluster, function: str) -> None:
         cluster.worker(**{f"{function}_takes": SLOW})
     cluster.finish()
     first, *others = sorted(cluster.began[function].values()) or [0.0]
+    spread = ", and keys must be spread over them" if function == "reduce" else ""
     with cluster.examining(cluster.left_idle(function, SLOW)):
         assert any(each < first + SLOW for each in others), (
             f"while one worker was in {function} for {SLOW:g} s, neither of two others called {function}: "
-            f"tasks must run in parallel{', and keys must be spread over them' * (function == 'reduce')}"
+            f"tasks must run in parallel{spread}"
         )
 
 
@@ -179,7 +180,7 @@ def test_worker_comes_back(mapreduce_cluster):
     for function, effect in (("reduce", 2), ("map", 2), ("map", 4), ("map", 6), ("map", 0)):
         cluster = mapreduce_cluster(SHORT, reduces=3)
         late = give_up(cluster, function)
-        other = cluster.worker(reduce_takes=2 * (function == "map"))
+        other = cluster.worker(reduce_takes=2 if function == "map" else 0)
         if function == "map":
             cluster.wait_for_call(other, "reduce")
         else:

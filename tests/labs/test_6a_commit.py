@@ -135,11 +135,9 @@ def test_other_keys_do_not_wait(txn_cluster):
     for cut in (Cut.REQUEST, Cut.ANSWER):
         for commit in bank.cut_off_commits(cut=cut):
             if (took := time_a_transfer(other)) > OTHERS_WITHIN:
-                when = (
-                    "; the test had interrupted a commit on other keys, which must not delay this transfer"
-                    * commit.steps.is_cut_off
-                )
-                text = f"a transfer between accounts took {took:.1f} s, but the limit is {OTHERS_WITHIN} s{when}"
+                text = f"a transfer between accounts took {took:.1f} s, but the limit is {OTHERS_WITHIN} s"
+                if commit.steps.is_cut_off:
+                    text += "; the test had interrupted a commit on other keys, which must not delay this transfer"
                 with cluster.examining(cluster.latest_call(), latest_fault()):
                     raise COMMITS_IN_TIME.failed(text, other.clerk.name)
             commit.returns()

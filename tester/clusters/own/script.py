@@ -77,4 +77,5 @@ class Script:
         return {"module": module, "argv": self._argv, "env": self._env, "files": files}
 
     def __repr__(self) -> str:
-        return f"<python {'-m ' * self._is_module}{' '.join(self._argv)}>"
+        python = "python -m" if self._is_module else "python"
+        return f"<{python} {' '.join(self._argv)}>"

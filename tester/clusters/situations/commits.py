@@ -14,17 +14,17 @@ def figure_8(stage: Stage) -> None:
     """Checks that the entry is not committed by three or four copies, even once the leader has a newer entry."""
     stage.lead(0, range(5))
     stage.send(range(5), rounds=1)
-    stage.keep_alone(1)
+    stage.keep_alone(1)  # only server 0 has entry A
     stage.elect(4, range(5))
-    stage.keep_alone(1)
+    stage.keep_alone(1)  # Fig. 8 (b): only server 4 has entry B, at the same index and with a newer term
     stage.elect(0, [1, 2, 3])
-    stage.send([1, 2], rounds=4)
+    stage.send([1, 2], rounds=4)  # Fig. 8 (c): a majority has A, but A is from an older term
     stage.send([1, 2, 3], rounds=4)
     stage.keep_alone(1)
-    stage.send([1])
-    stage.linger()
+    stage.send([1])  # an entry of the leader's own term reaches only a minority, so it commits nothing
+    stage.linger()  # a leader that counts copies of A applies A now
     stage.elect(4, [2, 3])
-    stage.agree([2, 3])
+    stage.agree([2, 3])  # Fig. 8 (d): B replaces A
 
 
 @situation("delivers replies after the leader's log has grown")

@@ -57,8 +57,10 @@ def first(count: int) -> Screen:
     sent: Counter[str] = Counter()
 
     def screen(flight: Flight) -> Treatment:
-        sent[flight.rpc.target] += not flight.is_reply
-        return PASS if flight.is_reply or sent[flight.rpc.target] <= count else DROP
+        if flight.is_reply:
+            return PASS
+        sent[flight.rpc.target] += 1
+        return PASS if sent[flight.rpc.target] <= count else DROP
 
     return screen
 
@@ -94,7 +96,7 @@ class Stage:
             set_slow(self.cluster, self.actor, True)
             set_slow(self.cluster, actor, False)
         if (actor, reach) != (self.actor, self._reach):
-            targets = f"server{'s' * (len(reach) > 1)} {listed(reach)}"
+            targets = f"servers {listed(reach)}" if len(reach) > 1 else f"server {listed(reach)}"
             self._record("turn", f"all requests but those of server {actor} to {targets}" if reach else "all requests")
         self.actor, self._reach, self._screens = actor, reach, screens
         self._sent.clear()

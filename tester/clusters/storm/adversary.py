@@ -50,6 +50,9 @@ CLIENTS_BEAR = frozenset({"disconnect", "cut", "lag", "lose", "pause", "stall"})
 _FIRST_THEME_ACT = 1 << 16
 """The acts of a theme are numbered from here on, so that their numbers never collide with those of the mix."""
 
+_Tolerance = Callable[[str], Collection[str]]
+"""Returns the names of the faults that a host must tolerate."""
+
 
 class Storm:
     """The storm of one run. Create it before the cluster, so that the test can draw the cluster's size with `random`.
@@ -109,27 +112,23 @@ class Storm:
         Raises:
             UsageError: a fault, theme or pace is invalid, the cluster was built before the storm, or the storm is over.
         """
-        if not cluster.coordinator.disturbance.is_stormy:
-            raise UsageError("the cluster was built before the Storm; make the Storm before its cluster")
-        if self._is_over:
-            raise UsageError("this storm is over; make a new Storm, and then a new cluster")
-        if not pace > 0:
-            raise UsageError(f"pace {pace} must be more than 0; pace=1 suits Raft's timeouts")
-        bears = faults if callable(faults) else lambda host: CLIENTS_BEAR & {*faults} if is_clerk(host) else faults
-        if unknown := {name for host in cluster.coordinator.hosts for name in bears(host)} - FAULTS.keys():
-            raise UsageError(f"there is no fault {listed(sorted(unknown))}; there are {listed(FAULTS)}")
-        possible = list(THEMES) if cluster.rafts else [STREAKS]
-        if unknown := {*themes} - {*possible}:
-            raise UsageError(f"this cluster has no theme {listed(sorted(unknown))}; it has {listed(possible)}")
-        self._cluster, self._work, self._bears, self._pace = cluster, work, bears, pace
+        bears = _tolerance(faults)
+        self._check_arguments(cluster, bears, pace, themes)
+        self._cluster = cluster
+        self._work = work
+        self._bears = bears
+        self._pace = pace
         self._theme_work = theme_work or {}
         self._streams = cluster.coordinator.streams
-        self._lasting, self._moments = Lasting(cluster), Moments(cluster.journal)
+        self._lasting = Lasting(cluster)
+        self._moments = Moments(cluster.journal)
         self._late = LateMessages(cluster, self._lasting, bears, late_at, pace)
         for judge in cluster.rafts:
             judge.begin_storm(self._streams.sub("storm").stream(f"probes {judge.group}"))
             judge.timers.judges = not self._is_small
+        # A call's time limit starts only when the faults stop.
         cluster.coordinator.calls_wait_until_ns = 1 << 62
+        # The shrinker removes whole acts, so it must not also remove the single faults that an act consists of.
         cluster.events.are_certain = cluster.network.events.are_certain = True
         if self._is_small:
             self._jobs = SmallScenario(cluster, bears, pace).play(work, until)
@@ -142,6 +141,19 @@ class Storm:
         self._late.end()
         self._lasting.end_all()
         cluster.coordinator.calls_wait_until_ns = cluster.coordinator.now
+
+    def _check_arguments(self, cluster: Cluster, bears: _Tolerance, pace: float, themes: Sequence[str]) -> None:
+        if not cluster.coordinator.disturbance.is_stormy:
+            raise UsageError("the cluster was built before the Storm; make the Storm before its cluster")
+        if self._is_over:
+            raise UsageError("this storm is over; make a new Storm, and then a new cluster")
+        if not pace > 0:
+            raise UsageError(f"pace {pace} must be more than 0; pace=1 suits Raft's timeouts")
+        if unknown := {name for host in cluster.coordinator.hosts for name in bears(host)} - FAULTS.keys():
+            raise UsageError(f"there is no fault {listed(sorted(unknown))}; there are {listed(FAULTS)}")
+        possible = list(THEMES) if cluster.rafts else [STREAKS]
+        if unknown := {*themes} - {*possible}:
+            raise UsageError(f"this cluster has no theme {listed(sorted(unknown))}; it has {listed(possible)}")
 
     def wait_for(self, *jobs: Job) -> None:
         """Waits until the tasks of these jobs are done, or of all jobs if none is given."""
@@ -232,8 +244,9 @@ class Storm:
         FollowUp(cluster.coordinator, self._possible_faults(), list(self._work), self._pace, self._take).listen()
         cluster.sleep(mix.first_gap)
         theme = Draws(course.stream("theme")).choice(*themes, *[""] * (8 - len(themes)))
+        first_step_of_theme = 1 if theme == STREAKS else mix.steps // 4
         for step in range(mix.steps):
-            is_due = theme and step == (1 if theme == STREAKS else mix.steps // 4)
+            is_due = theme and step == first_step_of_theme
             if is_due and self._happens("theme/work", 0, f"the storm now concentrates on {THEMES[theme]}"):
                 self._take_theme(theme, course.sub("theme"))
                 return
@@ -288,19 +301,24 @@ class Storm:
             take(None, "")
 
     def _take(self, act: Act, number: int, streams: Streams, moment: Moment | None, when: str) -> None:
-        (self._fault if isinstance(act.what, str) else self._job)(act, number, streams, moment, when)
+        if isinstance(act.what, str):
+            self._fault(act, number, streams, moment, when)
+        else:
+            self._job(act, number, streams, when)
 
     def _happens(self, kind: str, number: int, sentence: str) -> bool:
         return not self._is_over and self._streams.event(f"event/storm/{kind}", number, sentence)
 
-    def _job(self, act: Act, number: int, streams: Streams, _: Moment | None, when: str) -> None:
+    def _job(self, act: Act, number: int, streams: Streams, when: str) -> None:
         job, random = act.what, Draws(streams.stream("actors"))
         assert callable(job)
         actors = self._work[job]
         chosen = sorted(random.shuffled(range(len(actors)))[: random.choice(1, 2, None, None, None)])
         idle = [place for place in chosen if (job, place) not in self._jobs or self._jobs[job, place].done]
         names = dict.fromkeys(host_title(actors[place].name) for place in idle if hasattr(actors[place], "name"))
-        sentence = f"{when}the test runs {job.__name__}{f' for {listed(names)}' if names else ''}"
+        sentence = f"{when}the test runs {job.__name__}"
+        if names:
+            sentence += f" for {listed(names)}"
         if idle and self._happens("work", number, sentence):
             are_alike = random.one_in(2)  # actors that do the same make equal lengths and equal numbers
             for place in idle:
@@ -315,8 +333,9 @@ class Storm:
         fault = _fault_of(act)
         sentence, begin = fault(Blow(self._cluster, self._lasting, random, hosts, others, act.seconds))
         if hosts and self._happens(name, number, when + sentence):
-            for judge in self._cluster.rafts if name in UPSET_TIMERS else ():
-                judge.timers.judges = False
+            if name in UPSET_TIMERS:  # even a correct timer now fires at unexpected times
+                for judge in self._cluster.rafts:
+                    judge.timers.judges = False
             begin()
             if act.is_outage:
                 self._end = self._cluster.now + act.seconds
@@ -326,17 +345,24 @@ class Storm:
 
         Victims are drawn by role, so a step keeps its meaning when a shrunk run has a different leader.
         """
-        cluster, is_up = self._cluster, self._cluster.coordinator.is_up
+        cluster = self._cluster
         able = [host for host in cluster.coordinator.hosts if act.what in self._bears(host)]
+        hosts = self._aimed_at(act.aim, able, random)
+        if moment is not None and not act.is_elsewhere:
+            hosts = _hosts_of_moment(moment, random) or hosts
+        hosts = sorted(host for host in act.hosts or hosts if host in able and cluster.coordinator.is_up(host))
+        return hosts, self._servers_beside(hosts)
+
+    def _aimed_at(self, aim: str, able: list[str], random: Draws) -> list[str]:
+        """Returns the hosts that have the role `aim` in a random group. `able` are those that tolerate the fault."""
+        # Every aim makes the same draws, so the fault's later draws do not depend on its aim.
+        is_up = self._cluster.coordinator.is_up
         client = random.shuffled([host for host in able if is_clerk(host) and is_up(host)])[:1]
-        groups = {group_of(host) for host in able if not is_clerk(host)}
-        if len(groups) > 1 and not random.one_in(4):
-            groups.discard("")  # the servers that belong to no group
-        group = next(iter(random.shuffled(sorted(groups))), None)
-        servers = [] if group is None else cluster.group(group)
-        leader = "" if group is None else self._moments.busiest(group)
+        servers, leader = self._draw_group(able, random)
         rest = random.shuffled([server for server in servers if server != leader])
-        hosts = {
+        if not servers:
+            return client
+        hosts_by_aim = {
             "leader": [leader] if leader else rest[:1],
             "other": rest[:1] or [leader],
             "two": [leader, *rest[:1]],
@@ -344,12 +370,40 @@ class Storm:
             "all": servers,
             "client": client or rest[:1],
             "same": self._stalled,
-        }[act.aim if servers else "client"]
-        if moment is not None and not act.is_elsewhere and (whom := random.below(6)):
-            hosts = [moment.peer if whom == 1 and moment.peer else moment.host]
-        hosts = sorted(host for host in act.hosts or hosts if host in able and is_up(host))
-        peers = cluster.names if not hosts or is_clerk(hosts[0]) else cluster.peers_of(hosts[0])
-        return hosts, [server for server in peers if server not in hosts]
+        }
+        return hosts_by_aim[aim]
+
+    def _draw_group(self, able: list[str], random: Draws) -> tuple[list[str], str]:
+        """Picks a group with a server in `able`, and returns its servers and its leader. Both may be empty."""
+        groups = {group_of(host) for host in able if not is_clerk(host)}
+        if len(groups) > 1 and not random.one_in(4):
+            groups.discard("")  # the servers that belong to no group
+        shuffled = random.shuffled(sorted(groups))
+        if not shuffled:
+            return [], ""
+        return self._cluster.group(shuffled[0]), self._moments.busiest(shuffled[0])
+
+    def _servers_beside(self, victims: list[str]) -> list[str]:
+        """Returns the other servers of the victims' group, or all servers if the victims are clients."""
+        if victims and not is_clerk(victims[0]):
+            peers = self._cluster.peers_of(victims[0])
+        else:
+            peers = self._cluster.names
+        return [server for server in peers if server not in victims]
+
+
+def _tolerance(faults: Collection[str] | _Tolerance) -> _Tolerance:
+    if callable(faults):
+        return faults
+    return lambda host: CLIENTS_BEAR & {*faults} if is_clerk(host) else faults
+
+
+def _hosts_of_moment(moment: Moment, random: Draws) -> list[str]:
+    """Usually returns the host at which `moment` happened, sometimes its peer, and sometimes neither."""
+    whom = random.below(6)
+    if whom == 0:
+        return []
+    return [moment.peer if whom == 1 and moment.peer else moment.host]
 
 
 def _fault_of(act: Act) -> Callable[[Blow], Fault]:

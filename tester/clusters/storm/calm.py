@@ -62,7 +62,8 @@ def demand_rest(cluster: Cluster) -> None:
     sent: Counter[tuple[str, str, str]] = Counter()
 
     def count(event: Sent) -> None:
-        sent[event.source, event.target, event.method] += not event.reply_to and not is_clerk(event.source)
+        if not event.reply_to and not is_clerk(event.source):
+            sent[event.source, event.target, event.method] += 1
 
     cluster.journal.subscribe(count, [Sent])
     for _ in range(round(5 / _WINDOW)):

@@ -186,7 +186,10 @@ def _stall(blow: Blow) -> Fault:
     """Stalls threads just before they take a lock. Values that they read under an earlier lock then go stale."""
     disturb, is_between = blow.cluster.coordinator.disturb, not blow.random.one_in(3)
     delay = blow.random.seconds(0.3, 2.4) if is_between else blow.random.seconds(0.01, 1)
-    begin = partial(disturb, kind="stall", seconds=delay, choice=2 * blow.random.below(1000) + is_between)
+    choice = 2 * blow.random.below(1000)
+    if is_between:  # an odd choice spares a thread's first lock after a wait; see `Host.ordered_stall`
+        choice += 1
+    begin = partial(disturb, kind="stall", seconds=delay, choice=choice)
     action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
     where = "between two locks" if is_between else "before each lock"
     return blow.describe(f"the storm keeps pausing threads of {{}} ({span(delay)} {where}, in some functions)"), action

@@ -150,7 +150,8 @@ class LateMessages:
         for trap in [trap for trap in self._traps if trap.wants(message)]:
             tolerated = {*self._bears(source), *(["lag"] if self._late_at & {source, target} else [])}
             faults = [name for name in trap.faults if name in tolerated and not (is_reply and name == "echo")]
-            trap.skipped -= bool(faults)
+            if faults:
+                trap.skipped -= 1
             if trap.skipped < 0:
                 self._traps.remove(trap)
                 if faults[0] != "pause":

@@ -50,7 +50,8 @@ def _has_heartbeats(cluster: RaftCluster) -> bool:
     for message in _leaders_messages(cluster):
         append = exchange_of(message)
         news = message.source, message.target, term_of(message), isinstance(append, Append) and append.last
-        sent[news] += not message.reply_to
+        if not message.reply_to:
+            sent[news] += 1
         if sent[news] >= 3:
             return True
     return cluster.n == 1
