@@ -32,7 +32,7 @@ from labrpc.wire.journal import (
     Stopped,
 )
 from tester.judge.trace.annotations import End, OpenAnnotations
-from tester.judge.trace.faults import NOT_DRAWN, Fault, fault_of
+from tester.judge.trace.faults import NOT_DRAWN, Detail, Fault, fault_of
 from tester.judge.trace.grpc_messages import GrpcMessages
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
@@ -227,7 +227,7 @@ class Reader:
     def _reported(self, event: Reported) -> None:
         if event.kind == LEFT_OUT and not event.host:  # a host must not be able to fake a gap
             order = self._run_trace.events
-            self._run_trace.gap = Band("", event.text, int(event.detail), event.at, (), order, order)
+            self._run_trace.gap = Band(fault_of(""), Detail(event.text), int(event.detail), event.at, order, order)
         else:
             text = f"{event.text} at {event.site}" if event.site else event.text
             self._note(event.at, event.host, "report", text, event.kind)
@@ -326,22 +326,33 @@ class Reader:
     # -------------------------------------------------------------- faults
 
     def _faulted(self, event: Faulted) -> None:
-        kind, detail, order = event.kind, event.detail, self._run_trace.events
-        if detail in self._run_trace.servers:
-            self.trace_of(detail).take(event, detail)
-        for (fault, hosts), band in list(self._open_bands.items()):
-            is_ended = kind in fault.ended_by or (kind == fault.kind and detail != band.detail)
-            if is_ended and fault.split(detail)[0] in (hosts, ()):
+        if event.detail in self._run_trace.servers:
+            self.trace_of(event.detail).take(event, event.detail)
+        order = self._run_trace.events
+        for key, band in list(self._open_bands.items()):
+            if _ends(event, band):
                 band.end, band.end_order = event.at, order
-                del self._open_bands[fault, hosts]
-        fault = fault_of(kind)
-        hosts, _ = fault.split(detail)
-        if kind in NOT_DRAWN or detail == fault.off or (fault, hosts) in self._open_bands:
+                del self._open_bands[key]
+
+        fault = fault_of(event.kind)
+        if event.kind in NOT_DRAWN or event.detail == fault.off:
             return
-        band = Band(fault.name, detail, event.at, event.at, hosts, order, None if fault.lasts else order)
+        detail = fault.parse(event.detail)
+        if (fault, detail.hosts) in self._open_bands:  # the same fault goes on
+            return
+        band = Band(fault, detail, event.at, event.at, order, None if fault.lasts else order)
         self._run_trace.bands.append(band)
         if fault.lasts:
-            self._open_bands[fault, hosts] = band
+            self._open_bands[fault, detail.hosts] = band
+
+
+def _ends(event: Faulted, band: Band) -> bool:
+    fault = band.fault
+    is_replaced = event.kind == fault.kind and event.detail != band.detail.text
+    if not is_replaced and event.kind not in fault.ended_by:
+        return False
+    named = fault.parse(event.detail).hosts
+    return not named or named == band.hosts
 
 
 def _shown(value: Any) -> str:

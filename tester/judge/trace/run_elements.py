@@ -6,9 +6,11 @@ time, so elements also carry `order`: the event's number in the journal.
 
 from __future__ import annotations
 
+from collections.abc import Collection, Set
 from dataclasses import dataclass, field
 from typing import Any
 
+from tester.judge.trace.faults import Blocks, Detail, Fault
 from tester.judge.trace.snapshot_sources import SnapshotSource
 
 __all__ = [
@@ -145,19 +147,39 @@ class LogEdit:
 class Band:
     """A fault that lasted from `start` to `end`. It affects `hosts`, or the whole network if `hosts` is empty."""
 
-    kind: str
-    detail: str
+    fault: Fault
+    detail: Detail
     start: int
     end: int
-    hosts: tuple[str, ...] = ()
     order: int = 0
     end_order: int | None = None
     """None if the fault lasted to the end of the run."""
 
     @property
-    def sides(self) -> list[list[str]]:
-        """The hosts on each side of a partition. Other faults have no sides."""
-        return [side.split() for side in self.detail.split("|")] if self.kind == "partition" else []
+    def kind(self) -> str:
+        """The fault's name on timelines. To decide something, look at `fault` instead."""
+        return self.fault.name
+
+    @property
+    def hosts(self) -> tuple[str, ...]:
+        return self.detail.hosts
+
+    @property
+    def shown(self) -> str:
+        """The text that timelines show while the fault lasts, or "" if its name and detail are enough."""
+        return self.fault.describe(self.detail)
+
+    def blocks_host(self, host: str) -> bool:
+        """Whether the fault stops all messages from and to `host`."""
+        return self.fault.blocks is Blocks.HOST and self.hosts == (host,)
+
+    def separates(self, hosts: Collection[str]) -> bool:
+        """Whether the fault puts some of `hosts` on different sides."""
+        return sum(not set(side).isdisjoint(hosts) for side in self.detail.sides) > 1
+
+    def puts_in_minority(self, host: str, group: Set[str]) -> bool:
+        """Whether the fault puts `host` on a side that lacks a majority of `group`."""
+        return any(host in side and 2 * len(group & set(side)) <= len(group) for side in self.detail.sides)
 
     def is_in_force(self, order: int) -> bool:
         """Whether the fault lasts just after event `order`."""
@@ -283,5 +305,5 @@ class RunTrace:
     def what_is_left_out(self) -> str:
         """A sentence that says which events are left out, or "" if none are."""
         first = f"its first {self.left_out:,} events, up to {self.begin / 1e9:.3f} s, are left out"
-        parts = [*([first] if self.left_out else []), *([self.gap.detail] if self.gap is not None else [])]
+        parts = [*([first] if self.left_out else []), *([self.gap.detail.text] if self.gap is not None else [])]
         return f"the run is long: {' and '.join(parts)}" if parts else ""

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from labrpc.base.host_names import group_of, host_title, is_clerk
 from labrpc.base.verdict import RULES, Verdict
 from tester.base.text import seconds
-from tester.judge.trace.run_elements import Band, RunTrace
+from tester.judge.trace.faults import Blocks, Detail, Fault
+from tester.judge.trace.run_elements import Band, Call, RunTrace
 
 __all__ = ["obstacle"]
 
-_DOWN = "down"
-"""The kind of the bands that stand for a server which has crashed or was shut down."""
+_DOWN = Fault("down", "{0} goes down", blocks=Blocks.HOST, has_hosts=True)
+"""The fault of the bands that stand for a server which has crashed or was shut down."""
 
 _LONG_NS = 500_000_000
 """A call counts as waiting if it has not returned for this long."""
@@ -23,7 +24,7 @@ def _in_force(trace: RunTrace, event: int) -> list[Band]:
     changes = (note for note in trace.notes if note.kind in ("boot", "crash", "shutdown") and note.order <= event)
     for note in {note.host: note for note in changes if not is_clerk(note.host)}.values():
         if note.kind != "boot":
-            bands.append(Band(_DOWN, "", note.at, trace.end, (note.host,), note.order))
+            bands.append(Band(_DOWN, Detail("", (note.host,)), note.at, trace.end, note.order))
     return sorted(bands, key=lambda band: band.order)
 
 
@@ -45,16 +46,42 @@ def obstacle(trace: RunTrace, verdict: Verdict) -> str:
         if call.end is not None or trace.end - call.start < _LONG_NS or not is_named:
             continue
         if is_clerk(call.host):
-            requests = (sent for sent in reversed(trace.messages.values()) if not sent.reply_to)
-            server = next(
-                (sent.target for sent in requests if sent.source == call.host and sent.order > call.order), ""
-            )
+            server = _last_target(trace, call)
             wait = f"{host_title(call.host)} sent its last request to {host_title(server)}"
             block = server and (faults.between(server, call.host) or faults.around(server))
         else:
-            wait, block = f"the call of {call.name}() waits on {host_title(call.host)}", faults.around(call.host)
+            wait = f"the call of {call.name}() waits on {host_title(call.host)}"
+            block = faults.around(call.host)
         if block:
             return f"{wait}, and since {seconds(block.since)} {block.text}"
+    return ""
+
+
+def _last_target(trace: RunTrace, call: Call) -> str:
+    """Returns the server to which a clerk has sent its last request during `call`, or "" if it has sent none."""
+    for sent in reversed(trace.messages.values()):
+        if not sent.reply_to and sent.source == call.host and sent.order > call.order:
+            return sent.target
+    return ""
+
+
+def _how_blocked(band: Band, one: str, other: str) -> str:
+    """Says how the fault keeps two hosts from exchanging messages. Returns "" if it does not."""
+    titles = [host_title(host) for host in band.hosts]
+    match band.fault.blocks:
+        case Blocks.HOST:
+            if band.blocks_host(one) or band.blocks_host(other):
+                return f"the test has kept {titles[0]} {band.kind}"
+        case Blocks.LINK:
+            if {*band.hosts} == {one, other}:  # either direction stops a request or its reply
+                return f"the test has been dropping all messages from {' to '.join(titles)}"
+        case Blocks.SIDES:
+            if band.separates((one, other)):
+                return f"a partition has separated {host_title(one)} from {host_title(other)}"
+        case Blocks.NOTHING | Blocks.BY_SCRIPT:
+            pass
+        case unknown:
+            assert_never(unknown)
     return ""
 
 
@@ -62,18 +89,14 @@ class _Faults:
     """The faults that stop messages at the end of a run."""
 
     def __init__(self, trace: RunTrace) -> None:
-        self._trace, self._bands = trace, _in_force(trace, trace.events)
+        self._trace = trace
+        self._bands = _in_force(trace, trace.events)
 
     def between(self, one: str, other: str) -> _Block | None:
         """Returns a fault that keeps the two hosts from exchanging messages, or None."""
         for band in self._bands:
-            titles = [*map(host_title, band.hosts)]
-            if band.kind in (_DOWN, "disconnected", "paused") and band.hosts[0] in (one, other):
-                return _Block(band.start, f"the test has kept {titles[0]} {band.kind}")
-            if band.kind == "cut" and {*band.hosts} == {one, other}:
-                return _Block(band.start, f"the test has been dropping all messages from {' to '.join(titles)}")
-            if sum(one in side or other in side for side in band.sides) == 2:
-                return _Block(band.start, f"a partition has separated {host_title(one)} from {host_title(other)}")
+            if text := _how_blocked(band, one, other):
+                return _Block(band.start, text)
         return None
 
     def around(self, server: str) -> _Block | None:
@@ -82,7 +105,7 @@ class _Faults:
             return own
         peers = [peer for peer in self._trace.servers if self._trace.has_raft and group_of(peer) == group_of(server)]
         starts = sorted(block.since for peer in peers if (block := self.between(server, peer)))
-        spare = (len(peers) - 1) // 2
+        spare = (len(peers) - 1) // 2  # a majority remains without this many peers
         if not peers or len(starts) <= spare:
             return None
         return _Block(

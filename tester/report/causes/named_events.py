@@ -11,6 +11,7 @@ from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.operation_story import FINAL_ERRS
 from tester.judge.progress import APPLIED_IN_TIME
+from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import RAFT, Call, Message, RunTrace
@@ -91,7 +92,7 @@ def _involved(trace: RunTrace, verdict: Verdict) -> set[str]:
 
 def _interruptions(trace: RunTrace, hosts: set[str]) -> Iterator[int]:
     for band in trace.bands:
-        if band.kind == "paused" and not hosts.isdisjoint(band.hosts):
+        if band.fault == PAUSE and not hosts.isdisjoint(band.hosts):
             yield band.order
     for note in trace.notes:
         if note.kind == "boot" and note.value > 1 and note.host in hosts:

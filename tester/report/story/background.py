@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
 from labrpc.base.host_names import group_of
-from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import kind_of
 from tester.judge.trace.run_elements import Band, Message, Note, RoleSpan, RunTrace
 from tester.report.causes.named_events import last_interruption
@@ -29,7 +28,7 @@ def add_faults(draft: Draft, suspects: Collection[str]) -> None:
     events = sorted(draft.events, key=in_order)
     for number in last_interruption(draft.trace, draft.verdict):
         _add_interruption(draft, number)
-    bands = [band for band in draft.trace.bands if fault_drawn_as(band.kind).is_in_stories and band.order <= draft.last]
+    bands = [band for band in draft.trace.bands if band.fault.is_in_stories and band.order <= draft.last]
     for band in bands:
         if any(_touches(draft, band, event, suspects) for event in events):
             _add_band(draft, band, events[-1].order)
@@ -49,17 +48,13 @@ def _touches(draft: Draft, band: Band, event: StoryEvent, suspects: Collection[s
     hosts = {*suspects, *event.hosts} if event.kind == Kind.LOST else set(suspects)
     if band.hosts:
         return not hosts.isdisjoint(band.hosts) and (len(band.hosts) == 1 or set(band.hosts) == set(event.hosts))
-    return any(_is_cut_off(draft, band, host) for host in hosts) or _separates(band, event.hosts)
-
-
-def _separates(partition: Band, hosts: Sequence[str]) -> bool:
-    return sum(not set(side).isdisjoint(hosts) for side in partition.sides) > 1
+    return any(_is_cut_off(draft, band, host) for host in hosts) or band.separates(event.hosts)
 
 
 def _is_cut_off(draft: Draft, partition: Band, host: str) -> bool:
     """Whether `host` is on a side of the partition that lacks a majority of its group."""
     peers = {server for server in draft.trace.servers if group_of(server) == group_of(host)}
-    return any(host in side and 2 * len(peers.intersection(side)) <= len(peers) for side in partition.sides)
+    return partition.puts_in_minority(host, peers)
 
 
 def _add_band(draft: Draft, band: Band, last: int) -> None:

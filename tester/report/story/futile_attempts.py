@@ -63,9 +63,9 @@ def _followers_concerned(draft: Draft, leader: str) -> list[str]:
 
 
 def _is_reachable(draft: Draft, server: str) -> bool:
-    faults = (band for band in draft.trace.bands if band.end_order is None and band.hosts == (server,))
+    lasting = (band for band in draft.trace.bands if band.end_order is None)
     is_up = draft.run.incarnation_at(server, draft.last) is not None
-    return is_up and not any(band.kind in ("disconnected", "paused") for band in faults)
+    return is_up and not any(band.blocks_host(server) for band in lasting)
 
 
 def _is_numbered(draft: Draft, request: Message) -> bool:

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from labrpc.base.host_names import is_clerk
+from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.run_elements import RoleSpan, RunTrace
 from tester.report.story.events import Lane, Shape, Story, StoryEvent, in_order
 from tester.report.story.wording import standing
@@ -21,7 +22,7 @@ class LaneStates:
         self._spans: dict[str, list[RoleSpan]] = defaultdict(list)
         for span in sorted(trace.roles, key=lambda span: span.order):
             self._spans[span.lane].append(span)
-        self._pauses = [band for band in trace.bands if band.kind == "paused"]
+        self._pauses = [band for band in trace.bands if band.fault == PAUSE]
         # A clerk has no roles that would show its crash, and it never restarts.
         self._crashes = {note.host: note.order for note in trace.notes if note.kind == "crash" and is_clerk(note.host)}
         changes = {span.order for span in trace.roles} | set(self._crashes.values())

@@ -274,7 +274,7 @@ def _intervals(trace: RunTrace) -> Iterator[StoryEvent]:
 
 def _faults(trace: RunTrace) -> Iterator[StoryEvent]:
     if trace.gap is not None:
-        yield StoryEvent(Kind.FOLD, trace.gap.end, trace.gap.order, "", trace.gap.detail)
+        yield StoryEvent(Kind.FOLD, trace.gap.end, trace.gap.order, "", trace.gap.detail.text)
     for band in trace.bands:
         if band.order > trace.left_out:
             yield wording.fault_begins(band)

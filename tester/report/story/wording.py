@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.base.text import seconds, shortened
-from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import call_text, words
 from tester.judge.trace.run_elements import ROLE_NAMES, Band, Call, Message, Note, RoleSpan, RunTrace
 from tester.report.story.events import Kind, StoryEvent
@@ -177,7 +176,7 @@ def role_event(trace: RunTrace, span: RoleSpan) -> StoryEvent:
 
 
 def fault_begins(band: Band) -> StoryEvent:
-    fault = fault_drawn_as(band.kind)
+    fault = band.fault
     if fault.note:
         return StoryEvent(Kind.FAULT, band.start, band.order, band.hosts[0], fault.note)
     return StoryEvent(Kind.FAULT, band.start, band.order, "", _fault_text(band))
@@ -185,14 +184,11 @@ def fault_begins(band: Band) -> StoryEvent:
 
 def fault_ends(band: Band) -> StoryEvent:
     assert band.end_order is not None
-    fault = fault_drawn_as(band.kind)
+    fault = band.fault
     if fault.note:
         return StoryEvent(Kind.FAULT, band.end, band.end_order, band.hosts[0], fault.end)
     return StoryEvent(Kind.FAULT, band.end, band.end_order, "", f"ended: {_fault_text(band)}")
 
 
 def _fault_text(band: Band) -> str:
-    fault = fault_drawn_as(band.kind)
-    if shown := fault.describe(band.detail):
-        return shown
-    return " ".join(filter(None, (band.kind, *map(host_title, band.hosts), fault.split(band.detail)[1])))
+    return band.shown or " ".join(filter(None, (band.kind, *map(host_title, band.hosts), band.detail.rest)))

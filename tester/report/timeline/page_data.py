@@ -17,7 +17,6 @@ from typing import Any, Final
 from labrpc import SHARDS
 from labrpc.base.host_names import host_order, host_title, is_clerk
 from tester.base.text import shortened
-from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
 from tester.judge.trace.run_elements import Band, Call, Message, RunTrace
 from tester.porcupine.linearization_info import LinearizationInfo
@@ -223,17 +222,17 @@ class _Columns:
         return [[edit.at, self._host(edit.lane), edit.first, edit.terms, edit.snapshot_index] for edit in edits]
 
     def band(self, band: Band) -> dict[str, Any]:
-        groups = [group.split() for group in band.detail.split("|")] if band.kind == "partition" else []
         return {
             "kind": band.kind,
-            "detail": band.detail,
-            "text": fault_drawn_as(band.kind).describe(band.detail),
+            "blocks": band.fault.blocks.value,
+            "detail": band.detail.text,
+            "text": band.shown,
             "start": band.start,
             "end": self._trace.end if band.end_order is None else band.end,
             "order": band.order,
             "end_order": band.end_order,
             "hosts": [self._host(host) for host in band.hosts],
-            "groups": [[self._number[host] for host in group if host in self._number] for group in groups],
+            "groups": [[self._number[host] for host in side if host in self._number] for side in band.detail.sides],
         }
 
 

@@ -41,7 +41,6 @@ import msgspec
 
 from labrpc.base.host_names import host_order, host_title, is_clerk
 from labrpc.base.verdict import Verdict
-from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import call_text, fields_of, kind_of, label_of, words
 from tester.judge.trace.run_elements import Message, RunTrace
 
@@ -280,7 +279,7 @@ class _Trace:
 
     def _faults(self) -> None:
         for band in self._trace.bands:
-            name = fault_drawn_as(band.kind).describe(band.detail) or f"{band.kind} {band.detail}".rstrip()
+            name = band.shown or f"{band.kind} {band.detail.text}".rstrip()
             self._add(_NETWORK, "faults", band.start, band.end, name, band.kind, hosts=" ".join(band.hosts))
 
     def _counters(self, pids: dict[str, int]) -> Iterator[tuple[int, dict[str, Any]]]:

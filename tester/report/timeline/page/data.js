@@ -157,6 +157,9 @@ function progressAt(host, time) {
 
 const holds = (band, time) => band.start <= time && (time < band.end || (band.end >= data.end && time >= band.end));
 
+/** Whether a fault takes its host off the network. A paused host gets its messages later. */
+const isolates = (band) => band.blocks === "host" && band.kind !== "paused";
+
 /** Returns the servers that `host` cannot reach at a time, and those that cannot reach it, due to network faults. */
 function cutOff(host, time) {
   const active = bands.filter((band) => holds(band, time));
@@ -165,11 +168,11 @@ function cutOff(host, time) {
   for (let other = 0; other < SERVERS; other++) {
     if (other === host) continue;
     for (const band of active) {
-      const parted = band.kind === "disconnected" && (band.hosts.includes(host) || band.hosts.includes(other));
+      const parted = isolates(band) && (band.hosts.includes(host) || band.hosts.includes(other));
       const mine = band.groups.findIndex((group) => group.includes(host));
       const theirs = band.groups.findIndex((group) => group.includes(other));
       const apart = mine >= 0 && theirs >= 0 && mine !== theirs;
-      const cut = band.kind === "cut" ? band.hosts.join() : "";
+      const cut = band.blocks === "link" ? band.hosts.join() : "";
       if (parted || apart || cut === `${host},${other}`) to.add(other);
       if (parted || apart || cut === `${other},${host}`) from.add(other);
     }
@@ -177,10 +180,9 @@ function cutOff(host, time) {
   return { to, from };
 }
 
-const isFaulty = (kind, host, time) =>
-  bands.some((band) => band.kind === kind && band.host === host && holds(band, time));
-const isPaused = (host, time) => isFaulty("paused", host, time);
-const isDisconnected = (host, time) => isFaulty("disconnected", host, time);
+const faultsOf = (host, time) => bands.filter((band) => band.host === host && holds(band, time));
+const isPaused = (host, time) => faultsOf(host, time).some((band) => band.kind === "paused");
+const isDisconnected = (host, time) => faultsOf(host, time).some(isolates);
 
 function fieldsOf(message) {
   const body = data.bodies[messages.body[message]];

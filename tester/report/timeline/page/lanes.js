@@ -93,13 +93,13 @@ function drawFaults(c, lane) {
     }
   };
   for (const band of runBands) {
-    if (band.kind !== "partition" || band.end < view.from || band.start > view.to) continue;
+    if (band.blocks !== "sides" || band.end < view.from || band.start > view.to) continue;
     const group = band.groups.find((side) => side.includes(lane.host));
     if (group) one(band.start, band.end, groupWords(lane.host, group), isMinority(group));
   }
   for (const band of hostBands[lane.host]) {
     if (band.end < view.from || band.start > view.to) continue;
-    one(band.start, band.end, bandText(band), band.kind !== "cut");
+    one(band.start, band.end, bandText(band), band.blocks !== "link");
   }
 }
 

@@ -13,6 +13,7 @@ from rich.text import Text
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import RULES
 from labrpc.virtual.untrusted_child import harmless
+from tester.judge.trace.faults import Blocks
 from tester.judge.trace.run_elements import ROLE_NAMES, Band, RoleSpan
 from tester.report.clues.clue import JudgedRun
 
@@ -73,10 +74,13 @@ class Scene(JudgedRun):
 
     def fault_name(self, band: Band, server: str) -> str:
         """Names what the fault does to `server`, such as "disconnected" or "paused". Returns "" if it does nothing."""
-        if band.kind == "partition":
-            peers = {peer for peer in self.servers if group_of(peer) == group_of(server)}
-            sides = (side.split() for side in band.detail.split("|"))
-            is_apart = any(server in side and 2 * len(peers.intersection(side)) <= len(peers) for side in sides)
-            return "partitioned" if is_apart else ""
-        names = {"disconnected": "disconnected", "paused": "paused", "cut": "link cut"}
-        return names.get(band.kind, "") if server in band.hosts[:1] else ""
+        match band.fault.blocks:
+            case Blocks.HOST:
+                return band.kind if band.blocks_host(server) else ""
+            case Blocks.LINK:
+                return "link cut" if server == band.hosts[0] else ""
+            case Blocks.SIDES:
+                peers = {peer for peer in self.servers if group_of(peer) == group_of(server)}
+                return "partitioned" if band.puts_in_minority(server, peers) else ""
+            case Blocks.NOTHING | Blocks.BY_SCRIPT:
+                return ""

@@ -17,6 +17,7 @@ from rich.text import Text
 from labrpc.base.host_names import host_title
 from tester.base.text import listed, seconds
 from tester.judge.graded_rules import STEADY_TERM
+from tester.judge.trace.faults import UNRELIABLE
 from tester.judge.trace.raft_exchanges import Vote
 from tester.judge.trace.run_elements import Band, RoleSpan
 from tester.report.clues.rule_groups import NO_LEADER
@@ -128,7 +129,7 @@ class _Strips:
     def _fault_name(self, band: Band, server: str) -> str:
         if server:
             return self._scene.fault_name(band, server)
-        return "net loss" if band.kind == "unreliable" else ""
+        return "net loss" if band.fault == UNRELIABLE else ""
 
 
 def _is_active(span: RoleSpan) -> bool:

@@ -8,10 +8,13 @@ from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.wire.codec import encode
 from labrpc.wire.journal import Booted, Controlled, Faulted, Stopped
 from tester.judge.elections import ONE_VOTE
+from tester.judge.trace import faults as fault_table
+from tester.judge.trace.faults import Blocks, Fault
 from tester.judge.trace.journal_reader import read
 from tester.report.causes.lasting_faults import obstacle
 from tester.report.story.events import Shape
 from tester.report.story.listing import listing_of
+from tester.report.timeline.pictures.picture import Scene
 from tests.harness.journals import MS, sent
 from tests.harness.tester.report.story.made_up_runs import told
 from tests.harness.verdicts import golden
@@ -75,3 +78,23 @@ def test_a_listing_of_a_later_time_begins_with_the_faults_in_force():
     golden("\n".join(line for line in told(story) if "still in force" in line))
     assert [lane.host for lane in story.lanes if lane.shape == Shape.DOWN] == ["1"]
     assert not any("still in force" in line for line in told(listing_of(trace)))
+
+
+@pytest.mark.parametrize(
+    ("blocks", "detail", "cause", "label"),
+    [
+        (Blocks.HOST, "1", "the test has kept server 1 jammed", "jammed"),
+        (Blocks.LINK, "1->c0", "the test has been dropping all messages from server 1 to clerk 0", "link cut"),
+        (Blocks.SIDES, "1 | 0 2 c0", "a partition has separated server 1 from clerk 0", "partitioned"),
+        (Blocks.NOTHING, "1", "", ""),
+    ],
+)
+def test_a_new_kind_of_fault_reaches_the_reports_by_declaring_what_it_blocks(monkeypatch, blocks, detail, cause, label):
+    jam = Fault("jam", "the test jams {0}", blocks=blocks, has_hosts=True, ended_by=("heal",), band="jammed")
+    monkeypatch.setitem(fault_table._BY_KIND, "jam", jam)
+    trace = run_with(faults(f"jam {detail}"))
+    verdict = CALLS_RETURN.broken("", "c0")
+
+    assert obstacle(trace, verdict).partition("0.100 s ")[2] == cause
+    assert Scene(trace, verdict).fault_name(trace.bands[0], "1") == label
+    assert jam.is_in_stories == bool(cause)

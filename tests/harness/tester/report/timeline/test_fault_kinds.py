@@ -75,7 +75,7 @@ def after(*acts: Act | None) -> RunTrace:
 
 
 def spans(trace: RunTrace) -> list[tuple[str, str, int, int | None]]:
-    return [(band.kind, band.detail, band.order, band.end_order) for band in trace.bands]
+    return [(band.kind, band.detail.text, band.order, band.end_order) for band in trace.bands]
 
 
 @pytest.mark.parametrize("kind", ACTS)
@@ -89,7 +89,8 @@ def test_a_fault_of_the_network_is_declared_and_drawn_from_its_beginning_to_its_
 def test_a_fault_across_all_lanes_has_the_same_sentence_in_every_timeline(kind):
     trace = read([Booted(0, "0", 1, 0, 0), Booted(0, "1", 1, 0, 0), Faulted(5_000, kind, "0->1 2 s")])
     sentence = listing_of(trace).events[-1].text
-    assert sentence == fault_of(kind).describe("0->1 2 s")
+    assert sentence == trace.bands[0].shown
+    assert sentence
     assert [band["text"] for band in data_of(trace)["bands"]] == [sentence]
     assert sentence in [each.get("name") for each in trace_events(trace)]
 
