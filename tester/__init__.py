@@ -2,6 +2,7 @@
 
     instructor/, course/      releases, grading and updates
     plugin/, tools/           pytest's hooks; hunt, shrink, replay and play
+    testing.py                what graded tests import
     report/                   explains a run
     engine/                   runs a test
     clusters/                 what a test controls; the code under test runs on labrpc's hosts

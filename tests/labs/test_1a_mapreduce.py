@@ -4,12 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tester.clusters.long_fault import long_fault
-from tester.clusters.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
-from tester.clusters.storm.lab_storms import job_storm
-from tester.clusters.subjects import WORKER_CRASH, about
-from tester.judge.graded_rules import WORKERS_PAUSE
-from tester.parts import part
+from tester.testing import PATIENCE, TASK_TIMEOUT, WORKER_CRASH, WORKERS_PAUSE, about, job_storm, long_fault, part
 
 TEXTS = {
     "harbour.txt": "the ferry leaves at six\nthe gulls follow the ferry\nnobody counts the gulls\n",

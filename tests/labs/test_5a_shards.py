@@ -4,26 +4,39 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc import SHARDS, Configuration
-from tester.clusters.examining import latest_answer, latest_crash, latest_request, latest_result, latest_snapshot
-from tester.clusters.kv_traffic import put_alone
-from tester.clusters.long_fault import FOR_LONG_WAITS, LONG_FAULT, long_fault
-from tester.clusters.shard_cluster import described
-from tester.clusters.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
-from tester.clusters.storm.shard_storm import shard_storm
-from tester.clusters.subjects import SHARD_DELETED, SHARD_MOVED, about
-from tester.judge.clerk_rules import JUSTIFIED_MAYBE
-from tester.judge.graded_rules import MOVE_ANSWERS, SHARD_WAITS
-from tester.judge.shard_rules import (
+from tester.testing import (
     DELETE_AFTER_INSTALL,
+    FOR_LONG_WAITS,
     FROZEN_REFUSES,
     FROZEN_SAYS_SO,
     INSTALLS_WHAT_FROZE,
+    JUSTIFIED_MAYBE,
+    LONG_FAULT,
+    MOVE_ANSWERS,
     OLD_IS_REFUSED,
     ONE_OWNER,
     ONLY_OLD_IS_OLD,
+    SHARD_DELETED,
+    SHARD_MOVED,
+    SHARD_WAITS,
+    SHARDS,
+    Configuration,
+    Keys,
+    about,
+    busy_clerks,
+    described,
+    force_snapshots,
+    key_in,
+    latest_answer,
+    latest_crash,
+    latest_request,
+    latest_result,
+    latest_snapshot,
+    long_fault,
+    part,
+    put_alone,
+    shard_storm,
 )
-from tester.parts import part
 
 pytestmark = pytest.mark.partial_credit
 

@@ -4,12 +4,21 @@ from __future__ import annotations
 
 import pytest
 
-from tester.clusters.long_fault import long_fault
-from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
-from tester.clusters.storm.shard_storm import shard_storm
-from tester.clusters.subjects import RECOVERY, REPEATED_MOVE, SHARD_DELETED, SHARD_MOVED, about
-from tester.judge.shard_rules import NO_STRAY_REQUEST, ONLY_OLD_IS_OLD
-from tester.parts import part
+from tester.testing import (
+    NO_STRAY_REQUEST,
+    ONLY_OLD_IS_OLD,
+    RECOVERY,
+    REPEATED_MOVE,
+    SHARD_DELETED,
+    SHARD_MOVED,
+    Keys,
+    about,
+    busy_clerks,
+    change_until_cut_off,
+    long_fault,
+    part,
+    shard_storm,
+)
 
 pytestmark = [about(SHARD_MOVED), pytest.mark.partial_credit]
 

@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import pytest
 
-from tester.clusters.examining import latest_result
-from tester.clusters.long_fault import long_fault
-from tester.clusters.shard_cluster import described
-from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
-from tester.clusters.storm.shard_storm import shard_storm
-from tester.clusters.subjects import RECOVERY, SHARD_MOVED, about
-from tester.judge.shard_rules import OLD_IS_REFUSED
-from tester.parts import part
+from tester.testing import (
+    OLD_IS_REFUSED,
+    RECOVERY,
+    SHARD_MOVED,
+    Keys,
+    about,
+    busy_clerks,
+    change_until_cut_off,
+    described,
+    latest_result,
+    long_fault,
+    part,
+    shard_storm,
+)
 
 pytestmark = [about(SHARD_MOVED), pytest.mark.partial_credit]
 

@@ -6,16 +6,22 @@ import itertools
 
 import pytest
 
-from tester.clusters.commit_cuts import Cut
-from tester.clusters.examining import latest_fault, latest_result
-from tester.clusters.long_fault import FOR_LONG_WAITS, long_fault
-from tester.clusters.shard_traffic import key_in
-from tester.clusters.storm.txn_storm import txn_storm
-from tester.clusters.subjects import INTERRUPTED_COMMIT, about
-from tester.clusters.txn_traffic import Bank, CutOffCommit
-from tester.judge.graded_rules import COMMITS_IN_TIME
-from tester.judge.linearizability import JUSTIFIED_CONFLICT
-from tester.parts import part
+from tester.testing import (
+    COMMITS_IN_TIME,
+    FOR_LONG_WAITS,
+    INTERRUPTED_COMMIT,
+    JUSTIFIED_CONFLICT,
+    Bank,
+    Cut,
+    CutOffCommit,
+    about,
+    key_in,
+    latest_fault,
+    latest_result,
+    long_fault,
+    part,
+    txn_storm,
+)
 
 pytestmark = pytest.mark.partial_credit
 

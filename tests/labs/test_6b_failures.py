@@ -6,12 +6,20 @@ import itertools
 
 import pytest
 
-from tester.clusters.commit_cuts import Cut
-from tester.clusters.long_fault import FOR_LONG_WAITS, long_fault
-from tester.clusters.storm.txn_storm import txn_storm
-from tester.clusters.subjects import ABANDONED_COMMIT, GET_IN_A_COMMIT, INTERRUPTED_COMMIT, SHARD_MOVED, about
-from tester.clusters.txn_traffic import Bank, CutOffCommit
-from tester.parts import part
+from tester.testing import (
+    ABANDONED_COMMIT,
+    FOR_LONG_WAITS,
+    GET_IN_A_COMMIT,
+    INTERRUPTED_COMMIT,
+    SHARD_MOVED,
+    Bank,
+    Cut,
+    CutOffCommit,
+    about,
+    long_fault,
+    part,
+    txn_storm,
+)
 
 pytestmark = pytest.mark.partial_credit
 

@@ -1,4 +1,4 @@
-from tester.parts import part
+from tester.testing import part
 
 
 class Register:

@@ -1,5 +1,4 @@
-from labrpc.base.verdict import Rule
-from tester.parts import part
+from tester.testing import Rule, part
 
 NO_OLD_ENTRIES = Rule("no-old-entries", "A leader does not send an entry that all servers have long had.")
 
