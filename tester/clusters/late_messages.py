@@ -4,7 +4,8 @@ Many leaders send only at their heartbeats, so a delay reorders their messages o
 Each delay here is therefore a multiple of the interval that the solution itself uses. No time limit runs while a
 message is still being held back, because a leader may wait for that message before it sends the next one.
 
-The two scenarios are for courses' own tests. The graded tests use `tester.clusters.situations` instead.
+`overtake_messages` and `answer_an_earlier_leadership` exist only because the graded tests of old releases import them,
+and must keep running. New tests use `tester.clusters.situations` instead.
 """
 
 from __future__ import annotations

@@ -103,18 +103,19 @@ SUITES = {
 }
 
 
-def cases() -> list[Any]:
-    found = []
+def all_cases() -> Iterator[tuple[str, str]]:
     for name, suite in SUITES.items():
         cls = getattr(importlib.import_module(suite.module), suite.base)
         for case in unittest.defaultTestLoader.getTestCaseNames(cls):
-            reason = NOT_APPLICABLE.get((name, case)) or NOT_APPLICABLE.get((name, "*"))
-            marks = [pytest.mark.skip(reason=NotApplicable(reason))] if reason else []
-            found.append(pytest.param(name, case, id=f"{name}-{case}", marks=marks))
-    return found
+            yield name, case
 
 
-@pytest.mark.parametrize(("name", "case"), cases())
+def is_applicable(name: str, case: str) -> bool:
+    return (name, case) not in NOT_APPLICABLE and (name, "*") not in NOT_APPLICABLE
+
+
+# The other cases are not collected, because their skips would bury those that an installation could prevent.
+@pytest.mark.parametrize(("name", "case"), [each for each in all_cases() if is_applicable(*each)])
 def test_cpython_case_passes_on_a_host_under_preemption(name: str, case: str) -> None:
     for seed in range(min(SEEDS, LONG_CASES.get(case, SEEDS))):
         mean_gap = MEAN_GAPS[seed % len(MEAN_GAPS)]
@@ -132,7 +133,7 @@ def test_cpython_case_passes_on_a_host_under_preemption(name: str, case: str) ->
 
 @pytest.mark.skipif(sys.version_info < (3, 11, 7), reason=NotApplicable("earlier ones have fewer cases"))
 def test_every_exception_from_the_suites_still_exists() -> None:
-    known = {(param.values[0], case) for param in cases() for case in (param.values[1], "*")}
+    known = {*all_cases(), *((name, "*") for name in SUITES)}
     assert set(NOT_APPLICABLE) <= known
 
 
