@@ -32,17 +32,12 @@ from tester.course.submission.folders_and_archives import (
 )
 from tester.course.submission.git_repositories import GitSource
 from tester.course.submission.given_files import completed, given_paths, own_files
-from tester.course.submission.graded_files import (
-    OTHER_ARCHIVES,
-    NothingToGrade,
-    files_of,
-    is_passed_over,
-    one_line,
-    plain_path,
-)
+from tester.course.submission.graded_files import OTHER_ARCHIVES, files_of, one_line
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.limited_process import apart
+from tester.course.submission.member_paths import is_passed_over, plain_path
 from tester.course.submission.one_of_several import choose
+from tester.course.submission.package_root import NothingToGrade
 from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable, safe_name

@@ -27,7 +27,8 @@ from tester.course.submission.folders_and_archives import (
     SubmissionSource,
     inner_source,
 )
-from tester.course.submission.graded_files import OTHER_ARCHIVES, checked, is_passed_over, plain_path
+from tester.course.submission.graded_files import OTHER_ARCHIVES
+from tester.course.submission.member_paths import checked, is_passed_over, plain_path
 from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission_names import PACKAGES, folder_list
 from tester.parts import packages_of
