@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import functools
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 import typer
 from rich.console import Console
@@ -24,6 +24,7 @@ from tester.clusters.run import reference_root
 from tester.course import commands
 from tester.course.check.edited_files import edited_files, edits_warning
 from tester.course.check.github_report import GitHubReport
+from tester.course.check.terminal_report import show_part, show_secret_tests, show_summary
 from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
@@ -32,11 +33,9 @@ from tester.course.rules.seeds import PublicSeeds, read_seeds
 from tester.course.runs.changed_data import watching_data
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.lost_points import loss_lines
 from tester.course.runs.passed_runs import PassedRuns, file_for
 from tester.course.runs.progress import GradingProgress, say_reused
-from tester.course.runs.scores import SubmissionScore, TestScore, score, shown
+from tester.course.runs.scores import SubmissionScore, score
 from tester.course.runs.worker_pool import Limits, LocalPool
 from tester.course.submission.hand_in import write_hand_in
 from tester.course.submission.read_submission import take_file, take_folder, uncommitted
@@ -45,11 +44,11 @@ from tester.course.update.marker import default_runs_of
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
-from tester.parts import PARTS as TITLES
 
 __all__ = ["CheckRequest", "check", "register"]
 
 _MOST_PASSES = 50_000
+"""The cache of a folder keeps this many passed runs."""
 _UNCONFINED = (
     "once a test has passed in the sandbox, its other runs use no sandbox, as in pytest; if this is somebody else's "
     "code, press Ctrl-C and run `tester check FOLDER` from another folder, which uses the sandbox for every run"
@@ -148,95 +147,89 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     Raises:
         UsageError: there is nothing to grade, or an argument is invalid.
     """
-    folder, course_file, runs = request.folder, request.course, request.runs
     check_no_terminal(request.hand_in, "a zip")
-    out = err if request.hand_in == STDOUT else out
+    if request.hand_in == STDOUT:  # text on stdout would damage the zip file
+        out = err
     report = GitHubReport() if request.github else None
-    if not (folder.is_dir() or folder.is_file()):
-        raise UsageError(f"there is no folder or file {folder}")
-    if course_file is None and (reference_root() / FILE).exists():
-        course_file = reference_root() / FILE
-    known = None if request.seeds is None else read_seeds(request.seeds)
-    if runs is None and course_file is None and known is not None:
-        runs = known.most
-    course, edited = _load(err, course_file, commands.names(request.parts), runs)
-    course = course.with_all_runs() if request.all_runs else course
-    zip_file = None if request.hand_in == STDOUT else request.hand_in
-    if folder.is_file():
-        submission = take_file(folder, course.parts)
-    else:
-        submission = take_folder(folder, parts=course.parts, without=zip_file or Path(folder, "hand-in.zip"))
-    if isinstance(submission, Refusal):
-        raise UsageError(f"{folder} would be refused as a submission: {submission.reason}")
-    folder = _replayed_from(err, folder, submission)
-    source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
-    check_runs(course, source)
-    packed = request.hand_in and write_hand_in(submission, request.hand_in)
-    workers = request.workers or worker_count()
-    why_not = grading_options.why_not_sandboxed()
-    if why_not:
-        warn(err, f"your code runs without the sandbox that your instructor uses: {why_not}")
-    warn(err, *(f"note: {note}" for note in submission.notes))
-    is_own_code = CAN_FORK and _solution(request.folder) is None and not (request.github or request.sandbox_all)
-    with TemporaryDirectory(prefix="raftlab-check-") as temporary, Store(Path(temporary)) as store, stops_on_sigterm():
-        inputs = InputWatch()
-        suite = grading_options.suite_here(why_not)
-        plan = jobs_of(course, [submission], source)
-        store.begin([submission], plan, parts=course.parts, suite=suite, seeds=source.fingerprint)
-        passed = PassedRuns(None if request.github else file_for(request.folder), store, most=_MOST_PASSES)
-        if request.fresh:
-            passed.forget(store.missing())
-        else:
-            reused = passed.reuse(store.missing(), wall_limit_s=request.wall_limit, may_be_unconfined=is_own_code)
-            say_reused(err, reused, store.count())
-        missing = store.missing()
-        if is_own_code and any(job.run for job in missing):
-            warn(err, _UNCONFINED)
-        progress = GradingProgress(err, {submission.digest: [submission.name]}, missing)
-        is_stopped = False
-        pool = LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit), inputs=inputs)
-        pool.listen_for_busy_threads(BusyNotes(functools.partial(warn, err)))
-        with pool, contextlib.closing(passed), watching_data(err, inputs, store, passed):
-            # A workflow has a time limit, so there the first part must not use up the time of the others.
-            for parts in [course.parts] if request.github else [(part,) for part in course.parts]:
-                try:
-                    jobs = [job for job in missing if job.part in parts]
-                    progress.do(store, jobs, pool, course, passed, is_own_code=is_own_code)
-                except KeyboardInterrupt:
-                    is_stopped = True
-                found = score(submission, store.outcomes(submission.digest), course)
-                if request.github and is_stopped:
-                    found = found.settled()
-                for part in parts:
-                    _show_part(out, found, part, folder)
-                    _show_secret(out, course, part)
-                if is_stopped:
-                    say(err, found.shortfall or "stopped")
-                    break
-    for line in loss_lines(found):
-        say(out, line)
-    for sentence, command in found.warnings(_solution(folder)):
-        say(out, sentence, "yellow")
-        if command:
-            say(out, f"      {command}", "bold")
-    if edited:
-        say(
-            out,
-            "your real points may differ, because your instructor grades with the original version of "
-            f"{some(edited)}; the first lines of this output say how to restore your lab",
-            "bold yellow",
-        )
-    if request.hand_in and packed:
-        is_complete = not is_stopped and not any(test.unresolved for test in found.tests)
-        advice = _hand_in_advice(is_complete=is_complete, is_edited=bool(edited))
+    work = _prepare(err, request)
+    packed = 0 if request.hand_in is None else write_hand_in(work.submission, request.hand_in)
+
+    result = _Check(out, err, request, work).run()
+
+    show_summary(out, result.score, work.solution, work.edited)
+    if request.hand_in is not None and packed:
+        advice = _hand_in_advice(is_complete=result.is_complete, is_edited=bool(work.edited))
         say(out, f"{name_of(request.hand_in)} has the {packed} files {advice}", "bold")
-    elif paths := uncommitted(request.folder, submission, course.parts):
+    elif paths := uncommitted(request.folder, work.submission, work.course.parts):
         warn(err, f"not committed: {some(paths)}; a course that collects repositories grades only what you push")
     if report is not None:
-        report.write(found, course.secret_points(course.parts))
-    if is_stopped:
-        return STOPPED
-    return 0 if all(test.is_success for test in found.tests) else 1
+        report.write(result.score, work.course.secret_points(work.course.parts))
+    return result.exit_code
+
+
+# ------------------------------------------------------------------ before the runs
+
+
+class _Work(NamedTuple):
+    """What a check grades, and by which rules.
+
+    Attributes:
+        edited: the lab's files that differ from the release.
+        solution: the --solution path for replay commands, or None if they need none.
+    """
+
+    submission: Submission
+    course: Course
+    seeds: PublicSeeds
+    edited: list[str]
+    solution: Path | None
+
+
+def _prepare(err: Console, request: CheckRequest) -> _Work:
+    """Reads the rules, the seeds and the submission. Raises `UsageError` if one of them is missing or invalid."""
+    folder = request.folder
+    if not (folder.is_dir() or folder.is_file()):
+        raise UsageError(f"there is no folder or file {folder}")
+    course_file = request.course or _labs_course_file()
+    given_seeds = None if request.seeds is None else read_seeds(request.seeds)
+    runs = request.runs
+    if runs is None and course_file is None and given_seeds is not None:
+        runs = given_seeds.most  # nothing else sets the number of runs, so each seed gets one run
+
+    course, edited = _load(err, course_file, commands.names(request.parts), runs)
+    if request.all_runs:
+        course = course.with_all_runs()
+    submission = _read_submission(request, course.parts)
+    solution = _solution(_replayed_from(err, folder, submission))
+    seeds = given_seeds or _default_seeds(course)
+    check_runs(course, seeds)
+    return _Work(submission, course, seeds, edited, solution)
+
+
+def _labs_course_file() -> Path | None:
+    file = reference_root() / FILE
+    return file if file.exists() else None
+
+
+def _default_seeds(course: Course) -> PublicSeeds:
+    most_runs = max(rule.runs for rule in course.tests)
+    return PublicSeeds(range(1, most_runs + 1))
+
+
+def _read_submission(request: CheckRequest, parts: Sequence[str]) -> Submission:
+    """Reads the work as the instructor's autograder does. Raises `UsageError` if the autograder would refuse it."""
+    folder = request.folder
+    if folder.is_file():
+        submission = take_file(folder, parts)
+    else:
+        # The zip file that an earlier check has packed is not part of the work.
+        zip_file = request.hand_in
+        if zip_file is None or zip_file == STDOUT:
+            zip_file = folder / "hand-in.zip"
+        submission = take_folder(folder, parts=parts, without=zip_file)
+    if isinstance(submission, Refusal):
+        raise UsageError(f"{folder} would be refused as a submission: {submission.reason}")
+    return submission
 
 
 def _load(err: Console, file: Path | None, parts: list[str], runs: int | None) -> tuple[Course, list[str]]:
@@ -253,50 +246,11 @@ def _load(err: Console, file: Path | None, parts: list[str], runs: int | None) -
     return course, edited
 
 
-def _hand_in_advice(*, is_complete: bool, is_edited: bool) -> str:
-    if is_edited:
-        return (
-            "of your solution, but your lab's tests or rules were changed; before you submit it, undo those changes "
-            "with `tester restore` and run this command again"
-        )
-    if not is_complete:
-        return "of your solution, but the check is incomplete; before you submit it, run this command again"
-    return "that were graded; submit it"
-
-
-def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:
-    part = next(scored for scored in found.parts if scored.part == name)
-    title = f"part {part.part}, {TITLES[part.part]}: {shown(part.points)} of {shown(part.of)} points"
-    if pending := sum((test.of for test in part.unresolved), Decimal(0)):
-        title += f" so far; {shown(pending)} points are not decided yet"
-    elif any(test.is_settled for test in part.tests):
-        title += " (provisional)"
-    say(out, title, "bold")
-    if all(test.absent for test in part.tests):
-        say(out, f"  {part.tests[0].sentence}", "red")
-        return
-    firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
-    verdicts = {str(first.verdict) for first in firsts if first is not None}
-    fail_alike = len(part.tests) > 1 and None not in firsts and len(verdicts) == 1
-    if fail_alike and not part.points and not any(test.account for test in part.tests):  # it may be unwritten
-        say(out, f"  every test fails in the same way: {verdicts.pop()}", "red")
-        return
-    for test in part.tests:
-        _show(out, test, folder)
-
-
-def _show_secret(out: Console, course: Course, part: str) -> None:
-    secret = [rule for rule in course.withheld if rule.part == part]
-    if secret:
-        tests = "1 secret test counts" if len(secret) == 1 else f"{len(secret)} secret tests count"
-        points = shown(course.secret_points([part]))
-        say(out, f"  {tests} too, for {points} more points; only your instructor can run secret tests", "yellow")
-
-
 def _replayed_from(err: Console, folder: Path, submission: Submission) -> Path:
     """Returns the folder for replay commands: the one with the graded packages, or else the lab's, with a warning."""
     place = folder / submission.found_in
     if place.is_dir():
+        # The packages are at the top of `place`, or one folder down.
         for root in (place, *sorted(place.iterdir())):
             if any((root / path).is_file() for path in submission.files):
                 return root
@@ -313,22 +267,120 @@ def _solution(folder: Path) -> Path | None:
     return None if folder.resolve() == reference_root().resolve() else folder
 
 
-def _first(test: TestScore) -> Outcome | None:
-    return next(iter((*test.failed, *test.broken)), None)
+# ------------------------------------------------------------------ the runs
 
 
-def _show(out: Console, test: TestScore, folder: Path) -> None:
-    rule = test.rule
-    passed = test.sentence if test.lost or test.absent else f"{len(test.passed)} of {rule.runs} runs passed"
-    points = "" if test.points is None else f", {shown(test.points)} of {shown(test.of)} points"
-    style = "green" if test.passed and not (test.failed or test.unresolved) else "red"
-    say(out, f"  {rule.test}: {passed}{points}", style)
-    if test.account:
-        say(out, f"      {test.account}")
-    first = _first(test)
-    if first is not None:
-        say(out, f"      {first.verdict}")
-        command = first.replay_command(_solution(folder))
-        say(out, f"      {command}", "bold")
-        if cost := test.cost_of(first):
-            say(out, f"      {cost}")
+class _Result(NamedTuple):
+    """The score of a check. `is_stopped` says whether Ctrl-C or SIGTERM has ended the runs."""
+
+    score: SubmissionScore
+    is_stopped: bool
+
+    @property
+    def is_complete(self) -> bool:
+        return not self.is_stopped and not any(test.unresolved for test in self.score.tests)
+
+    @property
+    def exit_code(self) -> int:
+        if self.is_stopped:
+            return STOPPED
+        return 0 if all(test.is_success for test in self.score.tests) else 1
+
+
+class _Check:
+    """Makes the runs of a check, and shows each part's points as soon as they are known."""
+
+    def __init__(self, out: Console, err: Console, request: CheckRequest, work: _Work) -> None:
+        self._out = out
+        self._err = err
+        self._request = request
+        self._work = work
+
+    def run(self) -> _Result:
+        err, request, submission = self._err, self._request, self._work.submission
+        workers = request.workers or worker_count()
+        why_not_sandboxed = grading_options.why_not_sandboxed()
+        if why_not_sandboxed:
+            warn(err, f"your code runs without the sandbox that your instructor uses: {why_not_sandboxed}")
+        warn(err, *(f"note: {note}" for note in submission.notes))
+
+        with TemporaryDirectory(prefix="raftlab-check-") as folder, Store(Path(folder)) as store, stops_on_sigterm():
+            inputs = InputWatch()
+            self._plan_runs(store, grading_options.suite_here(why_not_sandboxed))
+            passed = self._reuse_passed_runs(store)
+            missing = store.missing()
+            # The first run of each test, which has the number 0, always uses the sandbox.
+            if self._is_own_code and any(job.run > 0 for job in missing):
+                warn(err, _UNCONFINED)
+            progress = GradingProgress(err, {submission.digest: [submission.name]}, missing)
+            pool = LocalPool(workers, Path(folder) / "work", limits=Limits(wall_s=request.wall_limit), inputs=inputs)
+            pool.listen_for_busy_threads(BusyNotes(functools.partial(warn, err)))
+
+            def run_parts(parts: Sequence[str]) -> None:
+                jobs = [job for job in missing if job.part in parts]
+                progress.do(store, jobs, pool, self._work.course, passed, is_own_code=self._is_own_code)
+
+            with pool, contextlib.closing(passed), watching_data(err, inputs, store, passed):
+                return self._grade_in_batches(store, run_parts)
+
+    @functools.cached_property
+    def _is_own_code(self) -> bool:
+        """Whether the code is trusted, so that a test's further runs need no sandbox once one has passed in it."""
+        request = self._request
+        wants_sandbox = request.github or request.sandbox_all
+        return CAN_FORK and _solution(request.folder) is None and not wants_sandbox
+
+    def _plan_runs(self, store: Store, suite: str) -> None:
+        work = self._work
+        plan = jobs_of(work.course, [work.submission], work.seeds)
+        store.begin([work.submission], plan, parts=work.course.parts, suite=suite, seeds=work.seeds.fingerprint)
+
+    def _reuse_passed_runs(self, store: Store) -> PassedRuns:
+        """Opens the folder's cache of passed runs, and copies those that are still valid into `store`."""
+        request = self._request
+        file = None if request.github else file_for(request.folder)
+        passed = PassedRuns(file, store, most=_MOST_PASSES)
+        if request.fresh:
+            passed.forget(store.missing())
+        else:
+            reused = passed.reuse(store.missing(), wall_limit_s=request.wall_limit, may_be_unconfined=self._is_own_code)
+            say_reused(self._err, reused, store.count())
+        return passed
+
+    def _grade_in_batches(self, store: Store, run_parts: Callable[[Sequence[str]], None]) -> _Result:
+        """Calls `run_parts` for each batch of parts, and shows the points of these parts, until it is interrupted."""
+        work = self._work
+        for parts in self._batches():
+            is_stopped = False
+            try:
+                run_parts(parts)
+            except KeyboardInterrupt:
+                is_stopped = True
+            found = score(work.submission, store.outcomes(work.submission.digest), work.course)
+            if is_stopped and self._request.github:  # nobody can make a workflow's missing runs later
+                found = found.settled()
+            for part in parts:
+                show_part(self._out, found, part, work.solution)
+                show_secret_tests(self._out, work.course, part)
+            if is_stopped:
+                say(self._err, found.shortfall or "stopped")
+                return _Result(found, is_stopped=True)
+        return _Result(found, is_stopped=False)
+
+    def _batches(self) -> list[tuple[str, ...]]:
+        """Returns the groups of parts whose runs are made together."""
+        parts = self._work.course.parts
+        if self._request.github:  # a workflow has a time limit, so the first part must not use up the others' time
+            return [parts]
+        return [(part,) for part in parts]
+
+
+def _hand_in_advice(*, is_complete: bool, is_edited: bool) -> str:
+    if is_edited:
+        return (
+            "of your solution, but your lab's tests or rules were changed; before you submit it, undo those changes "
+            "with `tester restore` and run this command again"
+        )
+    if not is_complete:
+        return "of your solution, but the check is incomplete; before you submit it, run this command again"
+    return "that were graded; submit it"

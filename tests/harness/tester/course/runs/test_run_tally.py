@@ -7,14 +7,13 @@ import io
 import itertools
 import json
 from dataclasses import astuple, replace
-from pathlib import Path
 
 import pytest
 from msgspec import structs
 from rich.console import Console
 
-from tester.course.check import command
 from tester.course.check.github_report import GitHubReport
+from tester.course.check.terminal_report import show_part
 from tester.course.rules.course_rules import POLICIES
 from tester.course.rules.run_tally import RunTally
 from tester.instructor.results.class_table import class_csv
@@ -36,7 +35,7 @@ def outputs(tmp_path, monkeypatch):
     def of(score) -> dict[str, str]:
         GitHubReport().write(score)
         printed = io.StringIO()
-        command._show_part(Console(file=printed, width=500), score, "2A", Path())
+        show_part(Console(file=printed, width=500), score, "2A", None)
         return {
             "page": html.unescape(student_page(score, "", {}).decode()),
             "Gradescope": json.dumps(submission_json(score)),
