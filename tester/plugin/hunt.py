@@ -85,64 +85,8 @@ class HuntUnderPytest:
             raise pytest.UsageError(
                 "none of these tests builds a cluster; name a part such as 2A, or tests that start servers"
             )
-        targets, request, seed = list(self._tests), self._request, self._config.stash[SETTINGS].seed
-        most = request.most_faults
-        strategy = Seeds(targets, seed) if most is None else Placements(targets, seed, most)
-        suspects = Suspects(watches=request.watches)
-        hunt = Hunt(list(targets), strategy, request.seconds, request.skips_unwritten, suspects=suspects)
-        parts = sorted({target.part for target in targets} - {""})
-        where = _parts(parts) if all(target.part for target in targets) else _many(len(targets), "test")
-        if len(targets) == 1:
-            where = self._name(targets[0])
-        what = "hunting" if most is None else f"trying combinations of up to {_many(most, 'fault')}"
-        _say(f"{what} in {where} for {request.seconds:g} CPU seconds, with --seed {seed}")
-        try:
-            if request.has_dialogues and self._dialogues_fail(hunt, parts, seed):
-                session.testsfailed = 1
-                return True
-            self._search(hunt)
-        except KeyboardInterrupt:
-            _say(f"stopped after {_effort(hunt)}")
-            self._list_undecided(hunt)
-            self._list_suspects(hunt)
-            self._list_races(hunt)
-            self._exit_code = pytest.ExitCode.INTERRUPTED
-            return True
-        except UsageError as error:
-            raise pytest.UsageError(str(error)) from None
-        except HarnessError as error:
-            pytest.exit(str(error), returncode=pytest.ExitCode.INTERNAL_ERROR)
-        self._list_left_out(hunt)
-        self._list_undecided(hunt)
-        if isinstance(strategy, Placements):
-            for target in hunt.targets:
-                if strategy.passed[target]:
-                    _say(f"{self._name(target)}: {strategy.describe(target)}")
-        if hunt.finding is not None:
-            self._report(hunt, *hunt.finding)
+        if self._hunt():
             session.testsfailed = 1
-            if hunt.finding[1].status is Status.HARNESS:
-                self._exit_code = pytest.ExitCode.INTERNAL_ERROR
-        elif not hunt.targets:
-            remedy = "" if most is None else "; --exhaustive needs a storm (a test with random faults)"
-            raise pytest.UsageError(f"the hunt has no test left to run{remedy}")
-        elif hunt.undecided and not hunt.passed:
-            raise pytest.UsageError(
-                "nothing was checked: the check of the clients' history timed out in every run; change the test as "
-                "described above"
-            )
-        elif not hunt.passed:
-            raise pytest.UsageError("nothing was checked: no run finished in time; give the hunt more --seconds")
-        else:
-            self._report_no_failure(hunt)
-            if self._advice:
-                _say(
-                    "but the single-server tests (`tester dialogues`) at the start of this hunt found violations of "
-                    f"{listed(self._advice)}"
-                )
-                session.testsfailed = 1
-        self._list_suspects(hunt)
-        self._list_races(hunt)
         return True
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -157,12 +101,64 @@ class HuntUnderPytest:
 
     # -------------------------------------------------------------- the search
 
-    def _dialogues_fail(self, hunt: Hunt, parts: list[str], seed: int) -> bool:
-        """Plays dialogues for the last Raft part in `parts`, for a tenth of the budget.
+    def _hunt(self) -> bool:
+        """Searches the collected tests, and prints the results. Returns whether it has found a mistake."""
+        seed = self._config.stash[SETTINGS].seed
+        hunt = self._new_hunt(seed)
+        self._announce(seed)
+        try:
+            if self._request.has_dialogues and self._dialogues_fail(hunt, seed):
+                return True
+            self._search(hunt)
+        except KeyboardInterrupt:
+            _say(f"stopped after {_effort(hunt)}")
+            self._list_undecided(hunt)
+            self._list_suspects(hunt)
+            self._list_races(hunt)
+            self._exit_code = pytest.ExitCode.INTERRUPTED
+            return False
+        except UsageError as error:
+            raise pytest.UsageError(str(error)) from None
+        except HarnessError as error:
+            pytest.exit(str(error), returncode=pytest.ExitCode.INTERNAL_ERROR)
+        self._list_left_out(hunt)
+        self._list_undecided(hunt)
+        self._list_placements(hunt)
+        has_found_mistake = self._conclude(hunt)
+        self._list_suspects(hunt)
+        self._list_races(hunt)
+        return has_found_mistake
+
+    def _new_hunt(self, seed: int) -> Hunt:
+        request = self._request
+        targets = list(self._tests)
+        most = request.most_faults
+        strategy = Seeds(targets, seed) if most is None else Placements(targets, seed, most)
+        suspects = Suspects(watches=request.watches)
+        # The hunt gets a list of its own, because it removes the targets that it skips.
+        return Hunt(list(targets), strategy, request.seconds, request.skips_unwritten, suspects=suspects)
+
+    def _collected_parts(self) -> list[str]:
+        return sorted({target.part for target in self._tests if target.part})
+
+    def _announce(self, seed: int) -> None:
+        targets = list(self._tests)
+        if len(targets) == 1:
+            where = self._name(targets[0])
+        elif all(target.part for target in targets):
+            where = _parts(self._collected_parts())
+        else:
+            where = _many(len(targets), "test")
+        most = self._request.most_faults
+        what = "hunting" if most is None else f"trying combinations of up to {_many(most, 'fault')}"
+        _say(f"{what} in {where} for {self._request.seconds:g} CPU seconds, with --seed {seed}")
+
+    def _dialogues_fail(self, hunt: Hunt, seed: int) -> bool:
+        """Plays dialogues for the last Raft part of the tests, for a tenth of the budget.
 
         Returns whether they found a harmful mistake. A broken rule of advice is reported, but does not end the hunt.
         """
-        part = max({*parts} & {*RAFT_PARTS}, default=None)
+        part = max({*self._collected_parts()} & {*RAFT_PARTS}, default=None)
         if part is None:
             return False
         _say(f"first, the hunt tests one server alone by simulating its peers (see `tester dialogues {part}`)")
@@ -200,6 +196,48 @@ class HuntUnderPytest:
             return error
 
     # -------------------------------------------------------------- the results
+
+    def _conclude(self, hunt: Hunt) -> bool:
+        """Reports the failing run, or says that there is none. Returns whether the hunt has found a mistake."""
+        if hunt.finding is not None:
+            trial, result = hunt.finding
+            self._report(hunt, trial, result)
+            if result.status is Status.HARNESS:
+                self._exit_code = pytest.ExitCode.INTERNAL_ERROR
+            return True
+        self._require_a_passed_run(hunt)
+        self._report_no_failure(hunt)
+        if not self._advice:
+            return False
+        _say(
+            "but the single-server tests (`tester dialogues`) at the start of this hunt found violations of "
+            f"{listed(self._advice)}"
+        )
+        return True
+
+    def _require_a_passed_run(self, hunt: Hunt) -> None:
+        """Raises pytest's `UsageError` if the hunt has checked nothing, so that this does not look like a success."""
+        if not hunt.targets:
+            is_exhaustive = self._request.most_faults is not None
+            remedy = "; --exhaustive needs a storm (a test with random faults)" if is_exhaustive else ""
+            raise pytest.UsageError(f"the hunt has no test left to run{remedy}")
+        if hunt.passed:
+            return
+        if hunt.undecided:
+            raise pytest.UsageError(
+                "nothing was checked: the check of the clients' history timed out in every run; change the test as "
+                "described above"
+            )
+        raise pytest.UsageError("nothing was checked: no run finished in time; give the hunt more --seconds")
+
+    def _list_placements(self, hunt: Hunt) -> None:
+        """Says how many combinations of faults have passed in each test, if the hunt is exhaustive."""
+        strategy = hunt.strategy
+        if not isinstance(strategy, Placements):
+            return
+        for target in hunt.targets:
+            if strategy.passed[target]:
+                _say(f"{self._name(target)}: {strategy.describe(target)}")
 
     def _list_left_out(self, hunt: Hunt) -> None:
         if hunt.unwritten:
