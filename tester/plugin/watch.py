@@ -91,8 +91,9 @@ class Watch:
             if self._failed is not None:
                 self._failed = None
                 self._say(f"{test_of(item.nodeid)} now passes with seed {seed}", green=True)
-            if item is items[-1] and rounds and not rounds & rounds - 1:  # after 1, 2, 4, … rounds
-                self._say(f"all {len(items)} tests pass with {rounds} seed{'s' * (rounds > 1)}", green=True)
+            if item is items[-1] and rounds.bit_count() == 1:  # after 1, 2, 4, … rounds
+                seeds = "seeds" if rounds > 1 else "seed"
+                self._say(f"all {len(items)} tests pass with {rounds} {seeds}", green=True)
             if item is items[-1] and rounds == 1:
                 self._advise(items)
 

@@ -72,7 +72,8 @@ def graded_here(part: str) -> list[GradedTest]:
 
 def suite_digest(*, with_data: bool = True) -> str:
     """Hashes the graded tests and all code that can affect their results. The hash is the same on every Python."""
-    return fingerprint.with_tests(*ENTRIES, with_data=with_data) + "+races" * (course_races() == "fail")
+    digest = fingerprint.with_tests(*ENTRIES, with_data=with_data)
+    return f"{digest}+races" if course_races() == "fail" else digest
 
 
 def suite_here(why_not: str) -> str:
@@ -80,6 +81,5 @@ def suite_here(why_not: str) -> str:
 
     `why_not` is the result of `why_not_sandboxed`.
     """
-    return f"{suite_digest()} {platform.python_implementation()} {platform.python_version()}" + " unsandboxed" * bool(
-        why_not
-    )
+    suite = f"{suite_digest()} {platform.python_implementation()} {platform.python_version()}"
+    return f"{suite} unsandboxed" if why_not else suite

@@ -84,7 +84,8 @@ class GradingProgress:
         job = outcome.job
         self._ended += 1
         self._runs[job.digest] += 1
-        self._failed[job.digest] += outcome.status in (Status.FAILED, Status.HARNESS)
+        if outcome.status in (Status.FAILED, Status.HARNESS):
+            self._failed[job.digest] += 1
         if outcome.status is Status.HARNESS:
             warn(self._err, f"{', '.join(self._names[job.digest])}, {job.test}, seed {job.seed}: {outcome.verdict}")
         self._count_down(job.digest)

@@ -88,9 +88,11 @@ class Worker(WorkerProcess):
         """If the worker's process has reached its limit of jobs or submissions, it is replaced first."""
         if self._jobs >= _MOST_JOBS or (task.job.digest != self._digest and self._submissions >= _MOST_SUBMISSIONS):
             self.end()
-        is_new, self._digest = task.job.digest != self._digest, task.job.digest
+        is_new = task.job.digest != self._digest
+        self._digest = task.job.digest
         self._jobs += 1
-        self._submissions += is_new
+        if is_new:
+            self._submissions += 1
         files = task.files if is_new else None
         answer: Result | Lost = self.ask(replace(task, files=files, wall_limit_s=self._limits.wall_s))
         return answer

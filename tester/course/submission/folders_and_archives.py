@@ -449,7 +449,8 @@ class _Unpacked(io.RawIOBase):
         while missing > 0 and (part := self._some(min(missing, 1 << 16))):
             parts.append(part)
             missing -= len(part)
-        self._reads_at_end += not parts
+        if not parts:
+            self._reads_at_end += 1
         if self._reads_at_end > _MOST_READS_AT_END:  # tarfile trusts the sizes in headers, and would continue for days
             raise Refused("the archive is truncated")
         return b"".join(parts)

@@ -114,7 +114,8 @@ class Dialogue:
 
     def _commands(self, step: Step, count: int) -> list[Any]:
         """Returns `count` commands, or none if entries are not tested. Most are unique, but some are equal or falsy."""
-        count *= self._habits.has_log
+        if not self._habits.has_log:
+            return []
         return [_pick(step.how, *[f"c{next(self._numbers)}"] * 6, "same", 0) for _ in range(count)]
 
     # -------------------------------------------------------------- among the peers
@@ -294,7 +295,9 @@ class Dialogue:
         """Replies to up to three of the server's pending requests, in any order."""
         talk = self._talk
         for _ in range(1 + step.much % 3):
-            if talk.wait(0.15 * (self._model.term in self._model.candidacies), lambda: talk.calls):
+            # New requests are worth waiting for only if the server has been a candidate in its current term.
+            patience = 0.15 if self._model.term in self._model.candidacies else 0.0
+            if talk.wait(patience, lambda: talk.calls):
                 talk.answer(talk.calls[-1 - step.who % len(talk.calls)])
                 talk.wait(_pick(step.how, 0.001, 0.001, 0.11))
 
@@ -307,8 +310,10 @@ class Dialogue:
         if not (self._habits.has_state and talk.state()):
             return
         peers = self._peers.starting_at(step.who)[: _pick(step.much, self._peers.majority - 1, None)]
-        numbers, term = sorted(peer.number for peer in peers), model.led
-        log, who = model.candidacies[term], f"server{'s' * (len(peers) > 1)} {listed(numbers)}"
+        numbers = sorted(peer.number for peer in peers)
+        term = model.led
+        log = model.candidacies[term]
+        who = f"servers {listed(numbers)}" if len(peers) > 1 else f"server {listed(numbers)}"
         checked = talk.server.now
 
         def demand(rule: Rule, text: str, goal: Callable[[], object]) -> bool:
@@ -336,7 +341,9 @@ class Dialogue:
             f"does not replicate its log to {who}",
             lambda: all(starts_with(peer.log, log) for peer in peers),
         ):
-            due = len(log) * (last_of(log)[0] == term)
+            # §5.4.2: copies on a majority commit the log only if its last entry is of the leader's own term.
+            last_term, last_index = last_of(log)
+            due = last_index if last_term == term else 0
             if demand(
                 APPLIED_IN_TIME,
                 f"does not apply index {due}, which a majority has stored,",

@@ -99,10 +99,13 @@ class Peers:
         return any(leadership.term == term for leadership in self.leaderships)
 
     def _wins(self, candidate: Peer) -> bool:
-        request, votes = Request(VOTE, candidate.term, candidate.number, candidate.log), 1
+        request = Request(VOTE, candidate.term, candidate.number, candidate.log)
+        votes = 1  # the candidate's own
         for peer in self.all.values():
-            if peer is not candidate and votes < self.majority:
-                votes += peer.receive(request) == "yes"
+            if votes >= self.majority:
+                break
+            if peer is not candidate and peer.receive(request) == "yes":
+                votes += 1
         return votes >= self.majority
 
     def write(self, leader: Peer, commands: Iterable[Any]) -> None:

@@ -27,7 +27,8 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lis
 
     Advice is explained in full only if there is no harmful finding. With `shrinks`, shrinks the dialogues first.
     """
-    effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server ({search.cpu_s:.1f} CPU seconds)"
+    dialogues = "dialogue" if search.runs == 1 else "dialogues"
+    effort = f"{search.runs} {dialogues} with one server ({search.cpu_s:.1f} CPU seconds)"
     lines = [f"dialogues leave out {note}" for note in search.habits.left_out if lists_omissions]
     if finding:
         lines += [f"found after {effort}", "", _explained(search, finding, shrinks)]
@@ -103,7 +104,8 @@ def _rows(transcript: Transcript) -> list[str]:
             while texts[place - 1 : place + 1] * 2 == texts[place + 1 : place + 5]:
                 place, times = place + 2, times + 1
         if times:
-            rows.append(f"          … the same request and reply {times} more time{'s' * (times > 1)}")
+            how_often = "1 more time" if times == 1 else f"{times} more times"
+            rows.append(f"          … the same request and reply {how_often}")
         place += 1
     if len(rows) > _MOST_LINES:
         rows[_MOST_LINES - 10 : -9] = [f"          … {len(rows) - _MOST_LINES + 1} more lines"]

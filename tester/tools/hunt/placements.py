@@ -50,7 +50,8 @@ class Placements:
     def learn(self, trial: Trial, result: TrialResult) -> None:
         """Records a run that has passed or is undecided, and queues the runs that add one more fault to it."""
         faults = faults_of(trial)
-        self.passed[trial.target][faults] += not result.undecided
+        # An undecided run adds no pass, but it creates the counter's entry, which shows that the target has run.
+        self.passed[trial.target][faults] += 0 if result.undecided else 1
         if faults < self.most and result.placements:
             if len(self._open) == faults + 1:
                 self._open.append(deque())

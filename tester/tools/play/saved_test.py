@@ -36,13 +36,15 @@ def text_of_test(name: str, opening: Mapping[str, Any], steps: Sequence[Step], v
     `opening` holds the arguments for `saved_story`. `verdict` is the story's failure, or "" if it passed.
     """
     about = "When it was saved, " + (f"it failed: {verdict}" if verdict else "it passed.")
+    if verdict:
+        steps = [*steps, step("wait", 0.5)]
     lines = [
         '"""A story that was played by hand, with `tester play`. The judge checks every step."""',
         "\n",
         f"def {name}(play_cluster):",
         f"    # {' '.join(about.split())}",
         f"    story = {_call('play_cluster', (), opening)}",
-        *(f"    story.{call}" for call in (*steps, *[step("wait", 0.5)] * bool(verdict))),
+        *(f"    story.{call}" for call in steps),
     ]
     return "\n".join(lines) + "\n"
 

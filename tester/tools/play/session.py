@@ -170,7 +170,8 @@ class Session:
         """
         if not 0 <= seconds <= self.now / 1e9 + 1e-4:
             raise UsageError(f"cannot go back to {seconds:g} s; choose 0 to {self.now / 1e9:.4f} s")
-        at = min(round(seconds * 1e9), self.now - (self.verdict is not None)) // TICK_NS * TICK_NS
+        latest = self.now if self.verdict is None else self.now - 1  # a failed story goes back to before its failure
+        at = min(round(seconds * 1e9), latest) // TICK_NS * TICK_NS
         if self._cut is not None:
             self.steps[-1] = self.steps[-1][0], self._cut
         cut = self._cut if at == self.now else None
@@ -222,7 +223,8 @@ class Session:
         if self.reader.unpruned >= 2 * SHOWN_EVENTS:
             self.reader.prune(SHOWN_EVENTS, event.at)
         self.reader.take(event)
-        self._visible_events += type(event) not in (Annotated, Printed, Saved, Saving)
+        if type(event) not in (Annotated, Printed, Saved, Saving):
+            self._visible_events += 1
 
 
 def _wait(ns: int) -> Step:

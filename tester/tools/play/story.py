@@ -51,7 +51,8 @@ _MOST_CLERKS = 8
 
 def kind_of(flight: Flight) -> str:
     """Returns the name by which steps refer to a message, such as `append_entries` or `append_entries reply`."""
-    return flight.rpc.method.rpartition(".")[2] + " reply" * flight.is_reply
+    method = flight.rpc.method.rpartition(".")[2]
+    return f"{method} reply" if flight.is_reply else method
 
 
 class Story:
@@ -206,8 +207,11 @@ class Story:
         if not self._idle and self._clerks == _MOST_CLERKS:
             return self._leave_out(f"all {_MOST_CLERKS} clerks still wait for their answers")
         self._take_over()
-        self._clerks += not self._idle
-        clerk = self._idle.pop(0) if self._idle else store.clerk()
+        if self._idle:
+            clerk = self._idle.pop(0)
+        else:
+            self._clerks += 1
+            clerk = store.clerk()
 
         def operate() -> None:
             operation(clerk)
