@@ -18,9 +18,20 @@ from typing import Any
 from labrpc.errors import UsageError
 
 __all__ = [
-    "ELECTIVE", "LAB_PACKAGES", "LAB_PARTS", "NAME", "PACKAGES", "PARTS", "TABLE", "Part", "course_folder",
-    "packages_of", "part", "part_of", "set_course_parts",
-]  # fmt: skip
+    "ELECTIVE",
+    "LAB_PACKAGES",
+    "LAB_PARTS",
+    "NAME",
+    "PACKAGES",
+    "PARTS",
+    "TABLE",
+    "Part",
+    "course_folder",
+    "packages_of",
+    "part",
+    "part_of",
+    "set_course_parts",
+]
 
 
 @dataclass(frozen=True)

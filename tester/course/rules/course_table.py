@@ -17,8 +17,18 @@ INSTRUCTOR = "instructor"
 """The name of the table in course.toml that only the instructor's commands read."""
 
 _AT_THE_TOP = (
-    "name", "notice", "parts", "runs", "policy", "threshold", "visibility", "timezone", "due", "risk_cost", "races",
-)  # fmt: skip
+    "name",
+    "notice",
+    "parts",
+    "runs",
+    "policy",
+    "threshold",
+    "visibility",
+    "timezone",
+    "due",
+    "risk_cost",
+    "races",
+)
 _UNDER_LATE = ("percent_per_day", "most_percent", "grace_hours", "slip_days")
 _PLACES = {
     **dict.fromkeys(_AT_THE_TOP, "at the top of the file, above the first [table]"),

@@ -268,10 +268,18 @@ class Store:
             "GROUP BY name, refusal, original, handed_in, digest, days_late, arrival ORDER BY name, min(part)"
         )
         return [
-            Refusal(name, why, original, tuple(sorted(parts.split(","))), handed_in, content or "", days_late,
-                    msgspec.json.decode(arrival or "{}", type=Arrival))
+            Refusal(
+                name,
+                why,
+                original,
+                tuple(sorted(parts.split(","))),
+                handed_in,
+                content or "",
+                days_late,
+                msgspec.json.decode(arrival or "{}", type=Arrival),
+            )
             for name, why, original, parts, handed_in, content, days_late, arrival in rows
-        ]  # fmt: skip
+        ]
 
     def handed_in(self) -> list[Submission | Refusal]:
         return [*self.submissions(), *self.refusals()]
@@ -322,9 +330,19 @@ class Store:
                 "INSERT OR REPLACE INTO outcomes (digest, suite, test, run, seed, part, status, verdict, "
                 "journal_hash, virtual_s, cpu_s, attempts, details, warnings) "
                 "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                (*key, job.part, outcome.status.value, text, outcome.journal_hash, outcome.virtual_s,
-                 outcome.cpu_s, outcome.attempts, details, msgspec.json.encode(outcome.warnings).decode()),
-            )  # fmt: skip
+                (
+                    *key,
+                    job.part,
+                    outcome.status.value,
+                    text,
+                    outcome.journal_hash,
+                    outcome.virtual_s,
+                    outcome.cpu_s,
+                    outcome.attempts,
+                    details,
+                    msgspec.json.encode(outcome.warnings).decode(),
+                ),
+            )
             self._db.execute(f"DELETE FROM artefacts WHERE {_KEY}", key)
             self._db.executemany(
                 "INSERT INTO artefacts VALUES (?, ?, ?, ?, ?, ?, ?)",
@@ -359,11 +377,18 @@ class Store:
             (digest,),
         )
         return [
-            Outcome(Job(*job), Status(status), attempts, verdict=_verdict(text, details), journal_hash=journal_hash,
-                    virtual_s=virtual_s, cpu_s=cpu_s,
-                    warnings=msgspec.json.decode(warnings or "[]", type=tuple[Verdict, ...]))
+            Outcome(
+                Job(*job),
+                Status(status),
+                attempts,
+                verdict=_verdict(text, details),
+                journal_hash=journal_hash,
+                virtual_s=virtual_s,
+                cpu_s=cpu_s,
+                warnings=msgspec.json.decode(warnings or "[]", type=tuple[Verdict, ...]),
+            )
             for *job, status, attempts, text, details, journal_hash, virtual_s, cpu_s, warnings in rows
-        ]  # fmt: skip
+        ]
 
     def artefacts(self, job: Job) -> dict[str, bytes]:
         """Returns the artefacts of `job` by file name. Only a test's first `EXPLAINED` failing runs have any."""

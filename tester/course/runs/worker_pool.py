@@ -35,9 +35,21 @@ _MOST_JOBS = 400
 _MOST_SUBMISSIONS = 40
 """A worker process is replaced after this many jobs or submissions, since it keeps each submission's code in memory."""
 _PASSED_ON = (
-    "HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ", "VIRTUAL_ENV", COURSE_VARIABLE,
-    "LOCALAPPDATA", "SYSTEMROOT", "TEMP", "USERPROFILE", "XDG_CACHE_HOME",
-)  # fmt: skip
+    "HOME",
+    "LANG",
+    "LC_ALL",
+    "LD_LIBRARY_PATH",
+    "PATH",
+    "TMPDIR",
+    "TZ",
+    "VIRTUAL_ENV",
+    COURSE_VARIABLE,
+    "LOCALAPPDATA",
+    "SYSTEMROOT",
+    "TEMP",
+    "USERPROFILE",
+    "XDG_CACHE_HOME",
+)
 """The only environment variables that are passed to workers, and so to the processes in which submissions run."""
 
 

@@ -44,7 +44,7 @@ __all__ = [
     "inner_source",
     "is_archive",
     "plain_name",
-]  # fmt: skip
+]
 
 MOST_FILE = 512 << 10
 """The size limit of one graded file, in bytes."""

@@ -45,9 +45,18 @@ from tester.course.submission.untidy_work import BUNDLE, Candidate, Moved, candi
 from tester.parts import packages_of
 
 __all__ = [
-    "differing_files", "digest_of", "in_child", "read_files", "read_work", "result_of", "take_archives", "take_file",
-    "take_folder", "take_loose", "uncommitted",
-]  # fmt: skip
+    "differing_files",
+    "digest_of",
+    "in_child",
+    "read_files",
+    "read_work",
+    "result_of",
+    "take_archives",
+    "take_file",
+    "take_folder",
+    "take_loose",
+    "uncommitted",
+]
 
 _MOST_ARCHIVES = 8
 """At most this many archives in a student's folder are opened to find the submission."""

@@ -129,14 +129,16 @@ def hunt(
     request = HuntRequest(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, watches=watch)
     names_parts = not where or any(name.upper() in RAFT_PARTS for name in where)
     request.has_dialogues = dialogues and names_parts and exhaustive is None
-    arguments = [
-        *dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget,
-        "-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist", "-qq", "--no-header",
-        f"--color={'yes' if console.is_terminal and not console.no_color else 'no'}",
-        *(["--shrink"] if shrink else []),
-        *([] if seed is None else ["--seed", str(parse_seed(seed))]),
-        *([] if solution is None else ["--solution", str(solution)]),
-    ]  # fmt: skip
+    colour = "yes" if console.is_terminal and not console.no_color else "no"
+    arguments = [*dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget]
+    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist"]
+    arguments += ["-qq", "--no-header", f"--color={colour}"]
+    if shrink:
+        arguments.append("--shrink")
+    if seed is not None:
+        arguments += ["--seed", str(parse_seed(seed))]
+    if solution is not None:
+        arguments += ["--solution", str(solution)]
     code = run_pytest(arguments)
     if code == 3:
         raise HarnessError(

@@ -164,13 +164,14 @@ def _play_failure(
             "fails there"
         )
     at = max(0, failure.virtual_seconds - _BEFORE_THE_VERDICT_S) if at is None else at
-    code = run_pytest([
-        *(word for word in arguments if word != "--check-determinism"), "--servers", "threads",
-        *([] if solution is None else [f"--solution={solution}"]),
-        "-p", "raftlab.plain_imports", "-p", "tester.plugin.play", "-p", "no:xdist",
-        f"--play={at},{failure.journal_hash.count('+')},{port},{int(browser)}",
-        "-qq", "--capture=no", "--no-header", "--no-summary",
-    ])  # fmt: skip
+    arguments = [word for word in arguments if word != "--check-determinism"]
+    arguments += ["--servers", "threads"]
+    if solution is not None:
+        arguments.append(f"--solution={solution}")
+    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.play", "-p", "no:xdist"]
+    arguments.append(f"--play={at},{failure.journal_hash.count('+')},{port},{int(browser)}")
+    arguments += ["-qq", "--capture=no", "--no-header", "--no-summary"]
+    code = run_pytest(arguments)
     if code:
         raise UsageError(
             "cannot open the saved run (see pytest's output above); run this command in the folder where the test "

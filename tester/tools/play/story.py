@@ -34,9 +34,25 @@ __tracebackhide__ = True
 Host = int | str
 
 STEPS = (
-    "wait", "say", "fire_timer", "slow_timers", "elect", "submit", "put", "get", "crash", "restart", "pause", "resume",
-    "partition", "heal", "hold", "deliver", "drop", "double",
-)  # fmt: skip
+    "wait",
+    "say",
+    "fire_timer",
+    "slow_timers",
+    "elect",
+    "submit",
+    "put",
+    "get",
+    "crash",
+    "restart",
+    "pause",
+    "resume",
+    "partition",
+    "heal",
+    "hold",
+    "deliver",
+    "drop",
+    "double",
+)
 """The methods of `Story` that are steps."""
 
 TICK_NS = 100_000

@@ -50,13 +50,13 @@ class ReplayRequest:
         """Repeats the whole run under pytest. Returns 0 if it passed, and 1 if it failed."""
         colour = "yes" if console.is_terminal and not console.no_color else "no"
         plan = Plan(waives_risks=self.ignores_risks)
-        command = [
-            *RunSpec(self.test, self.seed, self.options, plan, self.shrunk).arguments(),
-            "--replay-folder", str(self.folder), f"--color={colour}",
-            "-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist",
-            "-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic",
-            *(["--timeout=0"] if self.breaks else []), *arguments,
-        ]  # fmt: skip
+        command = [*RunSpec(self.test, self.seed, self.options, plan, self.shrunk).arguments()]
+        command += ["--replay-folder", str(self.folder), f"--color={colour}"]
+        command += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist"]
+        command += ["-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic"]
+        if self.breaks:  # time in the debugger must not end the test
+            command.append("--timeout=0")
+        command += arguments
         code = run_pytest(command)
         if code == HARNESS_FAULT:
             raise HarnessError(
