@@ -62,20 +62,20 @@ class Summary:
             for run in group[1:]:
                 mark_as_shown(run.source)
 
-    def _replaces_list_of_failures(self, failures: int, with_verdict: int) -> bool:
+    def _replaces_list_of_failures(self, failures: int, failed_runs: int) -> bool:
         """Whether this summary makes pytest's own list of failed tests unnecessary.
 
         Args:
             failures: the number of failures that pytest has seen.
-            with_verdict: how many of them are runs with a verdict. This summary knows no others.
+            failed_runs: how many of them are runs with a verdict. This summary knows no others.
         """
         if self._kinds:
             return True
-        unwritten = with_verdict - len(self._others)
+        unwritten = failed_runs - len(self._others)
         if unwritten == failures:
             return True
         # pytest's own list cuts each verdict at the edge of the terminal.
-        is_all_on_screen = self._last_screen is not None and with_verdict == failures
+        is_all_on_screen = self._last_screen is not None and failed_runs == failures
         return is_all_on_screen and not _asks_for_a_list(self._reporter.config)
 
     def write(self) -> None:
