@@ -210,13 +210,23 @@ class _ScopeReader:
 
     def _read(self, node: ast.AST, statement: ast.stmt, discarded: list[ast.Call], hidden: frozenset[str]) -> None:
         """Reads a part of `statement`. `hidden` has the variables of the lambdas and comprehensions around it."""
+        self._note_effect(node, statement, discarded, hidden)
+        if isinstance(node, ast.Lambda):
+            hidden |= {_CAPTURED, *(arg.arg for arg in ast.walk(node.args) if isinstance(arg, ast.arg))}
+        elif isinstance(node, _COMPREHENSIONS):
+            hidden |= {name for loop in node.generators for name in assigned_by(loop.target)}
+        for child in header_of(node):
+            is_default = isinstance(child, ast.arguments)  # `lambda peer=peer: …` reads the outer variable at once
+            self._read(child, statement, discarded, frozenset() if is_default else hidden)
+
+    def _note_effect(
+        self, node: ast.AST, statement: ast.stmt, discarded: list[ast.Call], hidden: frozenset[str]
+    ) -> None:
+        """Notes what `node` itself does, without its children."""
         effects = self._effects[statement]
-        is_updated = isinstance(statement, ast.AugAssign) and node is statement.target
         match node:
-            case ast.Name(name, context) if name not in hidden and (is_updated or isinstance(context, ast.Load)):
-                self._read_variable(node, statement, is_later=_CAPTURED in hidden)
-                if is_updated and not _is_text_or_number(statement.value):  # type: ignore[attr-defined]
-                    effects.calls.append(self._call("=", node, node, hidden))  # `log += entries` changes a list
+            case ast.Name(name) if name not in hidden:
+                self._read_name(node, statement, hidden)
             case ast.Attribute(ctx=ast.Load()):
                 effects.reads.update(self._scope.path(node)[-2:])
             case ast.Attribute(ast.Name("self" | "cls"), name):
@@ -229,19 +239,22 @@ class _ScopeReader:
                 effects.reads.add(f".{name}")
             case ast.MatchClass(kwd_attrs=names):
                 effects.reads.update(f".{name}" for name in names)
-            case ast.Call() if _CAPTURED not in hidden:
+            case ast.Call() if _CAPTURED not in hidden:  # the statement does not run the body of a lambda
                 effects.calls.append(self._call_of(node, hidden, is_used=node not in discarded))
             case ast.Yield() | ast.YieldFrom():
                 effects.kind = effects.kind or RETURNS
             case ast.Await():
                 effects.kind = ACTS
-            case ast.Lambda(arguments):
-                hidden |= {_CAPTURED, *(arg.arg for arg in ast.walk(arguments) if isinstance(arg, ast.arg))}
-        if isinstance(node, _COMPREHENSIONS):
-            hidden |= {name for loop in node.generators for name in assigned_by(loop.target)}
-        for child in header_of(node):
-            is_default = isinstance(child, ast.arguments)  # `lambda peer=peer: …` reads the outer variable at once
-            self._read(child, statement, discarded, frozenset() if is_default else hidden)
+
+    def _read_name(self, node: ast.Name, statement: ast.stmt, hidden: frozenset[str]) -> None:
+        """Notes a name that is loaded or updated. Plain assignments are left to `_read_assignments`."""
+        is_later = _CAPTURED in hidden
+        if isinstance(statement, ast.AugAssign) and node is statement.target:
+            self._read_variable(node, statement, is_later=is_later)
+            if not _is_text_or_number(statement.value):  # `log += entries` changes a list
+                self._effects[statement].calls.append(self._call("=", node, node, hidden))
+        elif isinstance(node.ctx, ast.Load):
+            self._read_variable(node, statement, is_later=is_later)
 
     def _read_variable(self, node: ast.Name, statement: ast.stmt, *, is_later: bool) -> None:
         effects, owner = self._effects[statement], self._scope.owner_of(node.id)
