@@ -18,6 +18,7 @@ from labrpc.analysis.races.places import (
     WRITE_ITEM,
     Contents,
     Place,
+    Record,
     pruned,
 )
 from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW, Kinds, Shadows, class_with, is_computed
@@ -127,28 +128,44 @@ class Memory:
         """Checks a write to `place` for races, and records it. If `place` is an attribute, `owner` is its object."""
         locks, write, traits = me.locks, place.write, site[0]
         record = me.epoch, site, locks, None if locks else self._callers(place, site)
-        if place.token is not me.token and write is not None and not me.knows(write[0]):
+        is_checked = place.token is me.token
+        if not is_checked and write is not None and not me.knows(write[0]):
             self.findings.add(place, write, True, record, True)
         whole = None if owner is None else self.shadows.of(owner).get(WHOLE)
-        if place.token is not me.token or place.reads or whole:
-            for read in (
-                place.latest,
-                *place.reads.values(),
-                *([whole.latest, *whole.reads.values()] if whole else ()),
-            ):
-                if read is not None and not me.knows(read[0]):
-                    self.findings.add(place, read, False, record, True)
+        if not is_checked or place.reads or whole:
+            self._check_reads_before(me, place, whole, record)
             place.reads = {}
-        place.write, place.latest, place.token = record, None, me.token if locks or not place.guard else None
+        place.write = record
+        place.latest = None
+        # Without the lock that guards the place, the next access must be checked too.
+        place.token = me.token if locks or not place.guard else None
         self.assigned.add(place.name)
         if locks:
             place.guard = locks
+        if traits & (MARKED | SETS | CLEARS) or place.is_marked:
+            self._release(me, place, traits, write)
+
+    def _check_reads_before(self, me: ThreadClock, place: Place, whole: Place | None, write: Record) -> None:
+        """Reports the reads that race with `write`: those of `place`, and those of the `whole` object around it."""
+        reads = [place.latest, *place.reads.values()]
+        if whole:
+            reads += [whole.latest, *whole.reads.values()]
+        for read in reads:
+            if read is not None and not me.knows(read[0]):
+                self.findings.add(place, read, False, write, True)
+
+    def _release(self, me: ThreadClock, place: Place, traits: int, previous: Record | None) -> None:
+        """Treats a write to a flag or to a variable marked `# race: ok` as a release, as on an atomic variable."""
         if traits & MARKED and traits & INITIALIZES:
             place.is_marked = True
-        if traits & (MARKED | SETS | CLEARS) or place.is_marked:  # this write is a release, as on an atomic variable
-            place.turns += write is not None and (write[1][0] | traits) & (SETS | CLEARS | INITIALIZES) == SETS | CLEARS
-            place.published, place.token = place.published or Clock(), None
-            self.clocks.release(me, place.published)
+        if previous is not None:
+            of_both_writes = previous[1][0] | traits
+            # The change from the constructor's value does not count as a turn.
+            if of_both_writes & (SETS | CLEARS | INITIALIZES) == SETS | CLEARS:
+                place.turns += 1
+        place.published = place.published or Clock()
+        place.token = None
+        self.clocks.release(me, place.published)
 
     def _callers(self, place: Place, site: Any) -> Any:
         """Returns the callers of an unlocked access.
@@ -173,38 +190,33 @@ class Memory:
             self.trail.append((id(container), item, mode >= WRITE_ITEM))
         shadow, epoch, locks = self.shadows.by_id.get(id(container)), me.epoch, me.locks
         contents: Contents = (shadow and shadow.get(CONTENTS)) or self.contents(container)
-        modes = contents.modes
-        if contents.token is me.token and not (site[0] & MARKED or contents.is_marked):
-            record = epoch, site, locks, None
-            modes[mode] = {epoch: record}
-            if mode == WRITE_ALL:
-                contents.write, contents.items = record, {}
+        is_marked = site[0] & MARKED or contents.is_marked
+        if contents.token is not me.token or is_marked:
+            record = epoch, site, locks, None if locks else self._callers(contents, site)
+            self._check_use(me, contents, mode, record)
+            if is_marked:
+                self._publish(me, contents, mode)
+            else:
+                _remember_use(me, contents, mode, record)
             return contents
-        same = modes.get(mode)
-        record = epoch, site, locks, None if locks else self._callers(contents, site)
+        # All earlier accesses are ordered before this one, so it needs no check, and replaces those of its mode.
+        record = epoch, site, locks, None
+        contents.modes[mode] = {epoch: record}
+        if mode == WRITE_ALL:
+            contents.write = record
+            contents.items = {}
+        return contents
+
+    def _check_use(self, me: ThreadClock, contents: Contents, mode: int, record: Record) -> None:
+        """Reports the earlier accesses to a container that race with `record`, and notes which locks guard it."""
+        modes = contents.modes
         for other in CONFLICTS[mode]:
             if other in modes:
                 for earlier in modes[other].values():
                     if not me.knows(earlier[0]):
                         self.findings.add(contents, earlier, other >= WRITE_ITEM, record, mode >= WRITE_ITEM)
-        if locks:
-            contents.guard = locks
-        if site[0] & MARKED or contents.is_marked:
-            self._publish(me, contents, mode)
-            return contents
-        if mode >= WRITE_ITEM:
-            contents.write = record
-        if mode == WRITE_ALL:
-            contents.modes, contents.items = {mode: {epoch: record}}, {}
-        elif same is None or (len(same) == 1 and me.knows(*same)):
-            modes[mode] = {epoch: record}
-        else:
-            if len(same) >= MOST_RECORDS:
-                same = modes[mode] = pruned(same, me)
-            same[epoch] = record
-        may_skip = (locks or not contents.guard) and all(map(me.knows, itertools.chain(*contents.modes.values())))
-        contents.token = me.token if may_skip else None
-        return contents
+        if me.locks:
+            contents.guard = me.locks
 
     def _publish(self, me: ThreadClock, contents: Contents, mode: int) -> None:
         """Orders an access after all earlier writes to a container that is marked `# race: ok`, as a queue would."""
@@ -295,6 +307,25 @@ class Memory:
             if type(name) is str and place is not None and place.write is not None:
                 self.read(me, place, site)
         self.read(me, shadow.get(WHOLE) or shadow.setdefault(WHOLE, Place("", "")), site)
+
+
+def _remember_use(me: ThreadClock, contents: Contents, mode: int, record: Record) -> None:
+    """Adds a checked access to the history of a container, and decides whether the next one needs a check."""
+    epoch = record[0]
+    same = contents.modes.get(mode)
+    if mode >= WRITE_ITEM:
+        contents.write = record
+    if mode == WRITE_ALL:  # it conflicts with every mode, so it can stand for all earlier accesses
+        contents.modes = {mode: {epoch: record}}
+        contents.items = {}
+    elif same is None or (len(same) == 1 and me.knows(*same)):
+        contents.modes[mode] = {epoch: record}
+    else:
+        if len(same) >= MOST_RECORDS:
+            same = contents.modes[mode] = pruned(same, me)
+        same[epoch] = record
+    may_skip = (me.locks or not contents.guard) and all(map(me.knows, itertools.chain(*contents.modes.values())))
+    contents.token = me.token if may_skip else None
 
 
 def _in_slots(owner: object) -> list[object]:
