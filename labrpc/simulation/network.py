@@ -354,24 +354,17 @@ class Network:
             reason = self._closed(source, target)
             if reason:
                 return Fate(number, (), reason)
-        climate, kept = self.climate, self._kept_per_thousand
+        kept = self._kept_per_thousand
         if not self.reliable and link.drop.at(number, 1000, kept) >= kept:
             return Fate(number, (), "lost")  # a drawn 0 must be the benign choice, so high values mean a loss
-        jitter_ns = link.jitter_ns
-        delay = self.latency_ns - self.latency_ns // 4 + (link.jitter.at(number, jitter_ns + 1) if jitter_ns else 0)
-        delay += link.steady[0]
+
+        delay = self._draw_delay(link, number, is_reply)
         if self._lags:
             delay += self._lags.get((source, None), 0) + self._lags.get((source, target), 0)
-        if climate.late_per_thousand:
-            delay += _maybe_draw(link.late, number, climate.late_per_thousand, climate.late_ns) or 0
-        if not self.reliable:
-            delay += link.delay.at(number, climate.delay_ns)
-        held_back = self.long_reordering if is_reply else self.late_requests and link.is_between_servers
-        if held_back and link.reorder.at(number, 1000, _NOT_HELD_BACK) >= _NOT_HELD_BACK:
-            delay += _REORDER_LEAST_NS + link.gap.at(number, _REORDER_MOST_NS - _REORDER_LEAST_NS)
+
         duplicated = self._duplicates_per_thousand
-        if link.is_between_servers and duplicated < climate.duplicated_per_thousand:
-            duplicated = climate.duplicated_per_thousand
+        if link.is_between_servers and duplicated < self.climate.duplicated_per_thousand:
+            duplicated = self.climate.duplicated_per_thousand
         if duplicated:
             later = _maybe_draw(link.duplicate, number, duplicated, _DUPLICATE_LATER_NS)
             if later is not None:
@@ -379,6 +372,22 @@ class Network:
         if source in self._echoes and not is_reply:
             return Fate(number, (delay, delay + self._echoes[source]))
         return tuple.__new__(Fate, (number, (delay,), ""))  # in half the time of Fate(…)
+
+    def _draw_delay(self, link: _Link, number: int, is_reply: bool) -> int:
+        """Returns how long message `number` of `link` is under way, in ns."""
+        climate = self.climate
+        # The usual jitter is up to half of the latency, so starting a quarter below it makes the latency the mean.
+        delay = self.latency_ns - self.latency_ns // 4 + link.steady[0]
+        if link.jitter_ns:
+            delay += link.jitter.at(number, link.jitter_ns + 1)
+        if climate.late_per_thousand:
+            delay += _maybe_draw(link.late, number, climate.late_per_thousand, climate.late_ns) or 0
+        if not self.reliable:
+            delay += link.delay.at(number, climate.delay_ns)
+        may_be_held_back = self.long_reordering if is_reply else self.late_requests and link.is_between_servers
+        if may_be_held_back and link.reorder.at(number, 1000, _NOT_HELD_BACK) >= _NOT_HELD_BACK:
+            delay += _REORDER_LEAST_NS + link.gap.at(number, _REORDER_MOST_NS - _REORDER_LEAST_NS)
+        return delay
 
     def make_late(self, fate: Fate, seconds: float, detail: str, *, is_copy: bool) -> Fate:
         """Returns `fate` with the message delayed by `seconds`.

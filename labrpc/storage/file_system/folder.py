@@ -283,22 +283,30 @@ class Folder(OpenFiles):
         *above, last = [name for name in text.split("/") if name] or ["."]
         start = self.tree.root if text.startswith("/") else self._start(path, dir_fd)
         if isinstance(start, Installed):
-            start, above = self.tree.root, [*filter(None, start.path.split("/")), *above]
+            above = [*filter(None, start.path.split("/")), *above]
+            start = self.tree.root
         if not text:
             raise self._missing(path)
         if creates and self.survives:
             _check_name(last, path)
-        directory = start
-        for name in above:
-            child = _child(directory, name)
-            if child is None and creates and directory.links and self._is_implied(posixpath.join(start.path, *above)):
-                child = self._create(directory, name, DIRECTORY)
-            if child is None or not child.is_directory:
-                raise self._missing(path) if child is None else failure(errno.ENOTDIR, path)
-            directory = child
-        if creates and not directory.links and last not in (".", ".."):
+        directory = self._descend(start, above, path, creates=creates)
+        if creates and not directory.links and last not in (".", ".."):  # nothing can be made in a removed directory
             raise self._missing(path)
         return directory, last, _child(directory, last)
+
+    def _descend(self, start: Inode, names: list[str], path: Any, *, creates: bool) -> Inode:
+        """Returns the directory that `names` lead to from `start`. Errors name the caller's `path`."""
+        directory = start
+        for name in names:
+            child = _child(directory, name)
+            if child is None and creates and directory.links and self._is_implied(posixpath.join(start.path, *names)):
+                child = self._create(directory, name, DIRECTORY)
+            if child is None:
+                raise self._missing(path)
+            if not child.is_directory:
+                raise failure(errno.ENOTDIR, path)
+            directory = child
+        return directory
 
     def _start(self, path: Any, dir_fd: int | None) -> Inode:
         try:
