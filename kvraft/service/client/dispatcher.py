@@ -199,50 +199,55 @@ class Dispatcher:
             self._route.be_impatient(stream.node)
         if batch.HasField("members"):
             self._route.learn(batch.members)
-        has_answers, ok = False, Err.OK
+        has_answers = is_refused = is_busy = False
         for got in batch.got[:]:  # a slice of a repeated field is quicker than its iterator
             has_answers = True
-            for number, value, version in zip(got.ids[:], got.values[:], got.versions[:], strict=False):
-                call = calls.pop(number, None)
-                if call is not None and not call.done.done():
-                    call.done.set_result(Answer(ok if version else Err.NO_KEY, value, version))
-        is_refused = is_busy = False
+            _complete_gets(calls, got)
         for result in batch.results[:]:
             call = calls.pop(result.id, None)
-            if call is None or call.done.done():
+            if call is None or call.done.done():  # it has timed out, or its caller has cancelled it
                 continue
             if result.err == pb.BUSY:
-                call.detail = f"{stream.node}: {result.detail}"
                 is_busy = True
+                call.detail = f"{stream.node}: {result.detail}"
                 self._send_again(call)
             elif result.err == pb.WRONG_LEADER:
-                call.attempts += result.started
-                call.detail = f"{stream.node} is not the leader"
                 is_refused = True
-                if result.leader:
-                    self._route.target = result.leader
-                self._not_answered((call,))
-                self._send_again(call)
+                self._redirect(call, result, stream.node)
             elif result.err == pb.INVALID:
                 call.refuse(result.detail)
             else:
                 has_answers = True
                 err = _ERRORS[result.err]
-                if call.attempts and call.value is not None and err in (Err.VERSION, Err.NO_KEY):
-                    err = Err.MAYBE
+                if call.attempts:
+                    err = _err_of_retry(call, err)
                 call.done.set_result(Answer(err, result.value, result.version))
         if has_answers:
             self._answered()
         if is_refused:
-            self._route.turn_away(stream.node)
-            for call in stream.abandon(is_sound=True):
-                call.attempts += 1
-                self._send_again(call)
-            self._tasks.start(self._retry_soon)
+            self._leave(stream)
         elif is_busy:
             self._tasks.start(self._retry_soon)
         elif self._queue:
             self._wake.set()
+
+    def _redirect(self, call: Call, result: Any, node: str) -> None:
+        """Queues `call` again after `node` has answered that it is not the leader, and follows the node's hint."""
+        if result.started:  # otherwise the operation cannot take effect, and the next attempt counts as the first
+            call.attempts += 1
+        call.detail = f"{node} is not the leader"
+        if result.leader:
+            self._route.target = result.leader
+        self._not_answered((call,))
+        self._send_again(call)
+
+    def _leave(self, stream: Stream) -> None:
+        """Gives up the stream to a node that is not the leader, and retries the operations that it has not answered."""
+        self._route.turn_away(stream.node)
+        for call in stream.abandon(is_sound=True):
+            call.attempts += 1
+            self._send_again(call)
+        self._tasks.start(self._retry_soon)
 
     def _send_again(self, call: Call) -> None:
         self._queue.append(call)
@@ -309,3 +314,18 @@ class Dispatcher:
             self._tasks.start(stream.close)
         elif now - max(silent_since, stream.probed_at) > PROBE_SECONDS + queueing / 2:
             stream.probe()
+
+
+def _complete_gets(calls: dict[int, Call], got: Any) -> None:
+    """Completes the `get` requests that one `Got` message answers, and removes them from `calls`."""
+    ok = Err.OK
+    for number, value, version in zip(got.ids[:], got.values[:], got.versions[:], strict=False):
+        call = calls.pop(number, None)
+        if call is not None and not call.done.done():
+            call.done.set_result(Answer(ok if version else Err.NO_KEY, value, version))
+
+
+def _err_of_retry(call: Call, err: Err) -> Err:
+    """Returns the result of an operation whose earlier attempt may have taken effect, and whose last one got `err`."""
+    is_put = call.value is not None
+    return Err.MAYBE if is_put and err in (Err.VERSION, Err.NO_KEY) else err

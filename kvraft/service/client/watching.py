@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 from typing import Any, Protocol
 
 import grpc.aio
@@ -41,56 +41,103 @@ async def watch(
 ) -> AsyncGenerator[list[Watched], None]:
     """Yields one list for each message from a node, with the values not yielded before. See `AsyncClient.watch`."""
     seen = _Seen()
-    node, failures, lost_at = route.target, 0, time.monotonic()
-    # Why each node has failed since the watch was last served.
-    reasons: dict[str, str] = {}
+    search = _Search(timeout)
+    node = route.target
     expired: dict[str, float] = {}
-    no_room, has_warned = "", False
     while not client.is_closed:
-        is_served, reason = False, "it has ended the watch"
+        is_served = False
+        reason = "it has ended the watch"
         try:
             async with client.connections.open(node) as channel:
                 call = rpc.KVStub(channel).Watch(request, metadata=client.metadata)
-                async with asyncio.timeout(None if timeout is None else lost_at + timeout - time.monotonic()):
+                async with asyncio.timeout(search.seconds_left()):
                     response_seconds = await _accepted(call, node, route, expired)
-                    first = await call.read()
+                    message = await call.read()
                 route.observe(node, response_seconds)  # only now, because `read` raises if the node was unreachable
                 seen.expect_again()
-                while first is not grpc.aio.EOF:
-                    if news := seen.news([first, *first.more], route):
+                while message is not grpc.aio.EOF:
+                    if news := seen.news([message, *message.more], route):
                         yield news
-                    if first.is_ready:
+                    if message.is_ready:
                         if seen.missing:
                             reason = await seen.explain_missing(client)
                             break
-                        if has_warned:
-                            log.warning("the watch is up to date again, at %s", node)
-                        is_served, has_warned = True, False
-                    async with asyncio.timeout(
-                        None if is_served else timeout
-                    ):  # a node may hang while it sends the initial values
-                        first = await call.read()
+                        search.end_warning(node)
+                        is_served = True
+                    # A node may hang while it sends the initial values. After them, silence is normal.
+                    async with asyncio.timeout(None if is_served else timeout):
+                        message = await call.read()
         except grpc.aio.AioRpcError as error:
             raise_if_final(error)
             reason = client.connections.explain(node, error)
-            no_room = reason if is_over_limit(error) else no_room
+            if is_over_limit(error):
+                search.no_room = reason
         except TimeoutError:
-            reason = reasons.get(node, "it does not answer")
-        failures += 1
+            reason = search.reasons.get(node, "it does not answer")
         if is_served:
-            failures, lost_at, reasons, no_room = 0, time.monotonic(), {}, ""
-        reasons[node] = reason
-        nodes, seconds = route.nodes, time.monotonic() - lost_at
-        detail = "; ".join(f"{address}: {text}" for address, text in reasons.items())
-        if failures >= 2 * len(nodes) and no_room:
-            raise Refused(no_room)
-        if timeout is not None and seconds >= timeout:
-            raise Unavailable(with_fork_advice(f"no node has served the watch for {timeout:g} s; {detail}"))
-        if failures >= len(nodes) and seconds >= QUIET_SECONDS and not has_warned:
-            has_warned = True
+            search = _Search(timeout)
+        else:
+            search.failures += 1
+        search.reasons[node] = reason
+        nodes = route.nodes
+        search.give_up_or_warn(len(nodes))
+        node = _next_node(node, nodes)
+        await asyncio.sleep(search.pause_seconds())
+
+
+def _next_node(node: str, nodes: Sequence[str]) -> str:
+    if node not in nodes:  # it has left the cluster
+        return nodes[0]
+    return nodes[(nodes.index(node) + 1) % len(nodes)]
+
+
+class _Search:
+    """One search for a node that serves a watch. It begins with the watch, or when the watch loses its node.
+
+    Attributes:
+        failures: how many attempts have ended before the node served the watch.
+        reasons: why each node has failed.
+        no_room: the latest refusal by a node that has reached its limit, or "".
+    """
+
+    def __init__(self, timeout: float | None) -> None:
+        self._timeout = timeout
+        self._began = time.monotonic()
+        self._has_warned = False
+        self.failures = 0
+        self.reasons: dict[str, str] = {}
+        self.no_room = ""
+
+    def seconds_left(self) -> float | None:
+        return None if self._timeout is None else self._began + self._timeout - time.monotonic()
+
+    def pause_seconds(self) -> float:
+        """Returns how long to wait before the next attempt. The pause doubles with each failure, up to a limit."""
+        shortest, longest = PAUSE_SECONDS
+        return min(shortest * 2.0 ** min(self.failures, 8), longest)
+
+    def give_up_or_warn(self, node_count: int) -> None:
+        """Logs one warning if the search takes long, and ends the search if it is hopeless.
+
+        Raises:
+            Refused: each node was asked twice, and one of them had no room.
+            Unavailable: the time is up.
+        """
+        seconds = time.monotonic() - self._began
+        detail = "; ".join(f"{address}: {text}" for address, text in self.reasons.items())
+        if self.failures >= 2 * node_count and self.no_room:
+            raise Refused(self.no_room)
+        if self._timeout is not None and seconds >= self._timeout:
+            raise Unavailable(with_fork_advice(f"no node has served the watch for {self._timeout:g} s; {detail}"))
+        if self.failures >= node_count and seconds >= QUIET_SECONDS and not self._has_warned:
+            self._has_warned = True
             log.warning("the watch reaches no node that is up to date, and keeps trying; %s", detail)
-        node = nodes[(nodes.index(node) + 1) % len(nodes) if node in nodes else 0]
-        await asyncio.sleep(min(PAUSE_SECONDS[0] * 2 ** min(failures, 8), PAUSE_SECONDS[1]))
+
+    def end_warning(self, node: str) -> None:
+        """Logs that `node` serves the watch, if the search has logged a warning before."""
+        if self._has_warned:
+            log.warning("the watch is up to date again, at %s", node)
+            self._has_warned = False
 
 
 async def _accepted(call: Any, node: str, route: Route, expired: dict[str, float]) -> float:

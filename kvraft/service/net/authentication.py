@@ -98,31 +98,54 @@ class Admission:
         sender, to = str(metadata.get("from", "")), str(metadata.get("to", ""))
         # A node that was added may be the leader before this node has heard of it (thesis §4.1).
         is_possible = sender.isdigit() and (int(sender) >= settings.founding_size) == ("joined" in metadata)
-        predecessors = [str(node) for node in range(settings.id) if settings.peers[node] == settings.peers[settings.id]]
-        if metadata.get("cluster") != settings.cluster:
-            problem = f"this is a node of cluster {settings.cluster!r}, not of {metadata.get('cluster')!r}"
-        elif metadata.get("nodes") != str(settings.founding_size):
-            problem = f"this cluster has {settings.founding_size} nodes, the caller's {metadata.get('nodes')} (--peers)"
-        elif metadata.get("election") != settings.timing.text:
-            timeouts = f"{settings.timing.text} s, the caller's {metadata.get('election')}"
-            problem = f"node {settings.id}'s election timeout is {timeouts} (--election)"
-        elif to != str(settings.id) and to not in predecessors:
-            problem = f"this is node {settings.id}, not {to}: the caller's list of peers differs, or --id is wrong"
-        elif not node.is_started:
+        if problem := self._other_settings(metadata):
+            return self._misfit(problem, context)
+        if not node.is_started:
             return _NOT_STARTED
-        elif is_possible and node.seen.knows_otherwise(int(sender), metadata.get("directory")):
-            problem = lost_its_directory(int(sender))
-            context.set_trailing_metadata((("lost-says", node.seen.record.directory),))
-        elif is_possible and node.members.committed.has_removed(int(sender)):
-            return grpc.StatusCode.NOT_FOUND, REMOVED.format(sender)
-        elif to in predecessors:  # the caller has yet to read of the replacement in its log
+        if is_possible and (refusal := self._former_member_refusal(sender, metadata, context)):
+            return refusal
+        if to in self._predecessors():  # the caller has yet to read of the replacement in its log
             return grpc.StatusCode.UNAVAILABLE, f"node {settings.id} has replaced node {to}"
-        elif not is_possible or int(sender) == settings.id:
+        if not is_possible or int(sender) == settings.id:
             problem = f"node {sender!r} is no peer of node {settings.id} in a cluster of {settings.founding_size}"
-        elif self.is_twin(int(sender), metadata.get("run")):
+            return self._misfit(problem, context)
+        if self.is_twin(int(sender), metadata.get("run")):
             problem = f"another process answers at the address of node {sender}: the caller may be a copy of it"
-        else:
-            node.meets(int(sender), metadata.get("directory"))
-            return int(sender)
+            return self._misfit(problem, context)
+        node.meets(int(sender), metadata.get("directory"))
+        return int(sender)
+
+    def _other_settings(self, metadata: dict[str, Any]) -> str:
+        """Returns how the caller's settings contradict those of this node, or "" if they agree."""
+        settings = self._settings
+        if metadata.get("cluster") != settings.cluster:
+            return f"this is a node of cluster {settings.cluster!r}, not of {metadata.get('cluster')!r}"
+        if metadata.get("nodes") != str(settings.founding_size):
+            return f"this cluster has {settings.founding_size} nodes, the caller's {metadata.get('nodes')} (--peers)"
+        if metadata.get("election") != settings.timing.text:
+            timeouts = f"{settings.timing.text} s, the caller's {metadata.get('election')}"
+            return f"node {settings.id}'s election timeout is {timeouts} (--election)"
+        to = str(metadata.get("to", ""))
+        if to != str(settings.id) and to not in self._predecessors():
+            return f"this is node {settings.id}, not {to}: the caller's list of peers differs, or --id is wrong"
+        return ""
+
+    def _predecessors(self) -> list[str]:
+        """Returns the ids of the nodes that this node has replaced: the earlier ones with the same address."""
+        own_id, peers = self._settings.id, self._settings.peers
+        return [str(node) for node in range(own_id) if peers[node] == peers[own_id]]
+
+    def _former_member_refusal(self, sender: str, metadata: dict[str, Any], context: Any) -> Refusal | None:
+        """Returns a refusal if the caller has lost its directory, or was removed from the cluster."""
+        node = self._node
+        if node.seen.knows_otherwise(int(sender), metadata.get("directory")):
+            context.set_trailing_metadata((("lost-says", node.seen.record.directory),))
+            return self._misfit(lost_its_directory(int(sender)), context)
+        if node.members.committed.has_removed(int(sender)):
+            return grpc.StatusCode.NOT_FOUND, REMOVED.format(sender)
+        return None
+
+    def _misfit(self, problem: str, context: Any) -> Refusal:
+        """Warns of a peer that does not fit into this cluster, and returns the refusal for it."""
         self._warnings.warn(f"refused a peer at {host_of(context)}: {problem}")
         return grpc.StatusCode.FAILED_PRECONDITION, problem
