@@ -33,11 +33,25 @@ __all__ = ["OPTIONS", "PART", "pytest_addhooks", "pytest_load_initial_conftests"
 
 OPTIONS = frozenset(
     {
-        "--check-determinism", "--clock", "--gil-switch-interval", "--ignore-risks", "--journal", "--keep-no-failures",
-        "--no-recording", "--race", "--runs", "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget",
-        "--shrunk", "--solution", "--watch",
+        "--check-determinism",
+        "--clock",
+        "--gil-switch-interval",
+        "--ignore-risks",
+        "--journal",
+        "--keep-no-failures",
+        "--no-recording",
+        "--race",
+        "--runs",
+        "--schedule",
+        "--seed",
+        "--servers",
+        "--shrink",
+        "--shrink-budget",
+        "--shrunk",
+        "--solution",
+        "--watch",
     }
-)  # fmt: skip
+)
 
 _VARIABLES = frozenset(option.lstrip("-").replace("-", "_") for option in OPTIONS)
 """The name under which `config.option` holds each of `OPTIONS`."""
@@ -74,14 +88,8 @@ def pytest_load_initial_conftests(
 
     yield
 
-    plugins = [plugin for plugin in early_config.pluginmanager.get_plugins() if isinstance(plugin, ModuleType)]
-    third_party = [plugin for plugin in plugins if not plugin.__name__.startswith("_pytest.")]
-    used.read(Path(file) for module in third_party if (file := getattr(module, "__file__", None)))
-    values_now = copy.copy(early_config.option)
-    is_worker = vars(values_now).keys() >= _VARIABLES  # a pytest-xdist worker whose controller has loaded the lab
-    unknown = {word.partition("=")[0] for word in parser.parse_known_and_unknown_args(args, values_now)[1]}
-    is_used = bool(used.names or unknown & OPTIONS)
-    if is_worker or "raftlab" in known.plugins or (is_used and _options_are_free(parser, early_config)):
+    used.read(_files_of_other_plugins(early_config))
+    if _needs_the_lab(early_config, parser, args, used):
         if not (known.help or known.version):
             _choose_lab(tests)
         early_config.stash[HAS_OWN_SERVERS_ONLY] = used.names - {"lab_run"} == {"own_cluster"}
@@ -89,6 +97,24 @@ def pytest_load_initial_conftests(
         early_config.pluginmanager.import_plugin("tester.plugin")
     elif not known.help:
         add_settings(parser)  # the project may have them for tests that do not run now
+
+
+def _files_of_other_plugins(config: pytest.Config) -> list[Path]:
+    """Returns the files of the loaded plugins and conftest modules, apart from those of pytest itself."""
+    modules = [plugin for plugin in config.pluginmanager.get_plugins() if isinstance(plugin, ModuleType)]
+    third_party = [module for module in modules if not module.__name__.startswith("_pytest.")]
+    return [Path(file) for module in third_party if (file := getattr(module, "__file__", None))]
+
+
+def _needs_the_lab(config: pytest.Config, parser: pytest.Parser, args: list[str], used: UsedFixtures) -> bool:
+    values = copy.copy(config.option)  # parsing writes into them
+    is_worker = vars(values).keys() >= _VARIABLES  # a pytest-xdist worker whose controller has loaded the lab
+    _, unknown_args = parser.parse_known_and_unknown_args(args, values)
+    if is_worker or "raftlab" in config.known_args_namespace.plugins:
+        return True
+    unknown_options = {word.partition("=")[0] for word in unknown_args}
+    is_used = bool(used.names or unknown_options & OPTIONS)
+    return is_used and _options_are_free(parser, config)
 
 
 def _check_there_is_a_lab(config: pytest.Config, tests: list[Path]) -> None:

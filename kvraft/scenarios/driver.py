@@ -437,22 +437,10 @@ class Run:
         judge_recoveries(happened, recording, until, limit)
         periods = calm_seconds(happened, until, options.election[1])
         fault_free = [second for period in periods for second in recording.between(*period)]
-        if self.scenario.must_install and not self._installed:
-            self._notes.append("no node needed a snapshot, which is what this scenario is about; give it more seconds")
-        if self._upgrades and options.upgrade_from is None:
-            self._notes.append("without --upgrade-from the nodes ran this release from the beginning")
-        if self._installed:
-            self._notes.append(f"nodes brought up to date by a snapshot: {self._installed}")
-        sent = sum(link["bytes"] for name, link in counts.links.items() if "clients" not in name)
-        connections = sum(link["connections"] for link in counts.links.values())
         late = [(at - self.progress.began_at, seconds) for at, seconds in counts.late]
-        if late:
-            total, most = sum(seconds for _, seconds in late), max(seconds for _, seconds in late)
-            self._notes.append(
-                f"this machine held the proxy up {len(late)} times, for {total:.1f} s in all and {most:.1f} s at most"
-            )
         was_stopped = until < options.seconds
-        self._notes.append(f"between nodes {sent / 1e6:.1f} MB, over {connections} connections in all")
+        self._add_notes_on_nodes()
+        self._add_notes_on_network(counts)
         backlog = None
         if options.rate is not None:
             backlog = Backlog.of(
@@ -475,24 +463,43 @@ class Run:
             times_from_call=merged(second.times_from_call for second in fault_free),
             whole_times_from_call=merged(second.times_from_call for second in recording.seconds),
             backlog=backlog,
-            series=[
-                (
-                    stats.done,
-                    stats.failed,
-                    round(stats.times.percentile(50), 5),
-                    round(stats.times.percentile(99), 5),
-                    round(stats.times.largest, 5),
-                    round(recording.gap(number, number + 1), 3),
-                )
-                for number in range(max(int(until), 1))
-                for stats in [recording.second(number)]
-            ],
-            roles=[(round(at - self.progress.began_at, 3), *rest) for at, *rest in self._roles],  # type: ignore[misc]
+            series=[self._row_of_second(number) for number in range(max(int(until), 1))],
+            roles=[(round(at - self.progress.began_at, 3), node, role, term) for at, node, role, term in self._roles],
             notes=self._notes,
             history=recording.path,
             folder=self.folder,
             page=checked.page,
             was_stopped=was_stopped,
+        )
+
+    def _add_notes_on_nodes(self) -> None:
+        if self.scenario.must_install and not self._installed:
+            self._notes.append("no node needed a snapshot, which is what this scenario is about; give it more seconds")
+        if self._upgrades and self.options.upgrade_from is None:
+            self._notes.append("without --upgrade-from the nodes ran this release from the beginning")
+        if self._installed:
+            self._notes.append(f"nodes brought up to date by a snapshot: {self._installed}")
+
+    def _add_notes_on_network(self, counts: Counts) -> None:
+        if stalls := [seconds for _, seconds in counts.late]:
+            total, most = sum(stalls), max(stalls)
+            self._notes.append(
+                f"this machine held the proxy up {len(stalls)} times, for {total:.1f} s in all and {most:.1f} s at most"
+            )
+        sent = sum(link["bytes"] for name, link in counts.links.items() if "clients" not in name)
+        connections = sum(link["connections"] for link in counts.links.values())
+        self._notes.append(f"between nodes {sent / 1e6:.1f} MB, over {connections} connections in all")
+
+    def _row_of_second(self, number: int) -> tuple[int, int, float, float, float, float]:
+        """Returns one item of `Outcome.series`."""
+        second = self.recording.second(number)
+        return (
+            second.done,
+            second.failed,
+            round(second.times.percentile(50), 5),
+            round(second.times.percentile(99), 5),
+            round(second.times.largest, 5),
+            round(self.recording.gap(number, number + 1), 3),
         )
 
     def _promises(
