@@ -36,6 +36,11 @@ __all__ = ["decide_register"]
 _Describe: TypeAlias = Callable[[Any, Any], str]
 _Placed: TypeAlias = "tuple[int, float, float, int]"
 """(position within a chain, call, return, operation)."""
+_Places: TypeAlias = "dict[Any, tuple[_Chain, int]]"
+"""For each value that has a block: its chain, and the position in that chain at which the value is written."""
+
+_WRITES, _SEES, _REPLACES = range(3)
+"""The positions of a block's operations, counted from its write. The chain's next block begins at `_REPLACES`."""
 
 
 @dataclass(slots=True)
@@ -154,75 +159,97 @@ class _Register:
         blocks: dict[Any, None] = {value: None for value in self._sources if self._unique(value)}
         if initial not in self._sources:
             blocks[initial] = None
-        after: dict[Any, Any] = {}
-        glue: dict[Any, int] = {}
+        replaced_by: dict[Any, int] = {}
         for index in sorted(self._done):
             input = operations[index].input
             if input.expected in blocks and input.expected != input.value:
-                if input.expected in after:
-                    return _Conflict(index, glue[input.expected], None)  # two cas operations replaced the same value
-                after[input.expected] = input.value
-                glue[input.expected] = index
-        places: dict[Any, tuple[_Chain, int]] = {}
-        inner = {value for value in after.values() if value in blocks}
-        for root in blocks:
-            if root in inner:
-                continue
-            chain, position, value = _Chain(), 0, root
-            self.chains.append(chain)
-            while True:
-                places[value] = (chain, position)
-                position += 2
-                if value not in after or after[value] not in blocks:
-                    break
-                value = after[value]
-        if len(places) < len(blocks):  # the remaining blocks form a cycle
-            value = next(value for value in inner if value not in places)
-            return _Conflict(self._sources[value][0])
+                if input.expected in replaced_by:  # two cas operations replaced the same value
+                    return _Conflict(index, replaced_by[input.expected], None)
+                replaced_by[input.expected] = index
+        places: _Places = {}
+        if conflict := self._form_chains(blocks, replaced_by, places):
+            return conflict
         for index, operation in enumerate(operations):
             self._put(index, operation, places)
-        if initial in places:
+        if initial in places:  # the initial value is there before any operation is called
             places[initial][0].first = -inf
         self.chains = [chain for chain in self.chains if chain.members]
         return None
 
-    def _put(self, index: int, operation: Operation, places: dict[Any, tuple[_Chain, int]]) -> None:
-        """Adds one operation to its chain, or to `_outside` if it belongs to none.
+    def _form_chains(self, blocks: dict[Any, None], replaced_by: dict[Any, int], places: _Places) -> _Conflict | None:
+        """Joins the blocks into chains, and fills `places`. Returns a conflict if some blocks form a cycle.
 
-        Within a chain, a value is written at an even position and seen at the odd one after it.
+        Args:
+            blocks: the values that have a block.
+            replaced_by: for some of these values, the cas that certainly replaced the value.
         """
+        after = {}
+        for value, index in replaced_by.items():
+            written = self.operations[index].input.value
+            if written in blocks:
+                after[value] = written
+        inner = set(after.values())
+        for root in blocks:
+            if root in inner:
+                continue
+            chain = _Chain()
+            self.chains.append(chain)
+            value, position = root, 0
+            places[value] = (chain, position)
+            while value in after:
+                value = after[value]
+                position += _REPLACES
+                places[value] = (chain, position)
+        if len(places) < len(blocks):  # the remaining blocks have no root, so they form a cycle
+            value = next(value for value in inner if value not in places)
+            return _Conflict(self._sources[value][0])
+        return None
+
+    def _put(self, index: int, operation: Operation, places: _Places) -> None:
+        """Adds one operation to its chain, or to `_outside` if it belongs to none."""
         input, output = operation.input, operation.output
-        certain = operation.return_time is not None
-        if input.op == "read" or (index in self._done and input.expected == input.value):
-            if input.op == "read" and output is None:
-                return
-            value = output.value if input.op == "read" else input.expected
-            if value in places:
-                self._join(places, value, 1, index)
+        has_returned = operation.return_time is not None
+        if input.op == "read":
+            if output is None:
+                pass  # a read without a result says nothing
+            elif output.value in places:
+                self._join(places, output.value, _SEES, index)
             else:
                 self._add_outside(index)
-        elif not certain and input.value not in self._seen:
-            pass  # nobody saw its value, so it need not have taken effect
-        elif input.op == "write":
-            if input.value in places:
-                self._join(places, input.value, 0, index)
-            else:
-                self.exact = False
-                if certain:
-                    self._add_outside(index)
-        elif index not in self._done:
-            self.exact = False
-        else:
-            if input.value in places:
-                self._join(places, input.value, 0, index)
+        elif index in self._done and input.expected == input.value:  # this cas changes nothing, so it is like a read
             if input.expected in places:
-                self._join(places, input.expected, 2, index)
-            if input.value not in places or input.expected not in places:
-                self.exact = False
-                if input.value not in places and input.expected not in places and certain:
-                    self._add_outside(index)
+                self._join(places, input.expected, _SEES, index)
+            else:
+                self._add_outside(index)
+        elif not has_returned and input.value not in self._seen:
+            pass  # nobody saw its value, so it need not have taken effect
+        elif input.op != "write":
+            self._put_cas(index, operation, places)
+        elif input.value in places:
+            self._join(places, input.value, _WRITES, index)
+        elif has_returned:
+            self._add_outside(index)
+        else:
+            self.exact = False
 
-    def _join(self, places: dict[Any, tuple[_Chain, int]], value: Any, offset: int, index: int) -> None:
+    def _put_cas(self, index: int, operation: Operation, places: _Places) -> None:
+        """Adds a cas to the block of the value that it wrote, and to the block of the value that it replaced."""
+        if index not in self._done:  # it failed, or its outcome is unknown
+            self.exact = False
+            return
+        input = operation.input
+        begins_a_block = input.value in places
+        ends_a_block = input.expected in places
+        if begins_a_block:
+            self._join(places, input.value, _WRITES, index)
+        if ends_a_block:
+            self._join(places, input.expected, _REPLACES, index)
+        if not (begins_a_block and ends_a_block):
+            self.exact = False
+        if not (begins_a_block or ends_a_block) and operation.return_time is not None:
+            self._add_outside(index)
+
+    def _join(self, places: _Places, value: Any, offset: int, index: int) -> None:
         chain, position = places[value]
         operation = self.operations[index]
         start, end = operation.call_time, end_of(operation)

@@ -66,95 +66,118 @@ class _Key:
         self.until = until
         self.times: list[float] = []
         """The least solution: t[v] for each version v that may have been replaced."""
-        self.conflict = self._read() or self._lift()
+        self._limit = len(operations)  # no version can be higher, since each one takes a put
+        size = self._limit + 2
+        # These lists are indexed by version. Those whose names end in `_by` hold an operation, or -1 for none.
+        self._low: list[float] = [-inf] * size
+        self._low_by = [-1] * size
+        self._high: list[float] = [inf] * size
+        self._high_by = [-1] * size
+        self._value: list[Any] = [None] * size
+        """The value that a get has seen at each version, or None."""
+        self._seen_by = [-1] * size
+        self._done_by = [-1] * size
+        """The put that has certainly replaced each version."""
+        self._choices: dict[int, list[_Interval]] = {}
+        self._clauses: dict[int, list[tuple[float, float, int]]] = {}
+        """For each version, (return, call, operation) of the puts that expected it and may have found another."""
+        self._required = 0
+        """The highest version that has certainly existed."""
+        self.conflict = self._read() or self._choose() or self._lift()
+
+    # -------------------------------------------------------------- the constraints
 
     def _read(self) -> _Conflict | None:
-        operations, until = self.operations, self.until
-        limit = len(operations)  # no version can be higher, since each one takes a put
-        low: list[float] = [-inf] * (limit + 2)
-        high: list[float] = [inf] * (limit + 2)
-        low_by = [-1] * (limit + 2)
-        high_by = [-1] * (limit + 2)
-        value: list[Any] = [None] * (limit + 2)
-        seen_by = [-1] * (limit + 2)
-        done_by = [-1] * (limit + 2)
-        choices: dict[int, list[_Interval]] = {}
-        clauses: dict[int, list[tuple[float, float, int]]] = {}
-        required = 0
-        for index, operation in enumerate(operations):
+        """Collects the constraints of all operations. Returns the first conflict that needs no solving."""
+        until = self.until
+        for index, operation in enumerate(self.operations):
             start, end, input, output = operation.call_time, operation.return_time, operation.input, operation.output
-            if end is None or end >= until:
+            if end is None or end >= until:  # at `until`, its outcome is not known yet
                 if start > until or (end is not None and output.err in _REFUSED):
-                    continue
+                    continue  # it was not called yet, or will turn out to have had no effect
                 end, output = inf, None
             if input.op == "get":
-                if output is None:
-                    continue
-                version = output.version
-                if output.err == "OK":
-                    if version < 1 or version > limit:
-                        return _Conflict(index, None, version, "nobody")
-                    if version > required:
-                        required = version
-                    known = value[version]
-                    if known is None:
-                        value[version] = output.value
-                        seen_by[version] = index
-                    elif known != output.value:
-                        return _Conflict(index, seen_by[version], version, "value")
-                    if end < high[version - 1]:
-                        high[version - 1] = end
-                        high_by[version - 1] = index
-                elif version != 0 or output.value != "":
-                    return _Conflict(index, None, 0, "nothing")
-                if start > low[version]:
-                    low[version] = start
-                    low_by[version] = index
-                continue
-            version = input.version
-            err = "LOST" if output is None else output.err
-            if err == "OK":
-                if version < 0 or version >= limit:
-                    return _Conflict(index, None, version, "nobody")
-                if done_by[version] >= 0:
-                    return _Conflict(index, done_by[version], version, "twice")
-                done_by[version] = index
-                if version >= required:
-                    required = version + 1
-                if start > low[version]:
-                    low[version] = start
-                    low_by[version] = index
-                if end < high[version]:
-                    high[version] = end
-                    high_by[version] = index
-                continue
-            if err == "NO_KEY":
-                if version == 0:
-                    return _Conflict(index, None, 0, "absent")
-                if start > low[0]:
-                    low[0] = start
-                    low_by[0] = index
-                continue
-            if err != "VERSION" and 0 <= version < limit:
-                choices.setdefault(version, []).append((start, end, index))
-            if err == "LOST":
-                continue
-            if err == "VERSION" or version == 0:  # the key existed afterwards: the put found it or made it
-                required = max(required, 1)
-                if end < high[0]:
-                    high[0] = end
-                    high_by[0] = index
-            if err == "VERSION" and version == 1:  # the key existed, but not at version 1: so at 2 or higher
-                required = max(required, 2)
-                if end < high[1]:
-                    high[1] = end
-                    high_by[1] = index
-            elif 0 < version <= limit and end < high[version]:  # else t[version] <= end in any case
-                clauses.setdefault(version, []).append((end, start, index))
-        self._low, self._high, self._low_by, self._high_by = low, high, low_by, high_by
-        self._value, self._seen_by, self._done_by = value, seen_by, done_by
-        self._choices, self._clauses, self._required = choices, clauses, required
-        return self._choose()
+                conflict = None if output is None else self._read_get(index, start, end, output)
+            elif output is not None and output.err == "OK":
+                conflict = self._read_successful_put(index, start, end, input.version)
+            else:
+                err = "LOST" if output is None else output.err
+                conflict = self._read_other_put(index, start, end, input.version, err)
+            if conflict is not None:
+                return conflict
+        return None
+
+    def _read_get(self, index: int, start: float, end: float, output: Any) -> _Conflict | None:
+        """Adds the bounds of a get: its version was made before it returned, and replaced after it was called."""
+        version = output.version
+        if output.err == "OK":
+            if version < 1 or version > self._limit:
+                return _Conflict(index, None, version, "nobody")
+            if version > self._required:
+                self._required = version
+            known = self._value[version]
+            if known is None:
+                self._value[version] = output.value
+                self._seen_by[version] = index
+            elif known != output.value:
+                return _Conflict(index, self._seen_by[version], version, "value")
+            if end < self._high[version - 1]:
+                self._high[version - 1] = end
+                self._high_by[version - 1] = index
+        elif version != 0 or output.value != "":
+            return _Conflict(index, None, 0, "nothing")
+        if start > self._low[version]:
+            self._low[version] = start
+            self._low_by[version] = index
+        return None
+
+    def _read_successful_put(self, index: int, start: float, end: float, version: int) -> _Conflict | None:
+        """Adds the bounds of a put that has replaced `version` between its call and its return."""
+        if version < 0 or version >= self._limit:
+            return _Conflict(index, None, version, "nobody")
+        if self._done_by[version] >= 0:
+            return _Conflict(index, self._done_by[version], version, "twice")
+        self._done_by[version] = index
+        if version >= self._required:
+            self._required = version + 1
+        if start > self._low[version]:
+            self._low[version] = start
+            self._low_by[version] = index
+        if end < self._high[version]:
+            self._high[version] = end
+            self._high_by[version] = index
+        return None
+
+    def _read_other_put(self, index: int, start: float, end: float, version: int, err: str) -> _Conflict | None:
+        """Adds the constraints of a put that was refused, or whose outcome is unknown. "LOST" means no answer."""
+        if err == "NO_KEY":
+            if version == 0:
+                return _Conflict(index, None, 0, "absent")
+            if start > self._low[0]:
+                self._low[0] = start
+                self._low_by[0] = index
+            return None
+        if err != "VERSION" and 0 <= version < self._limit:
+            self._choices.setdefault(version, []).append((start, end, index))
+        if err == "LOST":  # it need not have reached the key at all
+            return None
+        if err == "VERSION" or version == 0:  # the key existed afterwards: the put found it or made it
+            self._require_replaced(0, end, index)
+        if err == "VERSION" and version == 1:  # the key existed, but not at version 1: so at 2 or higher
+            self._require_replaced(1, end, index)
+        elif 0 < version <= self._limit and end < self._high[version]:  # else t[version] <= end in any case
+            self._clauses.setdefault(version, []).append((end, start, index))
+        return None
+
+    def _require_replaced(self, version: int, end: float, index: int) -> None:
+        """Notes that `version` had been replaced when operation `index` returned at `end`."""
+        if version >= self._required:
+            self._required = version + 1
+        if end < self._high[version]:
+            self._high[version] = end
+            self._high_by[version] = index
+
+    # -------------------------------------------------------------- the least solution
 
     def _choose(self) -> _Conflict | None:
         """Finds the puts that may have created each version, and the highest possible version."""

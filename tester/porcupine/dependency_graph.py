@@ -93,21 +93,44 @@ class DependencyGraph:
             if anomaly := self._add(index):
                 return anomaly
         self._find_candidates()
+        return self._add_proven_writers() or self._add_edges()
+
+    def _add_proven_writers(self) -> Anomaly | None:
+        """Adds each operation with an unknown outcome that is the only possible writer of a version that was read."""
         unexplained = deque(self.readers)
         while unexplained:
             version = unexplained.popleft()
-            if version in self.writers or not version[1]:
+            if version in self.writers or version[1] == 0:  # version 0 means that the key is missing
                 continue
-            able = [index for index in self.candidates[version] if not self._misreaders(index, version)]
-            able = [index for index in able if self.writers.keys().isdisjoint(self.made_by(index))] or able[:1]
+            able = self._possible_writers(version)
             if len(able) > 1:
                 continue
-            if anomaly := self._add(able[0]) if able else self._dirty_read(self.readers[version][0], version):
+            reader = self.readers[version][0]
+            if not able:
+                return self._dirty_read(reader, version)
+            writer = able[0]
+            if anomaly := self._add(writer):
                 return anomaly
-            self.witnesses[able[0]] = self.readers[version][0]
-            unexplained += self.claims[able[0]].versions.items()
+            self.witnesses[writer] = reader
+            unexplained += self.claims[writer].versions.items()  # what it has read needs a writer too
+        return None
+
+    def _possible_writers(self, version: Version) -> list[int]:
+        """Returns the candidates that would write what the readers of `version` saw, and that have no rival.
+
+        A rival has already written one of the candidate's other versions. If each candidate has a rival, the first
+        candidate is returned, so that `_add` reports the lost update.
+        """
+        fitting = [index for index in self.candidates[version] if not self._misreaders(index, version)]
+        unrivalled = [index for index in fitting if self.writers.keys().isdisjoint(self.made_by(index))]
+        return unrivalled or fitting[:1]
+
+    def _add_edges(self) -> Anomaly | None:
+        """Puts each reader after the writer of its version, and before the writer of the next one."""
         for version, readers in self.readers.items():
-            writer, overwriter = self.writers.get(version), self.writers.get((version[0], version[1] + 1))
+            key, number = version
+            writer = self.writers.get(version)
+            overwriter = self.writers.get((key, number + 1))
             if writer is not None and (wrong := self._misreaders(writer, version)):
                 return self._dirty_read(wrong[0], version)
             for reader in readers:

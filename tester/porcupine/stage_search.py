@@ -63,6 +63,13 @@ _Path: TypeAlias = "tuple[_Path, int, int] | None"
 _Configuration: TypeAlias = "tuple[int, int, Any]"
 """(used, credited, state). The stage is known from the context."""
 
+# The next two are plain tuples, because the search builds them at each step and a named tuple is slower to build.
+_Reached: TypeAlias = "tuple[int, int, int, Any, _Path]"
+"""(stage, used, credited, state, path): a configuration, and the steps that have led to it."""
+
+_Branching: TypeAlias = "tuple[int, int, int, Any, _Path, list[int]]"
+"""The items of `_Reached`, followed by the candidates that have not been tried in that configuration."""
+
 _JUST_RETURN = -1
 """A special candidate that takes no step: the operation simply returns, since it has credit."""
 _PAUSE = 500
@@ -132,96 +139,102 @@ class StageSearch:
         if not timeline.stages:
             self.verdict = CheckResult.OK
             return
-        traits = self.traits if self._trusted else [_without_states(trait) for trait in self.traits]
-        for index, trait in enumerate(traits):
-            if trait.blind and not trait.observer:
-                self._constant[index] = self.merged(timeline.call_stage[index], stepper.apply(stepper.initial, index))
-        opened = self._opened = OpenOperations(timeline, traits, identical(stepper, traits, self._constant))
-        order, bits, kinds, stages = timeline.order, timeline.bit, opened.kind, timeline.stages
-        foresight = self.foresight
-        last_choosy = max(
-            (
-                timeline.rank[index]
-                for index, trait in enumerate(traits)
-                if not (trait.total or trait.blind) and trait.only_in is ANY_STATE
-            ),
-            default=-1,
-        )
-
-        stage = used = 0
+        self._prepare()
+        order, bits = timeline.order, timeline.bit
         state = self.merged(0, stepper.initial)
-        path: _Path = None
-        opened.arrive(0)
-        credited = self._credit_new(0, state, 0)
-        stack: list[tuple[int, int, int, Any, _Path, list[int]]] = []  # configurations with the steps not tried yet
+        self._opened.arrive(0)
+        reached: _Reached | None = (0, 0, self._credit_new(0, state, 0), state, None)
+        stack: list[_Branching] = []
         memo = Memo()
-        while True:
-            # Let operations return that are used, or that are credited and cannot be used any more.
-            undecided = False
-            while True:
-                index = order[stage]
-                bit = bits[index]
-                if used & bit:
-                    used ^= bit
-                elif credited & bit:
-                    kind = kinds[index]
-                    if not (
-                        kind <= LOOKING
-                        or (
-                            kind == BLIND
-                            and foresight is not None
-                            and last_choosy <= stage
-                            and not foresight.matters(stage + 1, self._constant[index])
-                        )
-                    ):
-                        undecided = True
-                        break
-                    credited ^= bit
-                else:
-                    break
-                stage += 1
-                if stage == stages:
-                    self._succeed(path)
-                    return
-                credited, state = self._enter(stage, used, credited, state)
+        while reached is not None:
+            stage, used, credited, state, path = self._let_operations_return(reached)
+            if stage == timeline.stages:
+                self._succeed(path)
+                return
             if stage > self.deepest:
-                self.deepest, self._deepest_path, self.last_progress = stage, path, self.configurations
+                self.deepest, self._deepest_path = stage, path
+                self.last_progress = self.configurations
             self.configurations += 1
             if self.configurations % _PAUSE == 0:
                 yield
 
+            # With an empty stack the search never comes back to an earlier configuration, so its states can go.
             if not stack and (memo.forget() or stepper.boxed):
                 stepper.forget([state, stepper.initial, *self._constant.values()])
             if not stack or memo.admits(stage, state, used, credited):
                 candidates = self._candidates(stage, used, credited, state)
-                if undecided:  # the operation may return on its credit, but a step could also use it
+                if credited & bits[order[stage]]:  # the operation may return on its credit, but a step could use it
                     candidates.append(_JUST_RETURN)
                 if candidates:
                     stack.append((stage, used, credited, state, path, candidates))
-            after: _Configuration | None = None
-            while stack and after is None:
-                there, used, credited, state, path, candidates = stack[-1]
-                index = candidates.pop()
-                if not candidates:
-                    stack.pop()
-                if there < stage:
-                    opened.retreat(stage, there)
-                    stage = there
-                if index != _JUST_RETURN:
-                    after = self._step(stage, used, credited, state, index)
-                    path = (path, stage, index)
-                elif stage + 1 == stages:
-                    self._succeed(path)
-                    return
-                else:
-                    credited ^= bits[order[stage]]
-                    stage += 1
-                    after = used, *self._enter(stage, used, credited, state)
-            if after is None:
-                self.verdict = CheckResult.ILLEGAL
-                self.stuck = order[self.deepest]
-                return
-            used, credited, state = after
+            reached = self._take_next_step(stack, stage)
+        self.verdict = CheckResult.ILLEGAL
+        self.stuck = order[self.deepest]
+
+    def _prepare(self) -> None:
+        """Computes what the search needs to know about the operations."""
+        timeline, stepper = self.timeline, self.stepper
+        traits = self.traits if self._trusted else [_without_states(trait) for trait in self.traits]
+        for index, trait in enumerate(traits):
+            if trait.blind and not trait.observer:
+                self._constant[index] = self.merged(timeline.call_stage[index], stepper.apply(stepper.initial, index))
+        self._opened = OpenOperations(timeline, traits, identical(stepper, traits, self._constant))
+        choosy = (
+            index
+            for index, trait in enumerate(traits)
+            if not (trait.total or trait.blind) and trait.only_in is ANY_STATE
+        )
+        self._last_choosy = max(map(timeline.rank.__getitem__, choosy), default=-1)
+        """The stage at which the last choosy operation returns."""
+
+    def _let_operations_return(self, reached: _Reached) -> _Reached:
+        """Moves on to the first stage whose operation needs a decision, or beyond the last stage."""
+        stage, used, credited, state, path = reached
+        timeline = self.timeline
+        while stage < timeline.stages:
+            index = timeline.order[stage]
+            bit = timeline.bit[index]
+            if used & bit:
+                used ^= bit
+            elif credited & bit and (self._opened.kind[index] <= LOOKING or self._is_useless(stage, index)):
+                credited ^= bit
+            else:
+                break
+            stage += 1
+            if stage < timeline.stages:
+                credited, state = self._enter(stage, used, credited, state)
+        return stage, used, credited, state, path
+
+    def _is_useless(self, stage: int, index: int) -> bool:
+        """Whether nothing is gained by using the credited operation that returns at `stage` (skip 4 above)."""
+        if self._opened.kind[index] != BLIND or self.foresight is None:
+            return False
+        return self._last_choosy <= stage and not self.foresight.matters(stage + 1, self._constant[index])
+
+    def _take_next_step(self, stack: list[_Branching], stage: int) -> _Reached | None:
+        """Takes the newest step on `stack` that is possible, going back from `stage` if necessary.
+
+        Returns None if no step is left.
+        """
+        while stack:
+            there, used, credited, state, path, candidates = stack[-1]
+            index = candidates.pop()
+            if not candidates:
+                stack.pop()
+            if there < stage:
+                self._opened.retreat(stage, there)
+                stage = there
+            if index == _JUST_RETURN:
+                credited ^= self.timeline.bit[self.timeline.order[stage]]
+                stage += 1
+                if stage < self.timeline.stages:
+                    credited, state = self._enter(stage, used, credited, state)
+                return stage, used, credited, state, path
+            after = self._step(stage, used, credited, state, index)
+            if after is not None:
+                used, credited, state = after
+                return stage, used, credited, state, (path, stage, index)
+        return None
 
     def _enter(self, stage: int, used: int, credited: int, state: Any) -> tuple[int, Any]:
         """Moves on to `stage` and returns the new (credited, state). The state is merged if it no longer matters."""
