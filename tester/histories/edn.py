@@ -104,6 +104,7 @@ def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True
         EdnError: the text is not EDN. If something is never closed, the message names the line where it opens.
     """
     atoms: dict[str, Any] = {}
+    """A cache of the parsed tokens. A history repeats few of them many times."""
     outer: list[tuple[str, int, list[Any] | None]] = []
     """A stack of the open brackets, and of the tags whose form has not been read yet.
 
@@ -115,28 +116,24 @@ def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True
         for token in tokens:
             value = atoms.get(token, _NOTHING)
             if value is _NOTHING:
-                if token in _CLOSES or (token[:1] == "#" and token[1:2] not in "#\"'<"):
-                    if len(outer) > _DEEPEST:
-                        raise EdnError(f"line {number}: nested more than {_DEEPEST} deep")
-                    outer.append((token, number, items))
-                    items = None if token not in _CLOSES or (unwrap and len(outer) == 1 and token in "[(") else []
+                if token in _CLOSES or (token[:1] == "#" and token[1:2] not in "#\"'<"):  # a bracket or a tag
+                    items = _opened(outer, items, token, number, unwrap)
                     continue
-                if not token or token[0] == ";":
+                if token[:1] in ("", ";"):  # the end of the line, or a comment
                     continue
                 if token in "])}":
                     value, items = _closed(outer, items, token, number)
-                    if value is _NOTHING:
+                    if value is _NOTHING:  # an unwrapped collection, whose items have been yielded
                         continue
                 else:
-                    if len(atoms) > _MOST_ATOMS:
-                        atoms.clear()
-                    value = atoms[token] = _atom(token, number)
+                    value = _add_atom(atoms, token, number)
+            # The form is complete. The tags before it are applied, and then it joins its collection or is yielded.
             while items is None:
                 if not outer or outer[-1][0] in _CLOSES:
                     yield number, value
                     break
                 tag, _, items = outer.pop()
-                if tag == "#_":
+                if tag == "#_":  # this tag discards its form
                     break
                 value = _tagged(tag, value)
             else:
@@ -173,6 +170,24 @@ def _rest_of_string(beginning: str, first: int, numbered: Iterator[tuple[int, st
         if _STRING_END.match(line):
             return number, "".join(pieces)
     raise EdnError(f"line {first}: the string that opens here is never closed")
+
+
+def _add_atom(atoms: dict[str, Any], token: str, line: int) -> Any:
+    """Parses `token`, and keeps the result in the cache `atoms`."""
+    if len(atoms) > _MOST_ATOMS:  # most times and indices occur only once
+        atoms.clear()
+    value = atoms[token] = _atom(token, line)
+    return value
+
+
+def _opened(outer: list[Any], items: list[Any] | None, token: str, line: int, unwrap: bool) -> list[Any] | None:
+    """Begins a collection or a tagged form. Returns the list for its items, or None if it collects none."""
+    if len(outer) > _DEEPEST:
+        raise EdnError(f"line {line}: nested more than {_DEEPEST} deep")
+    outer.append((token, line, items))
+    is_tag = token not in _CLOSES
+    is_unwrapped = unwrap and len(outer) == 1 and token in "[("
+    return None if is_tag or is_unwrapped else []
 
 
 def _closed(outer: list[Any], items: list[Any] | None, bracket: str, line: int) -> tuple[Any, list[Any] | None]:

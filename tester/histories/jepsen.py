@@ -22,7 +22,7 @@ from typing import Any, Final, NamedTuple
 from labrpc.errors import UsageError
 from tester.histories.edn import Symbol, text_of
 from tester.histories.jepsen_events import JepsenEvent
-from tester.histories.jepsen_notation import NOTATIONS, is_pair, pair
+from tester.histories.jepsen_notation import NOTATIONS, Notation, is_pair, pair
 from tester.porcupine.model import Operation
 
 __all__ = ["JepsenOptions", "Understood", "fitting_models", "refuse_list_append", "understand"]
@@ -88,52 +88,89 @@ def understand(events: Sequence[JepsenEvent], model_name: str, options: JepsenOp
     events, times = _in_order(events, options, found)
     calls = _calls(events)
     notation = NOTATIONS[model_name]
-    has_keys = _has_keys(calls, model_name, options, found)
-    input_of, output_of = (functools.lru_cache(4096)(parse) for parse in (notation.input_of, notation.output_of))
-    failed_cas = nil_reads = 0
-    for asked, called, client, answer, returned in calls:
+    converter = _Converter(notation, times, options, has_keys=_has_keys(calls, model_name, options, found))
+    for call in calls:
+        asked = call.asked
         op = notation.ops.get(asked.function)
         if op is None:
             raise _unknown_operation(asked, model_name, events)
-        ending, result = ("info", None) if answer is None else (answer.type, answer.value)
-        if answer is not None and ending == "fail":
-            may_have_compared = op == "cas" and answer.error is None and result == asked.value
-            failed_cas += may_have_compared
-            if not (may_have_compared and options.failed_cas_compared):
-                continue
         try:
-            if ending == "info":
-                if asked.function == "drain":
-                    raise ValueError("has an unknown outcome, so nobody knows how many values it took")
-                if op not in _OBSERVERS:
-                    key, value = pair(asked.value, "key value") if has_keys else (asked.key, asked.value)
-                    found.operations.append(Operation(client, input_of(op, value, key), times[called]))
-                continue
-            assert answer is not None
-            key, value, result = _keyed(asked, answer) if has_keys else (asked.key, asked.value, result)
-            key = answer.key if key is None else key
-            if op == "read" and result is None:
-                nil_reads += 1
-                if options.skip_nil_reads:
-                    continue
-            elif result != value and op in ("write", "cas", "enqueue") and not notation.has_pairs:
-                value = _written(value, result)
-            input = input_of(op, value, key)
-            if asked.function == "drain":
-                for name, item in _drained(client, result):
-                    found.operations.append(Operation(name, input, times[called], output_of(op, item), times[returned]))
-            else:
-                output = output_of(op, result) if ending == "ok" else notation.refused
-                found.operations.append(Operation(client, input, times[called], output, times[returned]))
+            converter.add(op, call)
         except ValueError as error:
             raise UsageError(f"line {asked.line}: :{asked.function} {error}") from error
-    if failed_cas and not options.failed_cas_compared:
-        found.unused = f"Left out: {failed_cas:,} failed cas. If each found another value, add --failed-cas-compared."
-    if nil_reads and not options.skip_nil_reads:
-        found.others["a read of nil says nothing, as in Knossos: --skip-nil-reads"] = replace(
-            options, skip_nil_reads=True
-        )
+    found.operations = converter.operations
+    if converter.failed_cas and not options.failed_cas_compared:
+        advice = "If each found another value, add --failed-cas-compared."
+        found.unused = f"Left out: {converter.failed_cas:,} failed cas. {advice}"
+    if converter.nil_reads and not options.skip_nil_reads:
+        assumption = "a read of nil says nothing, as in Knossos: --skip-nil-reads"
+        found.others[assumption] = replace(options, skip_nil_reads=True)
     return found
+
+
+class _Converter:
+    """Converts calls to operations, and counts the calls whose meaning depends on an option.
+
+    Attributes:
+        failed_cas: how many cas calls have failed in a way that may mean that the comparison failed.
+        nil_reads: how many reads have found nil.
+    """
+
+    def __init__(self, notation: Notation, times: Sequence[Any], options: JepsenOptions, *, has_keys: bool) -> None:
+        self._notation = notation
+        self._times = times
+        self._options = options
+        self._has_keys = has_keys
+        self._input_of = functools.lru_cache(4096)(notation.input_of)
+        self._output_of = functools.lru_cache(4096)(notation.output_of)
+        self.operations: list[Operation] = []
+        self.failed_cas = 0
+        self.nil_reads = 0
+
+    def add(self, op: str, call: _Call) -> None:
+        """Adds the operations that `call` stands for, if there are any. `op` is the model's name for its function.
+
+        Raises:
+            ValueError: the call does not fit the model, or its completion does not fit the call.
+        """
+        answer = call.answer
+        if answer is None or answer.type == "info":
+            self._add_unknown(op, call)
+        elif answer.type != "fail":
+            self._add_completed(op, call, answer)
+        elif op == "cas" and answer.error is None and answer.value == call.asked.value:
+            self.failed_cas += 1
+            if self._options.failed_cas_compared:
+                self._add_completed(op, call, answer)
+
+    def _add_unknown(self, op: str, call: _Call) -> None:
+        asked = call.asked
+        if asked.function == "drain":
+            raise ValueError("has an unknown outcome, so nobody knows how many values it took")
+        if op in _OBSERVERS:  # it has neither an effect nor a result
+            return
+        key, value = pair(asked.value, "key value") if self._has_keys else (asked.key, asked.value)
+        self.operations.append(Operation(call.client, self._input_of(op, value, key), self._times[call.called]))
+
+    def _add_completed(self, op: str, call: _Call, answer: JepsenEvent) -> None:
+        asked = call.asked
+        key, value, result = _keyed(asked, answer) if self._has_keys else (asked.key, asked.value, answer.value)
+        if key is None:
+            key = answer.key
+        if op == "read" and result is None:
+            self.nil_reads += 1
+            if self._options.skip_nil_reads:
+                return
+        elif result != value and op in ("write", "cas", "enqueue") and not self._notation.has_pairs:
+            value = _written(value, result)
+        input = self._input_of(op, value, key)
+        call_time, return_time = self._times[call.called], self._times[call.returned]
+        if asked.function == "drain":
+            for client, item in _drained(call.client, result):
+                self.operations.append(Operation(client, input, call_time, self._output_of(op, item), return_time))
+        else:
+            output = self._output_of(op, result) if answer.type == "ok" else self._notation.refused
+            self.operations.append(Operation(call.client, input, call_time, output, return_time))
 
 
 def _written(value: Any, result: Any) -> Any:
