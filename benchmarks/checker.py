@@ -127,7 +127,8 @@ def _cases() -> list[Case]:
     cases = [*_with_both_models(), Case("6 logs of appends, 1 to 50 clients, sum", "string", _strings)]
     sizes = [(1_000, 50, 1), (10_000, 15, 1), *product([100_000], (5, 15, 50), (1, 10))]
     for operations, clients, keys in sizes:
-        title = f"versioned kv, {operations:,} operations, {keys} key{'s' * (keys > 1)}, {clients} clients"
+        noun = "keys" if keys > 1 else "key"
+        title = f"versioned kv, {operations:,} operations, {keys} {noun}, {clients} clients"
         cases.append(Case(title, "kv", _kv(operations, clients, keys)))
     for clients in (5, 15, 50):
         title = f"versioned kv, 100,000 operations, 1 key, {clients} clients"

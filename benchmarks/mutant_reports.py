@@ -116,12 +116,14 @@ def main() -> None:
         for name, futures in pending.items():
             runs = [future.result() for future in futures]
             print(f"{name:48}", "  |  ".join(map(_cell, runs)), flush=True)
-            rows += [list(filter(None, runs))] * all(runs)
+            if all(runs):
+                rows.append(list(filter(None, runs)))
             if options.keep and runs[0]:
                 options.keep.mkdir(parents=True, exist_ok=True)
                 difference = mutants.find(ROOT / mutants.FOLDER, name).difference(ROOT)
                 (options.keep / f"{name}.txt").write_text(f"{runs[0].text}\n\n{difference}\n", encoding="utf-8")
-    print(f"\n{len(rows)} of {len(names)} mutants fail{' in both checkouts' * (len(roots) > 1)}")
+    where = " in both checkouts" if len(roots) > 1 else ""
+    print(f"\n{len(rows)} of {len(names)} mutants fail{where}")
     for number, root in enumerate(roots if rows else ()):
         _print_summary(root, [row[number] for row in rows])
     if options.against and rows:

@@ -102,7 +102,8 @@ class LargeClients:
         while version < CHANGES:
             answer = await stub.Put(pb.PutRequest(key="watched", value=VALUE, version=version))
             self._count(answer)
-            version += answer.err == pb.OK
+            if answer.err == pb.OK:
+                version += 1
 
     def _put(self) -> Any:
         """A put that goes through the log, but does not make the store grow: most are answered VERSION."""

@@ -101,7 +101,7 @@ class Configuration:
         # If the shards do not divide evenly, the groups that own the most shards now get one extra.
         share, extra = divmod(SHARDS, len(groups))
         largest_first = sorted(groups, key=lambda group: (-self.shards.count(group), group))
-        room = {group: share + (place < extra) for place, group in enumerate(largest_first)}
+        room = {group: share + 1 if place < extra else share for place, group in enumerate(largest_first)}
         shards, moving = list(self.shards), []
         for shard, group in enumerate(shards):
             if room.get(group):

@@ -112,10 +112,12 @@ def find_python(*, only_this: bool = False) -> Python:
     needed = f"the lab needs Python {OLDEST[0]}.{OLDEST[1]} or newer"
     found = f"{sys.executable} is {sys.version_info[0]}.{sys.version_info[1]}"
     other = {"darwin": " or with `brew install python`", "linux": " or with your package manager"}.get(sys.platform, "")
-    raise SetUpError(
-        f"{needed}, but {found}{'' if only_this else ', and no newer one was found'}\n"
-        f"install one from https://www.python.org/downloads/{other}, then run this again{' with it' * only_this}"
-    )
+    if only_this:
+        again = "run this again with it"
+    else:
+        found += ", and no newer one was found"
+        again = "run this again"
+    raise SetUpError(f"{needed}, but {found}\ninstall one from https://www.python.org/downloads/{other}, then {again}")
 
 
 def _candidates(only_this: bool) -> Iterator[str]:

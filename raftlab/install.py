@@ -51,7 +51,7 @@ def main(folder: Path) -> None:
             environment.set_up(install)
     if not options.quiet:
         quoted = f'"{folder}"' if os.name == "nt" else shlex.quote(str(folder))
-        commands = [*[f"cd {quoted}"] * (Path.cwd().resolve() != folder), ACTIVATE]
+        commands = [ACTIVATE] if Path.cwd().resolve() == folder else [f"cd {quoted}", ACTIVATE]
         print("the environment is ready; activate it in each new shell. Next:")
         for command in (*commands, "tester demo" if is_project else FIRST_TEST):
             print(f"  {command}")

@@ -81,7 +81,8 @@ class HeldMessages:
 
     def double(self, flight: Flight) -> Flight:
         """Duplicates the message. Holds the new copy back, and returns it."""
-        flight.rpc.copies += not flight.is_reply
+        if not flight.is_reply:
+            flight.rpc.copies += 1
         self.held.append(flight._replace(sequence=self._next_sequence()))
         return self.held[-1]
 

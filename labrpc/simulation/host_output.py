@@ -95,8 +95,13 @@ class HostOutput:
 
     def renumbered(self, event: int) -> int:
         """Returns the number that an event of the run's journal has in `with_last_output()`."""
-        tails = ((bisect_left(tail.events, event, key=itemgetter(0)), tail.dropped) for tail in self._tails.values())
-        return event + sum(earlier + bool(earlier and dropped) for earlier, dropped in tails)
+        number = event
+        for tail in self._tails.values():
+            earlier = bisect_left(tail.events, event, key=itemgetter(0))
+            number += earlier
+            if earlier and tail.dropped:
+                number += 1  # the line that says how many lines are left out
+        return number
 
     def _late(self) -> list[tuple[int, _Output]]:
         late: list[tuple[int, int, _Output]] = []

@@ -42,7 +42,7 @@ class GreenThread:
         "wanted_lock",
         "woken",
         "work",
-    )  # fmt: skip
+    )
 
     def __init__(self, ident: int, name: str) -> None:
         self.ident = ident

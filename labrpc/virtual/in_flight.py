@@ -32,7 +32,8 @@ class InFlight(HeldMessages):
 
     def drop(self, flight: Flight) -> None:
         self._take(flight)
-        flight.rpc.copies -= not flight.is_reply
+        if not flight.is_reply:
+            flight.rpc.copies -= 1
         if all(other.message != flight.message for other in self.all()) and (flight.is_reply or not flight.rpc.arrived):
             self._coordinator.rpcs.drop(flight.rpc, flight.message, "lost")
 

@@ -270,7 +270,8 @@ class VariableWatch:
             if undone is not None and not self._has_finished(thread):
                 self.suspicions.append(suspicion)
                 continue
-            self._repeats += report.site in self._reported
+            if report.site in self._reported:
+                self._repeats += 1
             self._reported.add(report.site)
             in_this_step.add(report.site)
             report.at = max(report.at, began)

@@ -357,6 +357,20 @@ class Raced(_Frame):
 
 
 Effect = (
-    Call | Answer | Save | Saved | Apply | ControlResult | Output | FileChange | DiskChange
-    | Annotation | AnnotationEnd | Diagnosis | Packet | Consumed | Busy | Raced
-)  # fmt: skip
+    Call
+    | Answer
+    | Save
+    | Saved
+    | Apply
+    | ControlResult
+    | Output
+    | FileChange
+    | DiskChange
+    | Annotation
+    | AnnotationEnd
+    | Diagnosis
+    | Packet
+    | Consumed
+    | Busy
+    | Raced
+)

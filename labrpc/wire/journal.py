@@ -187,9 +187,22 @@ class Reported(_Event):
 
 
 Event = (
-    Booted | Stopped | Sent | Delivered | Dropped | Saving | Saved | Applied | Controlled | Returned | Faulted
-    | Printed | Annotated | AnnotationEnded | Reported
-)  # fmt: skip
+    Booted
+    | Stopped
+    | Sent
+    | Delivered
+    | Dropped
+    | Saving
+    | Saved
+    | Applied
+    | Controlled
+    | Returned
+    | Faulted
+    | Printed
+    | Annotated
+    | AnnotationEnded
+    | Reported
+)
 
 OUTPUT = (Printed, Annotated, AnnotationEnded)
 """Events that debugging code adds to a run."""

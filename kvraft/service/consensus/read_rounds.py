@@ -93,7 +93,10 @@ class ReadRounds:
             voters = raft.membership.voters
             connected = [peer for peer in voters if peer != raft.me and self._sender.is_connected(peer)]
             connected.sort(key=raft.heard_at.__getitem__, reverse=True)
-            for peer in connected[: majority(len(voters)) - (raft.me in voters)]:
+            needed = majority(len(voters))
+            if raft.me in voters:
+                needed -= 1
+            for peer in connected[:needed]:
                 self._send_now(peer)
             if voters == (raft.me,):
                 self.check_locked()

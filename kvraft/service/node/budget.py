@@ -308,4 +308,8 @@ class Account(contextlib.AbstractContextManager["Account"]):
         before = budget.sharers.pop(identity, 0)
         if after := before + change:
             budget.sharers[identity] = after
-        budget.backlog += size * (bool(after) - bool(before))
+        # A shared value counts once, from its first sharer until its last one is gone.
+        if after and not before:
+            budget.backlog += size
+        elif before and not after:
+            budget.backlog -= size

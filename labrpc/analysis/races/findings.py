@@ -90,7 +90,9 @@ def _is_polled_flag(place: Place, earlier: Record, wrote: bool, now: Record, wri
     """
     if place.turns > 1:
         return False
-    for record in [earlier] * wrote + [now] * writes:
+    for record, is_write in ((earlier, wrote), (now, writes)):
+        if not is_write:
+            continue
         direction = record[1][0] & (SETS | CLEARS)
         place.flag = place.flag or direction
         is_claimed = record[1][0] & CLAIMS and not record[2] and earlier[1][3] == now[1][3]

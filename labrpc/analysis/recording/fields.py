@@ -221,7 +221,9 @@ class Fields:
         text, edit = self._values.text(value), _take_edit(part.below.get(attribute))
         if items or text != self._texts.get(field):
             self._texts[field] = text
-            shown = [f"{attribute}{item}" for item in items[:_MOST_ITEMS]] + ["…"] * (len(items) > _MOST_ITEMS)
+            shown = [f"{attribute}{item}" for item in items[:_MOST_ITEMS]]
+            if len(items) > _MOST_ITEMS:
+                shown.append("…")
             self._changed(field, text, ", ".join(shown), edit if items else None)
 
     def _is_data(self, value: Any) -> bool:

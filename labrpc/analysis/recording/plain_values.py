@@ -104,7 +104,7 @@ class PlainValues:
         count, items = base.__len__(value), dict.values(value) if kind == MAPPING else base.__iter__(value)
         if count <= _MOST_ITEMS and all(self.kind(item) == PLAIN for item in items):
             return self.text(value)
-        return f"<{count} item{'s' * (count != 1)}>"
+        return "<1 item>" if count == 1 else f"<{count} items>"
 
     def text(self, value: Any, room: int = 200) -> str:
         """Formats `value` like `repr`, in about `room` characters. Only the end of a long list is shown."""

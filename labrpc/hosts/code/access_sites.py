@@ -13,9 +13,19 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 __all__ = [
-    "CLAIMS", "CLEARS", "CONSTRUCTORS", "INITIALIZES", "IN_PLACE", "MARKED", "OF_THE_LAB", "SETS", "Site",
-    "flag_stores", "marked_lines", "text_of",
-]  # fmt: skip
+    "CLAIMS",
+    "CLEARS",
+    "CONSTRUCTORS",
+    "INITIALIZES",
+    "IN_PLACE",
+    "MARKED",
+    "OF_THE_LAB",
+    "SETS",
+    "Site",
+    "flag_stores",
+    "marked_lines",
+    "text_of",
+]
 
 MARKED, SETS, CLEARS, CLAIMS, INITIALIZES, IN_PLACE, OF_THE_LAB = (1 << bit for bit in range(7))
 CONSTRUCTORS = frozenset({"__init__", "__post_init__"})
@@ -80,7 +90,9 @@ def flag_stores(nodes: list[ast.AST]) -> dict[ast.AST, int]:
             if isinstance(node, ast.Assign | ast.AnnAssign):
                 for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
                     for stored, value in _constants(target, node.value):
-                        found[stored] = (SETS if value else CLEARS) | CLAIMS * (_name(stored) in tested)
+                        found[stored] = SETS if value else CLEARS
+                        if _name(stored) in tested:
+                            found[stored] |= CLAIMS
             elif isinstance(getattr(node, "ctx", None), ast.Store) and function.name not in CONSTRUCTORS:
                 no_flags.update(() if node in found else [_name(node)])
     return {node: traits for node, traits in found.items() if _name(node) not in no_flags}

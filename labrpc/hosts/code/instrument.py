@@ -31,9 +31,17 @@ from labrpc.hosts.code.statement_effects import effects_in
 __all__ = ["call_node", "instrument", "makes_output", "order_sets", "order_targets"]
 
 _NO_STEP = (
-    ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Global, ast.Nonlocal,
-    ast.Pass, ast.Break, ast.Continue,
-)  # fmt: skip
+    ast.FunctionDef,
+    ast.AsyncFunctionDef,
+    ast.ClassDef,
+    ast.Import,
+    ast.ImportFrom,
+    ast.Global,
+    ast.Nonlocal,
+    ast.Pass,
+    ast.Break,
+    ast.Continue,
+)
 _BODIES = ("body", "orelse", "finalbody")
 _NOT_HEADER = {*_BODIES, "handlers", "cases", "annotation"}
 # These names must differ from methods: in a class body that defines `__sub__`, `__sub__(a, b)` would call that method.

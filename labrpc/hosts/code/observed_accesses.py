@@ -122,8 +122,9 @@ class _Accesses(ast.NodeTransformer):
 
     def _site(self, node: ast.expr, named: ast.expr | None = None, traits: int = 0) -> ast.Constant:
         text = text_of(named or node)
-        is_marked = node.lineno in self._marked or text in self._deliberate
-        traits |= self._flags.get(node, 0) | MARKED * is_marked
+        traits |= self._flags.get(node, 0)
+        if node.lineno in self._marked or text in self._deliberate:
+            traits |= MARKED
         text = self._class + text[4:] if text.startswith("self.") and self._class else text
         site: Any = tuple(Site(traits, self._file, node.lineno, ".".join(self._path), text))
         return ast.Constant(site)

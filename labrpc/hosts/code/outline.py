@@ -41,7 +41,11 @@ class Import(NamedTuple):
 
     def full_name(self, importer: str, is_package: bool) -> str:
         """Returns the absolute name that module `importer` imports. Its last part may be an attribute, not a module."""
-        start = importer.split(".")[: importer.count(".") + 1 + is_package - self.level] if self.level else []
+        start: list[str] = []
+        if self.level:
+            parts = importer.split(".")
+            dropped = self.level - 1 if is_package else self.level  # in a package's `__init__`, one dot means itself
+            start = parts[: len(parts) - dropped]
         return ".".join(filter(None, (*start, self.module, self.name)))
 
 

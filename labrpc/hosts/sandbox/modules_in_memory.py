@@ -27,9 +27,18 @@ from labrpc.hosts.sandbox import bubblewrap
 __all__ = ["install"]
 
 _LEFT_OUT = {
-    "__pycache__", "dist-packages", "ensurepip", "idlelib", "lib2to3", "pydoc_data", "site-packages", "test", "tests",
-    "tkinter", "turtledemo",
-}  # fmt: skip
+    "__pycache__",
+    "dist-packages",
+    "ensurepip",
+    "idlelib",
+    "lib2to3",
+    "pydoc_data",
+    "site-packages",
+    "test",
+    "tests",
+    "tkinter",
+    "turtledemo",
+}
 _COMPILED_LEFT_OUT = ("_curses", "_dbm", "_gdbm", "_test", "_tkinter", "_xx", "nis", "readline", "xx")
 
 _HEADER = struct.Struct("<4sIII")

@@ -296,7 +296,9 @@ def _lose_sectors(path: str, inode: Inode, changes: list[DiskChange], draws: Str
     shown = [str(at) for at in starts if inode.data[at : at + SECTOR] != whole[at : at + SECTOR]]
     if not shown:
         return f"{path} was not synced, but keeps its contents"
-    places = ", ".join(shown[:_MOST_SHOWN]) + ", …" * (len(shown) > _MOST_SHOWN)
+    places = ", ".join(shown[:_MOST_SHOWN])
+    if len(shown) > _MOST_SHOWN:
+        places += ", …"
     return f"{path} was not synced: it keeps its size, but has old bytes or zeros in the {SECTOR} bytes at {places}"
 
 

@@ -118,11 +118,17 @@ class AioCall:
         self._callbacks: list[Callable[[], object]] = []
 
     async def unary_unary(self, request: bytes | None, metadata: ops.Metadata, *newer: object) -> bytes | None:
-        header, reply = ops.ReceiveInitialMetadataOperation(), ops.ReceiveMessageOperation()
+        header = ops.ReceiveInitialMetadataOperation()
+        reply = ops.ReceiveMessageOperation()
+        outcome = ops.ReceiveStatusOnClientOperation()
         operations = (
-            ops.SendInitialMetadataOperation(metadata, self._flags), ops.SendMessageOperation(request),
-            ops.SendCloseFromClientOperation(), header, reply, outcome := ops.ReceiveStatusOnClientOperation(),
-        )  # fmt: skip
+            ops.SendInitialMetadataOperation(metadata, self._flags),
+            ops.SendMessageOperation(request),
+            ops.SendCloseFromClientOperation(),
+            header,
+            reply,
+            outcome,
+        )
         if self._channel.closed():
             self._end(Status(Code.CANCELLED, "Channel closed!"))
             return None

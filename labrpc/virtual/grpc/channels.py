@@ -149,9 +149,16 @@ class Channel:
         """The functions to call once, when the state is next set."""
 
     def segregated_call(
-        self, flags: int, method: bytes, host: object, deadline: float | None, metadata: object, credentials: object,
-        batches: Batches, *newer: object,
-    ) -> ClientCall:  # fmt: skip
+        self,
+        flags: int,
+        method: bytes,
+        host: object,
+        deadline: float | None,
+        metadata: object,
+        credentials: object,
+        batches: Batches,
+        *newer: object,
+    ) -> ClientCall:
         """Starts a call whose events the calling thread waits for."""
         if self.state is ConnectivityState.shutdown:
             raise ValueError("Cannot invoke RPC on closed channel!")
@@ -159,9 +166,16 @@ class Channel:
         return self.start_call(ops.CompletionQueue(phrase), method, deadline, batches)
 
     def integrated_call(
-        self, flags: int, method: bytes, host: object, deadline: float | None, metadata: object, credentials: object,
-        batches: Batches, *newer: object,
-    ) -> ClientCall:  # fmt: skip
+        self,
+        flags: int,
+        method: bytes,
+        host: object,
+        deadline: float | None,
+        metadata: object,
+        credentials: object,
+        batches: Batches,
+        *newer: object,
+    ) -> ClientCall:
         """Starts a call whose events are returned by `next_call_event`."""
         return self.start_call(self._events, method, deadline, batches)
 

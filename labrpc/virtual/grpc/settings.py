@@ -53,7 +53,8 @@ class Options:
         if "grpc.service_config" in self._given:
             refuse("the gRPC option grpc.service_config", "leave it out in the test, and retry calls in your own code")
         if ignored := [key for key in self._given if key not in (*_NUMBERS, *_USER_AGENTS, *_WITHOUT_EFFECT)]:
-            names = f"option{'s' * (len(ignored) > 1)} {', '.join(ignored)}"
+            noun = "options" if len(ignored) > 1 else "option"
+            names = f"{noun} {', '.join(ignored)}"
             current_host().warn("native", lambda: f"the simulator ignores the gRPC {names}")
 
     def number(self, name: str) -> int:

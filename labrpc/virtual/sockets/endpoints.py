@@ -52,8 +52,16 @@ class Endpoint:
     def events(self) -> int:
         if type(self) is Endpoint:
             return POLLOUT | POLLHUP
-        ended = POLLERR * bool(self.error) | POLLHUP * (self.has_all and self.has_sent_all)
-        return POLLIN * self.is_readable() | POLLOUT * self.polls_writable() | ended
+        events = 0
+        if self.error:
+            events |= POLLERR
+        if self.has_all and self.has_sent_all:
+            events |= POLLHUP
+        if self.is_readable():
+            events |= POLLIN
+        if self.polls_writable():
+            events |= POLLOUT
+        return events
 
     def waits_for(self, port: int, *, writes: bool) -> str:
         """Describes a thread that waits here, for reports."""
@@ -185,7 +193,8 @@ class Channel(Endpoint):
         self.is_reset = self._is_abandoned = self.has_all = self.has_sent_all = True
 
     def events(self) -> int:
-        return super().events() & ~(POLLIN * self._is_abandoned)
+        events = super().events()
+        return events & ~POLLIN if self._is_abandoned else events
 
     def close(self, *, abort: bool = False) -> None:
         super().close()

@@ -26,9 +26,12 @@ class _PipeEnd(Waitable):
 
     def events(self) -> int:
         if self.is_writable:
-            return POLLOUT * (len(self._unread) + PIPE_BUF <= _CAPACITY) | POLLERR * self.endpoint.is_closed
+            has_room = len(self._unread) + PIPE_BUF <= _CAPACITY
+            events = POLLOUT if has_room else 0
+            return events | POLLERR if self.endpoint.is_closed else events
         self.stack.host.synchronize(self.endpoint)
-        return POLLIN * bool(self._unread) | POLLHUP * self.endpoint.is_closed
+        events = POLLIN if self._unread else 0
+        return events | POLLHUP if self.endpoint.is_closed else events
 
     def _wait(self, ready: Callable[[], int], what: str) -> int:
         return self.stack.wait([self.endpoint], ready, 0 if self.flags & O_NONBLOCK else None, what)

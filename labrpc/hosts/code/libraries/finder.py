@@ -21,8 +21,19 @@ from labrpc.hosts.code.project import Project, is_generated, is_within
 __all__ = ["Libraries"]
 
 _OF_THE_LAB = ("labrpc", "raftlab", "tester")
-_SHARED = {*ALLOWED, "_collections_abc", "_strptime", "gettext", "importlib", "linecache", "locale", "pkgutil",
-           "sysconfig", "zipimport", "zoneinfo"} - {"posixpath", "xml"}  # fmt: skip
+_SHARED = {
+    *ALLOWED,
+    "_collections_abc",
+    "_strptime",
+    "gettext",
+    "importlib",
+    "linecache",
+    "locale",
+    "pkgutil",
+    "sysconfig",
+    "zipimport",
+    "zoneinfo",
+} - {"posixpath", "xml"}
 """Modules that all hosts share with the process. They only compute, or read files of the Python installation."""
 _ONLY_COMPUTE = (
     "_brotli",

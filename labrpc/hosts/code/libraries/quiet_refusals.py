@@ -15,9 +15,16 @@ from typing import Any, NamedTuple
 __all__ = ["Caller", "QuietRefusals", "caller_on"]
 
 _OF_MISSING_CODE = (
-    AttributeError, Exception, ImportError, ModuleNotFoundError, NameError, NotImplementedError, OSError, RuntimeError,
+    AttributeError,
+    Exception,
+    ImportError,
+    ModuleNotFoundError,
+    NameError,
+    NotImplementedError,
+    OSError,
+    RuntimeError,
     TypeError,
-)  # fmt: skip
+)
 """What a library raises when it lacks native code. Subclasses, such as `ConnectionError`, have other causes."""
 
 

@@ -164,8 +164,15 @@ _FILLS: dict[str, Fill] = {
     "ctypes": _ctypes,
     "dbm": lambda host, modules, module: file_modules.dbm_namespace(),
     "faulthandler": _idle(
-        "faulthandler", "cancel_dump_traceback_later", "disable", "dump_traceback", "dump_traceback_later", "enable",
-        "is_enabled", "register", "unregister",
+        "faulthandler",
+        "cancel_dump_traceback_later",
+        "disable",
+        "dump_traceback",
+        "dump_traceback_later",
+        "enable",
+        "is_enabled",
+        "register",
+        "unregister",
     ),
     "fcntl": lambda host, modules, module: fcntl.namespace(),
     "gc": _idle("gc", "collect", "disable", "enable", "freeze", "isenabled", "set_threshold"),
@@ -189,7 +196,7 @@ _FILLS: dict[str, Fill] = {
     "typing": lambda host, modules, module: dict(vars(typing)),
     "typing_extensions": _typing_extensions,
     "weakref": lambda host, modules, module: {**vars(weakref), "WeakSet": WeakSet},
-}  # fmt: skip
+}
 
 
 def overlay(name: str, host: CodeHost, modules: Modules, fills: Mapping[str, Fill]) -> ModuleType | None:

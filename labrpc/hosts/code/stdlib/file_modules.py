@@ -168,7 +168,8 @@ def _lowest_layer() -> dict[str, ModuleType]:
 
 def _execute(name: str, module: ModuleType) -> ModuleType:
     code, is_package = _code(name)
-    vars(module).update(__builtins__=vars(_module("builtins")), __package__=name.partition(".")[0] * is_package)
+    package = name.partition(".")[0] if is_package else ""
+    vars(module).update(__builtins__=vars(_module("builtins")), __package__=package)
     exec(code, vars(module))
     return module
 

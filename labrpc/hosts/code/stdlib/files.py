@@ -153,7 +153,8 @@ class FileIO(io.RawIOBase):
             if access == "a":
                 opened.place = len(opened.inode.data)
         self.name = file
-        self._fd, self._closefd, self._mode = fd, closefd, f"{access}b" + "+" * ("+" in mode)
+        self._fd, self._closefd = fd, closefd
+        self._mode = f"{access}b+" if "+" in mode else f"{access}b"
         if self._mode == "wb+" and sys.version_info < (3, 15):
             self._mode = "rb+"
 

@@ -12,9 +12,15 @@ __all__ = ["GRP", "POSIX", "PWD"]
 
 _FIXED = {"HOME": "/", "LANG": "C.UTF-8", "LOGNAME": "root", "PATH": "/usr/bin:/bin", "USER": "root"}
 _SYSCONF = {
-    "SC_CLK_TCK": 100, "SC_IOV_MAX": 1024, "SC_NPROCESSORS_CONF": 1, "SC_NPROCESSORS_ONLN": 1, "SC_OPEN_MAX": 1024,
-    "SC_PAGESIZE": 4096, "SC_PAGE_SIZE": 4096, "SC_PHYS_PAGES": 1 << 20,
-}  # fmt: skip
+    "SC_CLK_TCK": 100,
+    "SC_IOV_MAX": 1024,
+    "SC_NPROCESSORS_CONF": 1,
+    "SC_NPROCESSORS_ONLN": 1,
+    "SC_OPEN_MAX": 1024,
+    "SC_PAGESIZE": 4096,
+    "SC_PAGE_SIZE": 4096,
+    "SC_PHYS_PAGES": 1 << 20,
+}
 
 struct_passwd = namedtuple("struct_passwd", "pw_name pw_passwd pw_uid pw_gid pw_gecos pw_dir pw_shell")
 struct_group = namedtuple("struct_group", "gr_name gr_passwd gr_gid gr_mem")

@@ -39,9 +39,24 @@ def advising(module: str, advice: Mapping[str, str], default: str) -> Callable[[
 # ------------------------------------------------------------------ os
 
 _PROCESS_FUNCTIONS = (
-    "execl", "execle", "execlp", "execlpe", "execv", "execve", "execvp", "execvpe", "killpg", "popen", "setsid",
-    "spawnl", "spawnv", "system", "wait", "waitid", "waitpid",
-)  # fmt: skip
+    "execl",
+    "execle",
+    "execlp",
+    "execlpe",
+    "execv",
+    "execve",
+    "execvp",
+    "execvpe",
+    "killpg",
+    "popen",
+    "setsid",
+    "spawnl",
+    "spawnv",
+    "system",
+    "wait",
+    "waitid",
+    "waitpid",
+)
 """Functions that a project may import but not call. `fork` is left out, since libraries test whether it exists."""
 _RUNNING = "exec", "popen", "spawn", "system"
 _OS_ADVICE = {

@@ -293,9 +293,14 @@ class _Struct(ctypes.Structure):
     """SQLite's struct `sqlite3_vfs`, version 2."""
 
     _fields_ = (
-        ("version", c_int), ("file_size", c_int), ("longest_path", c_int), ("next", c_void_p), ("name", c_char_p),
-        ("data", c_void_p), ("methods", c_void_p * 13),
-    )  # fmt: skip
+        ("version", c_int),
+        ("file_size", c_int),
+        ("longest_path", c_int),
+        ("next", c_void_p),
+        ("name", c_char_p),
+        ("data", c_void_p),
+        ("methods", c_void_p * 13),
+    )
 
 
 class _FileMethods(ctypes.Structure):
