@@ -12,6 +12,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
+from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import Change
 from labrpc.analysis.recording.thread_waits import Wait
@@ -26,9 +27,9 @@ from tester.judge.convergence import CONVERGES
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import VOTE, Append, pre_vote_term
+from tester.judge.trace.raft_exchanges import VOTE, Append, Vote, pre_vote_term
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RAFT, Message, RunTrace
+from tester.judge.trace.run_elements import RAFT, Message, Note, RunTrace
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
 
@@ -37,7 +38,11 @@ __all__ = ["stuck_work"]
 _LONG_NS = 500_000_000
 _MOMENT_NS = 10_000_000
 """A thread that has waited for a lock for less than this is not stuck, unless the lock's holder has waited longer."""
-_READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
+_MOST_ERRORS = 3
+
+_READS = ("do_op",)
+_APPLIES = "ApplyMsg", "apply_ch"
+_REPLICATES = ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
 """Names that reveal what a thread is for. For example, the election thread's code uses one of `_ELECTS`."""
 
@@ -85,7 +90,54 @@ def stuck_work(
     return next(chain(*steps), None)
 
 
+class _Backlog(NamedTuple):
+    """What a server had to apply at the end of the run, and what it did apply.
+
+    Attributes:
+        committed: the highest index that a message has long since called committed.
+        boot: the server's latest start.
+        last: its latest start, or the latest command or snapshot that it applied, whichever came last.
+        append: the first message since `boot` by which the server showed or learned that `committed` is committed.
+            It is None if the server has applied that index.
+        recorded: the latest change of the server's own commit index, if that field is known.
+    """
+
+    host: str
+    committed: int
+    applied: int
+    boot: Note | None
+    last: Note | None
+    append: Append | None
+    recorded: Change | None
+
+    @property
+    def news(self) -> str:
+        """What `append` shows, as a phrase whose subject is the server."""
+        verb = "announced" if self.append and self.append.message.source == self.host else "was told"
+        return f"{verb} that index {self.committed} is committed"
+
+    @property
+    def events(self) -> tuple[int, ...]:
+        return (self.last.order,) if self.last else ()
+
+    @property
+    def is_work_due(self) -> bool:
+        """Whether an entry is left to apply that both the messages and the server's own field call committed."""
+        return self.applied < self.committed and not _is_below(self.recorded, self.applied + 1)
+
+    @property
+    def has_only_loaded_a_snapshot(self) -> bool:
+        return self.last is not None and self.last.kind == "boot" and self.last.snapshot_size > 0
+
+
+class _Answer(NamedTuple):
+    request: Message
+    reply: Message
+
+
 class _EndOfRun:
+    """The state in which the run ended. Each public method examines one stage, and yields its best finding first."""
+
     def __init__(
         self,
         trace: RunTrace,
@@ -94,128 +146,176 @@ class _EndOfRun:
         source: SourceFacts,
         changes: Sequence[Change],
     ) -> None:
-        self._trace, self._verdict, self._waits, self._source = trace, verdict, waits, source
-        self._run, self._changes = RaftRun(trace), changes
+        self._trace = trace
+        self._verdict = verdict
+        self._waits = waits
+        self._source = source
+        self._changes = changes
+        self._run = RaftRun(trace)
         self._roles = {span.lane: span for span in trace.roles}
         self._progress = {progress.lane: progress for progress in trace.progress}
         down = {name for name, span in self._roles.items() if span.role == "-"}
         self._hosts = [host for host in dict.fromkeys((*verdict.hosts, *waits)) if host in waits and host not in down]
         """The running hosts. Those that the verdict names come first."""
 
-    # -------------------------------------------------------------- steps
+    # -------------------------------------------------------------- from the commit to the answer
 
     def not_applied(self) -> Iterator[Finding]:
         """Finds servers that have not applied an entry, although a message has long since called it committed."""
         known = {progress.lane: progress for progress in self._trace.progress if self._is_old(progress.at)}
         for host in self._hosts:
-            last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda note: note.order, default=None)
-            if host not in known or (last and not self._is_old(last.at)) or self._is_paused(host):
-                continue
-            committed, applied = known[host].commit_index, self._progress[host].applied_index
-            title, reader, events = host_title(host), self._thread(host, _READS), (last.order,) if last else ()
-            boot = max(self._run.notes(host, "boot"), key=lambda note: note.order, default=None)
-            append = self._first_to_commit(host, committed, boot.order if boot else 0) if applied < committed else None
-            verb = "announced" if append and append.message.source == host else "was told"
-            news = f"{verb} that index {committed} is committed"
-            own = self._commit_index(host)
-            is_work_due = applied < (committed if own is None else min(committed, int(own.value or 0)))
-            if reader is not None and self._is_blocked(reader, is_work_due=is_work_due):
-                since = max(reader.origin.at, (last or reader.origin).at)
-                text = f"{title} has applied nothing since {seconds(since)}{f', though it {news}' if append else ''}"
-                yield self._finding(text, reader, events, is_cause=True)
-            elif append and own is not None and int(own.value or 0) < committed:
-                text = f"{title} {news}, but its {attribute_of(own.field)} is {own.value}"
-                reply = append.reply if append.message.target == host else None
-                yield Finding(text, (), (append.message.order, *([reply.order] if reply else [])))
-            elif append and not (last and last.kind == "boot" and last.snapshot_size > 0):
-                after = f" after index {applied}" if applied else ""
-                restart = " since its restart" if boot and boot.value > 1 else ""
-                text = f"{title} {news}, but has put nothing{after} into apply_ch{restart}"
-                yield self._finding(text, self._thread(host, _APPLIES), events)
+            last = self._latest_note(host, "boot", "apply", "snapshot")
+            is_at_work = last is not None and not self._is_old(last.at)
+            if host in known and not is_at_work and not self._is_paused(host):
+                yield from self._explain_backlog(self._backlog(host, known[host].commit_index, last))
+
+    def _backlog(self, host: str, committed: int, last: Note | None) -> _Backlog:
+        applied = self._progress[host].applied_index
+        boot = self._latest_note(host, "boot")
+        append = None
+        if applied < committed:
+            # The commit index is volatile, so only a message since the latest start counts.
+            append = self._first_to_commit(host, committed, since=boot.order if boot else 0)
+        return _Backlog(host, committed, applied, boot, last, append, self._commit_index(host))
+
+    def _explain_backlog(self, backlog: _Backlog) -> Iterator[Finding]:
+        """Blames the service's reader of `apply_ch`, or else the commit index, or else Raft's applier."""
+        reader = self._thread(backlog.host, _READS)
+        if reader is not None and self._is_blocked(reader, is_work_due=backlog.is_work_due):
+            yield self._blocked_reader(backlog, reader)
+        elif backlog.append is None:
+            return
+        elif backlog.recorded is not None and _is_below(backlog.recorded, backlog.committed):
+            yield _stale_commit_index(backlog, backlog.append, backlog.recorded)
+        elif not backlog.has_only_loaded_a_snapshot:  # that snapshot may include the entry
+            yield self._idle_applier(backlog)
+
+    def _blocked_reader(self, backlog: _Backlog, reader: Wait) -> Finding:
+        since = max(reader.origin.at, backlog.last.at) if backlog.last else reader.origin.at
+        text = f"{host_title(backlog.host)} has applied nothing since {seconds(since)}"
+        if backlog.append:
+            text += f", though it {backlog.news}"
+        return self._finding(text, reader, backlog.events, is_cause=True)
+
+    def _idle_applier(self, backlog: _Backlog) -> Finding:
+        after = f" after index {backlog.applied}" if backlog.applied else ""
+        restart = " since its restart" if backlog.boot and backlog.boot.value > 1 else ""
+        text = f"{host_title(backlog.host)} {backlog.news}, but has put nothing{after} into apply_ch{restart}"
+        return self._finding(text, self._thread(backlog.host, _APPLIES), backlog.events)
 
     def not_woken(self) -> Iterator[Finding]:
         """Finds calls of `submit` that still wait, although their log entry was applied long ago."""
         for host in self._hosts:
-            boot = max((note.order for note in self._run.notes(host, "boot")), default=0)
-            applied = [note for note in self._run.notes(host, "apply", "snapshot") if note.order > boot]
-            for wait in (wait for wait in self._waits[host] if wait.log_index):
-                note = next((note for note in applied if note.value >= wait.log_index), None)
-                is_in_submit = any(self._source.function(site) == "submit" for site in wait.origin.stack)
-                if note is not None and is_in_submit and self._is_old(note.at):
-                    what = "a snapshot that includes that index" if note.kind == "snapshot" else f"index {note.value}"
-                    text = (
-                        f"submit() on {host_title(host)} still waits for index {wait.log_index} "
-                        f"({self._source.place(wait.origin.stack[0])}), although {what} had already been applied at "
-                        f"{seconds(note.at)}"
-                    )
-                    yield Finding(text, (wait.origin,), (note.order,), is_cause=True, log_index=wait.log_index)
+            for wait in filter(self._is_a_waiting_submit, self._waits[host]):
+                note = self._first_to_apply(host, wait.log_index)
+                if note is None or not self._is_old(note.at):
+                    continue
+                what = "a snapshot that includes that index" if note.kind == "snapshot" else f"index {note.value}"
+                text = (
+                    f"submit() on {host_title(host)} still waits for index {wait.log_index} "
+                    f"({self._source.place(wait.origin.stack[0])}), although {what} had already been applied at "
+                    f"{seconds(note.at)}"
+                )
+                yield Finding(text, (wait.origin,), (note.order,), is_cause=True, log_index=wait.log_index)
+
+    def _is_a_waiting_submit(self, wait: Wait) -> bool:
+        return bool(wait.log_index) and any(self._source.function(site) == "submit" for site in wait.origin.stack)
+
+    def _first_to_apply(self, host: str, index: int) -> Note | None:
+        """Returns the first command or snapshot since the latest start of `host` that reaches up to `index`."""
+        boot = max((note.order for note in self._run.notes(host, "boot")), default=0)
+        applied = self._run.notes(host, "apply", "snapshot")
+        return next((note for note in applied if note.order > boot and note.value >= index), None)
+
+    # -------------------------------------------------------------- from the leader's log to the commit
 
     def not_replicated(self) -> Iterator[Finding]:
         """Finds out whether the newest leader's last entry is missing on a follower, or is not yet committed."""
-        leaders = [host for host in self._servers() if self._roles[host].role == "L" and host in self._progress]
-        if not leaders or self._verdict.breaks(LEADER_IN_TIME, SAME_TERM):
+        leader = self._newest_leader()
+        if leader is None or self._verdict.breaks(LEADER_IN_TIME, SAME_TERM):  # these rules are about elections
             return
-        leader = max(leaders, key=lambda host: self._roles[host].term or 0)
-        term, own = self._roles[leader].term or 0, self._progress[leader]
-        if not self._is_old(elected := self._roles[leader].start):
-            text = f"{host_title(leader)} has acted as leader of term {term} only since {seconds(elected)}"
-            yield self._finding(text, self._thread(leader, _ELECTS), (self._roles[leader].order,))
-        index = min(self._verdict.index or own.last_index, own.last_index)
-        for peer in (host for host in self._servers() if host != leader):
-            appends = self._run.conversations.get((leader, peer, term), [])
-            if not index or any(append.accepted and append.last >= index for append in appends):
-                continue
-            sender = self._thread(leader, _REPLICATES, peer)
-            text = f"{host_title(peer)} has not acknowledged index {index} to leader {leader}"
-            if not appends or self._is_old(appends[-1].message.sent):
-                since = f"since {seconds(appends[-1].message.sent)}" if appends else f"in term {term}"
-                yield self._finding(
-                    f"{text}, but the leader has sent {host_title(peer)} no AppendEntries {since}", sender
-                )
-            answered = max(appends, key=lambda append: append.reply.order if append.reply else 0, default=None)
-            if answered is not None and answered.reply is not None and not self._is_old(answered.reply.sent):
-                refused = (
-                    "a snapshot" if answered.is_snapshot else f"a request with prev_log_index {answered.first - 1}"
-                )
-                what = f"accepted index {answered.last}" if answered.accepted else f"refused {refused}"
-                events = answered.message.order, answered.reply.order
-                yield self._finding(f"{text} (its last reply {what})", sender, events)
-        if own.commit_index < index:
-            appends = self._run.appends_by_leader.get((leader, term), [])
-            replies = {
-                rpc.reply.source: rpc.reply.order for rpc in appends if rpc.reply and rpc.accepted and rpc.last >= index
-            }
-            recorded = self._commit_index(leader)
-            is_behind = recorded is not None and int(recorded.value or 0) < index
-            what = f"committed index {index}" if is_behind else f"announced the commit of index {index}"
-            text = f"leader {leader} has not {what}, which {len(replies)} of its followers acknowledged"
-            yield self._finding(
-                text, self._thread(leader, _REPLICATES, next(iter(replies), None)), tuple(replies.values())[:1]
-            )
+        role = self._roles[leader]
+        term = role.term or 0
+        if not self._is_old(role.start):
+            text = f"{host_title(leader)} has acted as leader of term {term} only since {seconds(role.start)}"
+            yield self._finding(text, self._thread(leader, _ELECTS), (role.order,))
+        progress = self._progress[leader]
+        index = min(self._verdict.index or progress.last_index, progress.last_index)
+        for peer in self._servers():
+            if peer != leader and index:
+                yield from self._not_acknowledged(leader, peer, term, index)
+        if progress.commit_index < index:
+            yield self._not_committed(leader, term, index)
+
+    def _newest_leader(self) -> str | None:
+        leaders = [host for host in self._servers() if self._roles[host].role == "L" and host in self._progress]
+        return max(leaders, key=lambda host: self._roles[host].term or 0, default=None)
+
+    def _not_acknowledged(self, leader: str, peer: str, term: int, index: int) -> Iterator[Finding]:
+        """If `peer` has not acknowledged `index`, describes the leader's silence, or the peer's recent reply."""
+        appends = self._run.conversations.get((leader, peer, term), [])
+        if any(_acknowledges(append, index) for append in appends):
+            return
+        sender = self._thread(leader, _REPLICATES, peer)
+        text = f"{host_title(peer)} has not acknowledged index {index} to leader {leader}"
+        silence = f"{text}, but the leader has sent {host_title(peer)} no AppendEntries"
+        if not appends:
+            yield self._finding(f"{silence} in term {term}", sender)
+            return
+        if self._is_old(appends[-1].message.sent):
+            yield self._finding(f"{silence} since {seconds(appends[-1].message.sent)}", sender)
+        answered = max(appends, key=lambda append: append.reply.order if append.reply else 0)
+        if answered.reply is not None and not self._is_old(answered.reply.sent):
+            events = answered.message.order, answered.reply.order
+            yield self._finding(f"{text} (its last reply {_reply_in_words(answered)})", sender, events)
+
+    def _not_committed(self, leader: str, term: int, index: int) -> Finding:
+        appends = self._run.appends_by_leader.get((leader, term), [])
+        replies = {rpc.reply.source: rpc.reply.order for rpc in appends if rpc.reply and _acknowledges(rpc, index)}
+        # Messages show only what the leader has announced. Its own commit index may be higher.
+        is_behind = _is_below(self._commit_index(leader), index)
+        what = f"committed index {index}" if is_behind else f"announced the commit of index {index}"
+        text = f"leader {leader} has not {what}, which {len(replies)} of its followers acknowledged"
+        first_follower = next(iter(replies), None)
+        return self._finding(text, self._thread(leader, _REPLICATES, first_follower), tuple(replies.values())[:1])
+
+    # -------------------------------------------------------------- the election
 
     def not_elected(self) -> Iterator[Finding]:
         """Describes the latest election among the servers that the verdict names, if there is no leader."""
         servers = [host for host in self._servers() if host in self._verdict.hosts] or self._servers()
-        rivals = servers if self._verdict.breaks(LEADER_IN_TIME) else self._servers()
-        if not servers or any(self._roles[host].role == "L" for host in rivals):
+        if not servers or self._has_a_leader(servers):
             return
-        votes = [vote for vote in self._run.votes if vote.message.source in servers]
-        if not votes:
-            # `votes` lacks the requests that are left out of a long run, and those with other fields than the paper's.
-            requests = (sent for sent in self._run.sent_by(servers[0]) if sent.method == VOTE and not sent.reply_to)
-            is_silent = self._trace.is_whole and all(map(pre_vote_term, requests))
-            if is_silent and len(self._servers()) > 1:  # a single server has nobody to ask
-                text = f"{host_title(servers[0])} has requested no votes"
-                yield self._finding(text, self._thread(servers[0], _ELECTS))
-            return
-        request, term = votes[-1].message, votes[-1].term
-        own = [vote for vote in votes if (vote.message.source, vote.term) == (request.source, term)]
-        asked, granted = {vote.message.target for vote in own}, {vote.message.target for vote in own if vote.granted}
+        if votes := [vote for vote in self._run.votes if vote.message.source in servers]:
+            yield self._last_election(votes)
+        elif self._has_asked_nobody(servers[0]):
+            text = f"{host_title(servers[0])} has requested no votes"
+            yield self._finding(text, self._thread(servers[0], _ELECTS))
+
+    def _has_a_leader(self, named: Sequence[str]) -> bool:
+        """Whether a server leads. If the verdict is that the `named` servers elected nobody, only they count."""
+        servers = named if self._verdict.breaks(LEADER_IN_TIME) else self._servers()
+        return any(self._roles[host].role == "L" for host in servers)
+
+    def _has_asked_nobody(self, server: str) -> bool:
+        """Whether `server` has peers, and has surely asked none of them for more than a pre-vote."""
+        # `RaftRun.votes` lacks the requests that are left out of a long run, and those without the paper's fields.
+        requests = (sent for sent in self._run.sent_by(server) if sent.method == VOTE and not sent.reply_to)
+        return self._trace.is_whole and all(map(pre_vote_term, requests)) and len(self._servers()) > 1
+
+    def _last_election(self, votes: Sequence[Vote]) -> Finding:
+        request = votes[-1].message
+        term = votes[-1].term
+        own = [vote for vote in votes if vote.message.source == request.source and vote.term == term]
+        asked = {vote.message.target for vote in own}
+        granted = {vote.message.target for vote in own if vote.granted}
         text = (
             f"{host_title(request.source)} last asked for votes in term {term} at {seconds(request.sent)}, and "
             f"{len(granted)} of {len(asked)} servers voted for it"
         )
-        yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
+        return self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
+
+    # -------------------------------------------------------------- calls and threads that wait
 
     def not_returned(self) -> Iterator[Finding]:
         """Describes a call by the test that has not returned.
@@ -224,50 +324,66 @@ class _EndOfRun:
         name the handler too.
         """
         name = f"{CALL}{self._verdict.facts.get('call') or ''}"
-        for host in self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts:
+        hosts = self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts
+        for host in hosts:
             wait = next((wait for wait in self._waits[host] if wait.origin.thread.startswith(name)), None)
-            if wait is None:
-                continue
-            title = host_title(host)
-            requests = [sent for sent in self._run.sent_by(host) if not sent.reply_to and sent.service != RAFT]
-            answers = [pair for pair in self._run.answers if pair[0].source == host and pair[0].service != RAFT]
-            answers = [(request, reply) for request, reply in answers if reply.arrivals]
-            answers.sort(key=lambda pair: pair[1].arrival_orders[0])
-            is_answered = any(request is requests[-1] for request, _ in answers)
-            if answers and (is_answered or not self._is_old(answers[-1][1].sent)):
-                request, reply = answers[-1]
-                text = f"{title} {self._answers_in_call(host, answers)}"
-                yield self._finding(text, wait, (request.order, reply.order))
-            for request in requests[-1:]:
-                handlers = (
-                    wait for wait in self._waits.get(request.target, ()) if wait.origin.thread == request.method
-                )
-                has_reply = any(asked is request for asked, _ in self._run.answers)
-                if request.arrivals and not has_reply and (handler := next(handlers, None)):
-                    text = f"{host_title(request.target)} has not answered {request.method} from {title}"
-                    yield self._finding(text, handler, (request.order,))
-                text = f"{title} has no answer from {host_title(request.target)} to its last {request.method} request"
-                yield self._finding(text, wait, (request.order,))
-            if own := self._progress.get(host):
-                role = _ROLES.get(self._roles[host].role)
-                who = f"{title}, {role} according to its messages," if role else title
-                yield self._finding(f"{who} has applied {own.applied_index} of its {own.last_index} log entries", wait)
-            yield self._finding(f"{title} has sent no request", wait)
+            if wait is not None:
+                yield from self._latest_requests(host, wait)
+                yield from self._without_requests(host, wait)
 
-    def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:
+    def _latest_requests(self, host: str, call: Wait) -> Iterator[Finding]:
+        """Describes the answers that `host` keeps getting, or else its last request. Raft's RPCs do not count."""
+        requests = [sent for sent in self._run.sent_by(host) if not sent.reply_to and sent.service != RAFT]
+        if answers := self._answers_to(host):
+            request, reply = answers[-1]
+            is_answered = any(answer.request is requests[-1] for answer in answers)
+            # A caller that retries nearly always has one request under way, so a recent answer says more.
+            if is_answered or not self._is_old(reply.sent):
+                text = f"{host_title(host)} {self._answers_in_call(host, answers)}"
+                yield self._finding(text, call, (request.order, reply.order))
+        if requests:
+            yield from self._unanswered(requests[-1], call)
+
+    def _answers_to(self, host: str) -> list[_Answer]:
+        """Returns the answers that have reached `host`, in the order of their arrival, except for those of Raft."""
+        answers = [
+            _Answer(request, reply)
+            for request, reply in self._run.answers
+            if request.source == host and request.service != RAFT and reply.arrivals
+        ]
+        return sorted(answers, key=lambda answer: answer.reply.arrival_orders[0])
+
+    def _unanswered(self, request: Message, call: Wait) -> Iterator[Finding]:
+        """Describes the handler that still works on `request`, if there is one, and then the `call` that sent it."""
+        caller = host_title(request.source)
+        server = host_title(request.target)
+        handlers = [wait for wait in self._waits.get(request.target, ()) if wait.origin.thread == request.method]
+        has_reply = any(asked is request for asked, _ in self._run.answers)
+        if request.arrivals and not has_reply and handlers:
+            text = f"{server} has not answered {request.method} from {caller}"
+            yield self._finding(text, handlers[0], (request.order,))
+        text = f"{caller} has no answer from {server} to its last {request.method} request"
+        yield self._finding(text, call, (request.order,))
+
+    def _without_requests(self, host: str, call: Wait) -> Iterator[Finding]:
+        """Describes a call that has sent nothing. On a Raft server, such a call waits for the log, as `submit` does."""
+        title = host_title(host)
+        if own := self._progress.get(host):
+            role = _ROLES.get(self._roles[host].role)
+            who = f"{title}, {role} according to its messages," if role else title
+            yield self._finding(f"{who} has applied {own.applied_index} of its {own.last_index} log entries", call)
+        yield self._finding(f"{title} has sent no request", call)
+
+    def _answers_in_call(self, host: str, answers: Sequence[_Answer]) -> str:
         """Returns a phrase that counts the errors in the replies that `host` received during its latest call.
 
-        If there are none, the phrase describes the last reply. `answers` are the host's (request, reply) pairs.
+        If there are none, the phrase describes the last reply.
         """
         began = max((call.order for call in self._trace.calls if call.host == host), default=0)
         replies = (reply for request, reply in answers if request.order > began and isinstance(reply.body, Record))
-        errors = Counter((err_of(reply.body), reply.source) for reply in replies if "err" in reply.body.fields)
-        if errors:
-            counts = [f"{count} {err} from {host_title(source)}" for (err, source), count in errors.most_common(3)]
-            others = sum(sorted(errors.values())[:-3])
-            more = [f"{others} other answer{'s' if others > 1 else ''}"] if others else []
-            return f"has received {listed([*counts, *more])} in this call"
-        reply = answers[-1][1]
+        if with_errors := [reply for reply in replies if "err" in reply.body.fields]:
+            return f"has received {_counted_errors(with_errors)} in this call"
+        reply = answers[-1].reply
         return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
 
     def longest_wait(self) -> Iterator[Finding]:
@@ -285,13 +401,19 @@ class _EndOfRun:
     def _is_old(self, at: int) -> bool:
         return self._trace.end - at > _LONG_NS
 
+    def _latest_note(self, host: str, *kinds: str) -> Note | None:
+        return max(self._run.notes(host, *kinds), key=lambda note: note.order, default=None)
+
     def _first_to_commit(self, host: str, index: int, since: int) -> Append | None:
         """Returns the first append after event `since` that `host` sent or accepted, and that commits `index`."""
-        for append in (append for append in self._run.appends if append.commit >= index):
+        for append in self._run.appends:
+            if append.commit < index:
+                continue
             if append.message.source == host and append.message.order > since:
                 return append
-            is_accepted = append.accepted and append.reply is not None and append.reply.order > since
-            if append.message.target == host and is_accepted and append.last >= index:
+            is_answered_since = append.reply is not None and append.reply.order > since
+            # Fig. 2, AppendEntries receiver 5: a follower commits no further than the request's last entry.
+            if append.message.target == host and is_answered_since and _acknowledges(append, index):
                 return append
         return None
 
@@ -322,8 +444,10 @@ class _EndOfRun:
 
         It is if it has ended, or if it has long waited for something other than the next message on `apply_ch`.
         """
-        if reader.has_ended or not self._is_old(reader.origin.at):
-            return reader.has_ended
+        if reader.has_ended:
+            return True
+        if not self._is_old(reader.origin.at):
+            return False
         site = reader.origin.stack[0]
         return not self._source.calls(site, "get") and (is_work_due or self._source.comes_after(site, "do_op"))
 
@@ -335,8 +459,9 @@ class _EndOfRun:
         """
         ranked = []
         for wait in self._waits[host]:
-            is_service = names is not _READS and not wait.origin.stack[-1].startswith("raft/")
-            if is_service or wait.origin.thread.startswith(CALL):
+            # Only the reader of `apply_ch` belongs to the service. The other jobs are Raft's.
+            is_in_wrong_layer = names is not _READS and not wait.origin.stack[-1].startswith("raft/")
+            if is_in_wrong_layer or wait.origin.thread.startswith(CALL):
                 continue
             distances = [n for site in wait.origin.stack if (n := self._source.distance(site, names)) is not None]
             if distances:
@@ -346,30 +471,65 @@ class _EndOfRun:
     def _finding(
         self, step: str, wait: Wait | None, events: tuple[int, ...] = (), *, is_cause: bool = False
     ) -> Finding:
+        """Makes a finding of `step`, which says where the work is stuck, and adds what the thread `wait` is doing."""
         if wait is None:
             return Finding(step, (), events)
-        origin, place = wait.origin, self._source.place
+        origin = wait.origin
         if wait.has_ended:
-            text = (
-                f"{host_title(origin.host)}'s thread in {self._source.function(origin.stack[-1])} ended at "
-                f"{seconds(origin.at)}"
-            )
-            return Finding(f"{step}; {text}", (origin,), events, is_cause)
+            function = self._source.function(origin.stack[-1])
+            text = f"{step}; {host_title(origin.host)}'s thread in {function} ended at {seconds(origin.at)}"
+            return Finding(text, (origin,), events, is_cause)
         # A thread that polls is usually asleep, and a short stall is not what has kept the work from being done.
         if wait.goes_on_by_itself and not is_cause and not self._is_old(origin.at):
             return Finding(step, (origin,), events)
-        who = (
-            origin.thread.replace(CALL, "call of ")
-            if origin.thread.startswith((CALL, "task "))
-            else f"thread {origin.thread}"
-        )
-        if wait.holder is not None and self._trace.end - min(origin.at, wait.holder.at) < _MOMENT_NS:
-            return Finding(
-                f"{step}; {host_title(origin.host)}'s {who} is still running, at {place(origin.stack[0])}",
-                (origin,),
-                events,
-            )
-        text = f"{step}; at {place(origin.stack[0])}, {host_title(origin.host)}'s {who} {wait.state}"
-        if wait.holder is not None and wait.holder.stack and wait.holder != origin:
-            return Finding(f"{text} (at {place(wait.holder.stack[0])})", (wait.holder, origin), events, is_cause)
+        who = f"{host_title(origin.host)}'s {_thread_title(origin.thread)}"
+        place = self._source.place(origin.stack[0])
+        if self._waits_only_for_a_moment(wait):
+            return Finding(f"{step}; {who} is still running, at {place}", (origin,), events)
+        text = f"{step}; at {place}, {who} {wait.state}"
+        holder = wait.holder
+        if holder is not None and holder.stack and holder != origin:
+            return Finding(f"{text} (at {self._source.place(holder.stack[0])})", (holder, origin), events, is_cause)
         return Finding(text, (origin,), events, is_cause)
+
+    def _waits_only_for_a_moment(self, wait: Wait) -> bool:
+        """Whether the thread waits for a lock, and both it and the lock's holder have only just run."""
+        return wait.holder is not None and self._trace.end - min(wait.origin.at, wait.holder.at) < _MOMENT_NS
+
+
+def _is_below(commit_index: Change | None, index: int) -> bool:
+    """Whether a server's `commit_index` was recorded, and is lower than `index`."""
+    return commit_index is not None and int(commit_index.value or 0) < index
+
+
+def _acknowledges(append: Append, index: int) -> bool:
+    return append.accepted and append.last >= index
+
+
+def _stale_commit_index(backlog: _Backlog, append: Append, recorded: Change) -> Finding:
+    text = f"{host_title(backlog.host)} {backlog.news}, but its {attribute_of(recorded.field)} is {recorded.value}"
+    if append.message.target == backlog.host and append.reply:
+        return Finding(text, (), (append.message.order, append.reply.order))
+    return Finding(text, (), (append.message.order,))
+
+
+def _reply_in_words(append: Append) -> str:
+    if append.accepted:
+        return f"accepted index {append.last}"
+    if append.is_snapshot:
+        return "refused a snapshot"
+    return f"refused a request with prev_log_index {append.first - 1}"
+
+
+def _counted_errors(replies: Sequence[Message]) -> str:
+    """Lists the most frequent errors of `replies`, as in "7 WRONG_LEADER from server 0 and 2 other answers"."""
+    errors = Counter((err_of(reply.body), reply.source) for reply in replies)
+    frequent = errors.most_common(_MOST_ERRORS)
+    counts = [f"{count} {err} from {host_title(source)}" for (err, source), count in frequent]
+    if others := len(replies) - sum(count for _, count in frequent):
+        counts.append("1 other answer" if others == 1 else f"{others} other answers")
+    return listed(counts)
+
+
+def _thread_title(name: str) -> str:
+    return name.replace(CALL, "call of ") if name.startswith((CALL, "task ")) else f"thread {name}"
