@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import enum
 from collections.abc import Iterator, Sequence
+from itertools import islice
 from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import Origin
@@ -58,6 +59,20 @@ class Question(NamedTuple):
 Edges = Iterator[tuple[Edge, Question]]
 
 
+class _Read(NamedTuple):
+    """A step's read of an attribute, a shared variable or an item, at trail position `position`.
+
+    Attributes:
+        owner, key: what was read; see `Observer.list_accesses`.
+        name: the attribute or variable. For an item, it is the name by which the step reached the container.
+    """
+
+    position: int
+    owner: int
+    key: object
+    name: str
+
+
 class Dependencies:
     """The dependence graph of one recorded run. Edges are computed on demand."""
 
@@ -91,93 +106,140 @@ class Dependencies:
         if expression is NO_VALUE:
             return
         if field and (given := self.source.field_value(step.code, field)) is not None:
+            # The step constructs the object, so the field's value comes from one argument alone.
             expression, field = given, ""
-        uses = uses_of(*step.code.inputs if expression is None else [expression])
+        uses = uses_of(*step.code.inputs) if expression is None else uses_of(expression)
         explained: set[str] = set()
         yield from self._of_accesses(step, uses, field, explained)
-        for variable, attribute in uses.variables:
-            if attribute not in explained and variable not in explained:
-                yield from self._of_variable(
-                    step, variable, field if attribute in step.code.calls else attribute or field
-                )
-        for frame in {callee.steps[0].code: callee for callee in step.callees if callee.steps}.values():
-            last = frame.steps[-1]
+        yield from self._of_variables(step, uses, field, explained)
+        for frame in _last_calls(step):
             if expression is None or _called_name(frame) in uses.names:
-                if isinstance(last.code.node, ast.Return) or last.code.decides:
-                    yield Edge.RESULT, Question(last, None, field)
-                else:
-                    yield Edge.EFFECT, Question(last)
+                yield _of_result(frame, field)
+
+    def _of_variables(self, step: Step, uses: Uses, field: str, explained: set[str]) -> Edges:
+        """Traces the variables that `step` uses, except for those that `_of_accesses` has `explained`."""
+        for variable, attribute in uses.variables:
+            if attribute in explained or variable in explained:
+                continue
+            is_field = bool(attribute) and attribute not in step.code.calls  # `reply.term`, but not `reply.copy()`
+            yield from self._of_variable(step, variable, attribute if is_field else field)
 
     def _of_accesses(self, step: Step, uses: Uses, field: str, explained: set[str]) -> Edges:
         """For each attribute or shared variable that `step` reads, yields an edge to the step that last wrote it.
 
         The names whose writer was found are added to `explained`, so that the caller does not trace them again.
         """
-        steps, name = step.of, ""
+        name = ""
         for position in step.entries[-_FARTHEST:]:
-            entry = steps.trail[position]
+            entry = step.of.trail[position]
             if type(entry) is Received:
                 yield from self._made_at(entry.origin, field)
             if type(entry) is not tuple or entry[1] == MADE:
                 continue
             owner, key, writes = entry
-            name = key if type(key) is str else name
-            if (name and name not in uses.names) or (writes and key and not isinstance(step.code.node, ast.AugAssign)):
-                continue
-            keys = (key, MADE) if type(key) is str else (None, key or ANY_ITEM)
-            own, other = (steps.last_write(owner, slot, position) for slot in keys)
-            written = max(own, other)
-            if type(key) is str and other > own:
-                made = steps.trail[other]
-                maker = self.step_of(made.origin) if type(made) is Received else steps.before(other + 1)
-                is_grpc = type(made) is Received and made.is_grpc
-                if maker is not None and (is_grpc or self.source.field_value(maker.code, key) is not None):
-                    explained.add(key)
-                    yield Edge.MESSAGE, Question(maker, None, key)
-                    continue
-                written = own
-            if written >= 0 and (writer := steps.before(written + 1)) is not None and writer is not step:
-                explained.add(name)
-                yield Edge.FIELD, Question(writer, writer.code.value_of(name), field)
-            yield from self._unchanged(steps, name, range(written, step.position))
+            if type(key) is str:  # an item has no name, and keeps that of the access before it, as in `self.log[3]`
+                name = key
+            is_used = not name or name in uses.names
+            if is_used and not _overwrites(step, key, writes):
+                yield from self._of_read(step, _Read(position, owner, key, name), field, explained)
+
+    def _of_read(self, step: Step, read: _Read, field: str, explained: set[str]) -> Edges:
+        """Yields edges to the step that gave `read` its value, and to the conditions that have kept that value."""
+        steps = step.of
+        if type(read.key) is str:
+            written = steps.last_write(read.owner, read.key, read.position)
+            made = steps.last_write(read.owner, MADE, read.position)
+            if made > written and (maker := self._maker(steps, made, read.key)) is not None:
+                explained.add(read.key)
+                yield Edge.MESSAGE, Question(maker, None, read.key)
+                return
+        else:
+            # A change of the container as a whole, whose key is None, may have written any of its items.
+            written = max(steps.last_write(read.owner, key, read.position) for key in (None, read.key or ANY_ITEM))
+        writer = steps.before(written + 1) if written >= 0 else None
+        if writer is not None and writer is not step:
+            explained.add(read.name)
+            yield Edge.FIELD, Question(writer, writer.code.value_of(read.name), field)
+        yield from self._unchanged(steps, read.name, range(written, step.position))
+
+    def _maker(self, steps: Steps, position: int, attribute: str) -> Step | None:
+        """Returns the step that constructed the object which was made or received at trail position `position`.
+
+        Returns None unless the object is a gRPC message, or that step's code passes a value for `attribute`.
+        """
+        made = steps.trail[position]
+        if type(made) is Received:
+            maker = self.step_of(made.origin)
+            if made.is_grpc:
+                return maker
+        else:
+            maker = steps.before(position + 1)
+        if maker is None or self.source.field_value(maker.code, attribute) is None:
+            return None
+        return maker
 
     def _unchanged(self, steps: Steps, attribute: str, since: range) -> Edges:
         """Yields edges to the conditions that prevented a change of `attribute`, such as a false `if` around an update.
 
         Only the last execution of each condition counts, and only if it lies in `since`, a range of trail positions.
         """
-        if (steps, attribute) not in self._deciding:
-            decisions = (code for code in steps.statements if code.decides)
-            self._deciding[steps, attribute] = [code for code in decisions if attribute in self.source.governs(code)]
-        for code in self._deciding[steps, attribute]:
+        for code in self._conditions_on(steps, attribute):
             position = steps.last_run(code, since.stop)
             if position > since.start and (step := steps.before(position + 1)) is not None:
                 following = step.frame.steps[step.number + 1 : step.number + 2]
-                if any(code.contains(later.code) for later in following) == code.may_leave:
+                has_entered = any(code.contains(later.code) for later in following)
+                # A block that jumps away prevents the change by running, and any other block by not running.
+                if has_entered == code.may_leave:
                     yield Edge.UNCHANGED, Question(step)
 
+    def _conditions_on(self, steps: Steps, attribute: str) -> list[Code]:
+        """Returns the conditions that an incarnation has evaluated, and on which a change of `attribute` depends."""
+        if (steps, attribute) not in self._deciding:
+            decisions = (code for code in steps.statements if code.decides)
+            self._deciding[steps, attribute] = [code for code in decisions if attribute in self.source.governs(code)]
+        return self._deciding[steps, attribute]
+
     def _of_variable(self, step: Step, variable: str, field: str) -> Edges:
-        frame, code = step.frame, step.code
-        if any(variable in other.assigns for other in self.source.body_around(code)):
-            for earlier in reversed(frame.steps[: step.number]):
-                if variable in earlier.code.assigns:
-                    yield Edge.LOCAL, Question(earlier, earlier.code.value_of(variable), field)
-                    return
-        if variable not in code.parameters and (outer := self._enclosing(step, variable)) is not None:
-            yield from ((Edge.CLOSURE, answer) for _, answer in self._of_variable(outer, variable, field))
-        elif variable not in code.parameters:
-            known = self.source.constants.get(variable, [])
-            for constant in [other for other in known if other.file == code.file] or known[:1]:
-                defining = Step(step.of, constant, Frame(None, 0, None), step.position)
-                yield Edge.CONSTANT, Question(self._constants.setdefault(constant.site, defining))
-        elif frame.caller is not None:
-            given = frame.caller.code.argument(_called_name(frame), code.parameters, variable)
+        """Traces `variable` to an assignment in the same call, a parameter, an enclosing function, or a constant."""
+        if (assignment := self._last_assignment(step, variable)) is not None:
+            yield Edge.LOCAL, Question(assignment, assignment.code.value_of(variable), field)
+        elif variable in step.code.parameters:
+            yield from self._of_parameter(step, variable, field)
+        elif (outer := self._enclosing(step, variable)) is not None:
+            for _, answer in self._of_variable(outer, variable, field):
+                yield Edge.CLOSURE, answer
+        else:
+            yield from self._of_constant(step, variable)
+
+    def _last_assignment(self, step: Step, variable: str) -> Step | None:
+        # A call can have many more steps than its function has statements, so the statements are checked first.
+        if not any(variable in code.assigns for code in self.source.body_around(step.code)):
+            return None
+        earlier = reversed(step.frame.steps[: step.number])
+        return next((other for other in earlier if variable in other.code.assigns), None)
+
+    def _of_parameter(self, step: Step, parameter: str, field: str) -> Edges:
+        """Traces `parameter` to the caller, to the sender of the request, or to the step that started the thread."""
+        frame = step.frame
+        if frame.caller is not None:
+            given = frame.caller.code.argument(_called_name(frame), step.code.parameters, parameter)
             yield Edge.LOCAL, Question(frame.caller, given, field)
         elif frame.received is not None:
             yield from self._made_at(frame.received.origin, field)
         elif (starter := _starter(step)) is not None:
-            passed = _thread_argument(starter, code.parameters.index(variable))
-            yield (Edge.CLOSURE, Question(*passed, field)) if passed else (Edge.LOCAL, Question(starter, None, field))
+            if passed := _thread_argument(starter, step.code.parameters.index(parameter)):
+                yield Edge.CLOSURE, Question(*passed, field)
+            else:
+                yield Edge.LOCAL, Question(starter, None, field)
+
+    def _of_constant(self, step: Step, name: str) -> Edges:
+        """Yields edges to the definitions of `name` in the file of `step`, or else to its first one elsewhere."""
+        known = self.source.constants.get(name, [])
+        in_same_file = [constant for constant in known if constant.file == step.code.file]
+        for constant in in_same_file or known[:1]:
+            # The trail has no step for a definition. One is made up, and all readers of the constant share it.
+            defining = Step(step.of, constant, Frame(None, 0, None), step.position)
+            yield Edge.CONSTANT, Question(self._constants.setdefault(constant.site, defining))
 
     def _enclosing(self, step: Step, variable: str) -> Step | None:
         """If `step` reads `variable` through a closure, returns a step of the call that the variable belongs to.
@@ -187,15 +249,13 @@ class Dependencies:
         """
         if not (body := self.source.body_that_binds(step.code, variable)):
             return None
-        outer: Step | None = step
-        for _ in range(_FARTHEST):
-            if outer is None or (outer := outer.frame.caller or _starter(outer)) is None:
-                break
-            if outer.code.definition is body[0].definition:
-                return outer
+        definition = body[0].definition
+        for ancestor in islice(_ancestors(step), _FARTHEST):
+            if ancestor.code.definition is definition:
+                return ancestor
         position = max(step.of.last_run(code, step.position) for code in body)
         outer = step.of.before(position + 1) if position >= 0 else None
-        return outer if outer is not None and outer.code.definition is body[0].definition else None
+        return outer if outer is not None and outer.code.definition is definition else None
 
     def _made_at(self, origin: Origin, field: str) -> Edges:
         if (step := self.step_of(origin)) is not None:
@@ -212,6 +272,24 @@ class Dependencies:
         elif frame.received is not None and (sender := self.step_of(frame.received.origin)) is not None:
             # Data from a socket reaches a handler by paths that are not recorded, such as Flask's `request`.
             yield Edge.SENDER, Question(sender, NO_VALUE if frame.received.value else None)
+
+
+def _overwrites(step: Step, key: object, writes: bool) -> bool:
+    """Whether an access replaces a value without using it. `+=` uses it, and so does a change of a whole container."""
+    return writes and bool(key) and not isinstance(step.code.node, ast.AugAssign)
+
+
+def _last_calls(step: Step) -> list[Frame]:
+    """Returns the last call of each function that `step` has called."""
+    return list({callee.steps[0].code: callee for callee in step.callees if callee.steps}.values())
+
+
+def _of_result(call: Frame, field: str) -> tuple[Edge, Question]:
+    """Returns the edge to the last step of `call`. If that step is a condition, it has decided the result."""
+    last = call.steps[-1]
+    if isinstance(last.code.node, ast.Return) or last.code.decides:
+        return Edge.RESULT, Question(last, None, field)
+    return Edge.EFFECT, Question(last)
 
 
 def _of_the_same_call(step: Step) -> Edges:
@@ -241,18 +319,32 @@ def _starter(step: Step) -> Step | None:
     return step.of.before(position) if position else None
 
 
+def _ancestors(step: Step) -> Iterator[Step]:
+    """Yields the callers of `step`, then the step that started their thread, then that step's callers, and so on."""
+    while (parent := step.frame.caller or _starter(step)) is not None:
+        yield parent
+        step = parent
+
+
 def _thread_argument(starter: Step, number: int) -> tuple[Step, ast.expr] | None:
     """Returns the step and the expression that gave argument `number` to the thread which `starter` has started."""
+    # The `Thread(args=…)` may be made some statements before its `start()`.
     for step in reversed(starter.frame.steps[max(starter.number - _FARTHEST, 0) : starter.number + 1]):
-        for given in (node.value for node in step.code.nodes if isinstance(node, ast.keyword) and node.arg == "args"):
-            caller, parameters = step.frame.caller, step.code.parameters
-            if isinstance(given, ast.Name) and given.id in parameters and caller:  # def spawn(self, target, *args)
-                calls = caller.code.calls.get(_called_name(step.frame), ())
-                step, arguments = caller, [each for call in calls for each in call.args[parameters.index(given.id) :]]
-            else:
-                arguments = getattr(given, "elts", [])
-            return (step, arguments[number]) if number < len(arguments) else None
+        for node in step.code.nodes:
+            if isinstance(node, ast.keyword) and node.arg == "args":
+                giver, arguments = _spelled_out(step, node.value)
+                return (giver, arguments[number]) if number < len(arguments) else None
     return None
+
+
+def _spelled_out(step: Step, args: ast.expr) -> tuple[Step, list[ast.expr]]:
+    """Returns the items of the tuple `args` that `step` passes to a thread, and the step whose code lists them."""
+    caller = step.frame.caller
+    parameters = step.code.parameters
+    if isinstance(args, ast.Name) and args.id in parameters and caller:  # def spawn(self, target, *args)
+        calls = caller.code.calls.get(_called_name(step.frame), ())
+        return caller, [argument for call in calls for argument in call.args[parameters.index(args.id) :]]
+    return step, getattr(args, "elts", [])
 
 
 def _called_name(frame: Frame) -> str:
