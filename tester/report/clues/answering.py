@@ -10,7 +10,9 @@ from itertools import pairwise
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, TOLD_RESULT
+from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.payload_decoding import member_name
+from tester.judge.trace.run_elements import Call, Message
 from tester.report.clues.clue import Clue, JudgedRun, explains
 from tester.report.clues.rule_groups import RIGHT_RESULT, UNSPECIFIED, WRONG_RESULT
 
@@ -29,15 +31,9 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that answered the faulty operation on its own: it applied nothing between request and reply."""
     if not run.applied:
         return
-    kind = run.facts.get("call")
-    called, returned = float(run.facts.get("called_ns") or 0), float(run.facts.get("returned_ns") or math.inf)
     for exchange in reversed(list(run.clerks.all())):
         request, reply = exchange.request, exchange.reply
-        if reply is None or exchange.error not in ("OK", "NO_KEY", "VERSION"):
-            continue
-        if kind in ("get", "put") and (request.source, request.method) != (run.host, f"KV.{kind}"):
-            continue
-        if not called <= request.sent <= returned:
+        if reply is None or exchange.error not in ("OK", "NO_KEY", "VERSION") or not _is_of_the_verdict(run, request):
             continue
         if run.verdict.breaks(*UNSPECIFIED) and reply.arrivals[0] < run.trace.end - _AT_ONCE_NS:
             continue  # a lease allows such an answer, so it counts only if the test failed on getting it
@@ -54,29 +50,47 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
+def _is_of_the_verdict(run: JudgedRun, request: Message) -> bool:
+    """Whether `request` belongs to the faulty operation, as far as the verdict's facts describe that operation."""
+    kind = run.facts.get("call")
+    if kind in ("get", "put") and (request.source, request.method) != (run.host, f"KV.{kind}"):
+        return False
+    called = float(run.facts.get("called_ns") or 0)
+    returned = float(run.facts.get("returned_ns") or math.inf)
+    return called <= request.sent <= returned
+
+
 @explains(CERTAIN_VERSION, TOLD_RESULT, *WRONG_RESULT)
 def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
     """Finds out whether the verdict's put returned VERSION, though an earlier attempt may have taken effect."""
     if not run.facts.get("is_refused"):  # a store that remembers requests may know that the attempt had no effect
         return
     for call in reversed(run.own(run.trace.calls)):
-        if call.host != (run.host or call.host):
+        if run.host and call.host != run.host:
             continue
-        if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in run.clerks.exchanges:
-            continue
-        attempts = list(run.clerks.during(call))
-        earlier = [attempt for attempt in attempts[:-1] if attempt.error in ("", "WRONG_LEADER")]
-        if earlier and call.end is not None:
-            answers = [order for order in [earlier[0].answer_order] if 0 < order < call.end_order]
-            how = "answered WRONG_LEADER" if answers else "not answered"
-            yield Clue(
-                f"clerk {call.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(call.end)}, after its "
-                f"attempt at server {earlier[0].request.target} was {how} (put() must return MAYBE if an earlier "
-                "attempt may have taken effect)",
-                (earlier[0].request.order, call.end_order, *answers),
-                (call.host,),
-                earlier[0].key,
-            )
+        if call.name == "put" and member_name(call.result) == "VERSION" and call.host in run.clerks.exchanges:
+            yield from _uncertain_attempt(call, list(run.clerks.during(call)))
+
+
+def _uncertain_attempt(put: Call, attempts: list[ClerkRequest]) -> Iterator[Clue]:
+    """Describes the first of the `attempts` of `put` whose effect the clerk could not know, except for the last one."""
+    # A server that answers WRONG_LEADER may have appended the command before it lost its leadership.
+    uncertain = next((attempt for attempt in attempts[:-1] if attempt.error in ("", "WRONG_LEADER")), None)
+    if uncertain is None or put.end is None:
+        return
+    how = "not answered"
+    orders = [uncertain.request.order, put.end_order]
+    if 0 < uncertain.answer_order < put.end_order:
+        how = "answered WRONG_LEADER"
+        orders.append(uncertain.answer_order)
+    yield Clue(
+        f"clerk {put.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(put.end)}, after its attempt at "
+        f"server {uncertain.request.target} was {how} (put() must return MAYBE if an earlier attempt may have taken "
+        "effect)",
+        tuple(orders),
+        (put.host,),
+        uncertain.key,
+    )
 
 
 @explains(RIGHT_RESULT, JUSTIFIED_MAYBE)

@@ -41,8 +41,11 @@ class JudgedRun(RaftRun):
 
     def __init__(self, trace: RunTrace, verdict: Verdict) -> None:
         super().__init__(trace)
-        self.verdict, self.facts = verdict, verdict.facts
-        self.host, self.term, self.index = next(iter(verdict.hosts), ""), verdict.term or 0, verdict.index or 0
+        self.verdict = verdict
+        self.facts = verdict.facts
+        self.host = next(iter(verdict.hosts), "")
+        self.term = verdict.term or 0
+        self.index = verdict.index or 0
 
     @cached_property
     def clerks(self) -> ClerkRun:
@@ -72,6 +75,10 @@ class JudgedRun(RaftRun):
     def own(self, calls: list[Call]) -> list[Call]:
         """Returns those of `calls` that the verdict names, or all of them if it names none."""
         return [call for call in self.named_calls if call in calls] or calls
+
+    def last_term_led_by(self, server: str) -> int:
+        """Returns the newest term in which `server` sent a message as the leader, or 0 if it never did."""
+        return max((term for leader, term in self.appends_by_leader if leader == server), default=0)
 
     def carrier_of(self, index: int) -> Message:
         """Returns the first message that carried the command `commands[index]`."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import listed, seconds
@@ -10,7 +11,10 @@ from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import NEW_INDEX
 from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.log_matching import ONE_ENTRY
+from tester.judge.trace.raft_exchanges import Append
+from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.replies import Acknowledgement, acknowledgements
 from tester.report.clues.rule_groups import STALLED, UNSPECIFIED
 
 __all__ = [
@@ -29,77 +33,103 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
     """If a leader committed an entry without a majority, describes whether it sent it, and who acknowledged it."""
     if "acknowledged" not in run.facts:
         return
-    server, index = run.host, run.index
-    term = max((term for name, term in run.appends_by_leader if name == server), default=0)
+    server = run.host
+    term = run.last_term_led_by(server)
     appends = run.appends_by_leader.get((server, term), [])
     granted = [vote for vote in run.votes_asked_by(server) if vote.term > term and vote.granted]
     if granted:
         yield Clue(
-            f"server {server} treats index {index} as committed, but has sent no AppendEntries in term "
+            f"server {server} treats index {run.index} as committed, but has sent no AppendEntries in term "
             f"{granted[-1].term}, in which it was granted a vote; votes do not commit entries",
             (granted[-1].message.order,),
             (server,),
         )
-        return
-    incarnation = run.incarnation_at(server, run.trace.events)
-    if not appends or incarnation is None or appends[-1].message.order < incarnation.order:
-        return
-    if run.trace.end - appends[-1].message.sent > _LATE_NS:
-        return
-    answered = [append for append in appends if append.accepted and append.reply is not None and append.reply.arrivals]
+    elif appends and _still_leads(run, appends[-1].message):
+        yield _how_far_it_got(run, appends)
+
+
+def _still_leads(run: JudgedRun, last_append: Message) -> bool:
+    """Whether a leader sent `last_append` just before the end of the run, and has not stopped or restarted since."""
+    incarnation = run.incarnation_at(last_append.source, run.trace.events)
+    if incarnation is None or last_append.order < incarnation.order:
+        return False
+    return run.trace.end - last_append.sent <= _LATE_NS
+
+
+def _how_far_it_got(run: JudgedRun, appends: list[Append]) -> Clue:
+    """Says how far the verdict's entry got with the leader's `appends`: not sent, not answered, or to a minority."""
+    server, index = run.host, run.index
+    term = appends[0].term
     if not any(append.first <= index <= append.last for append in appends):
-        yield Clue(
+        return Clue(
             f"server {server} had not sent index {index} to any follower in term {term}",
             (appends[-1].message.order,),
             (server,),
         )
-    elif not answered:
-        yield Clue(
+    replies = acknowledgements(appends)
+    if not replies:
+        return Clue(
             f"server {server} has acted as the leader of term {term} since {seconds(appends[0].message.sent)}, but "
             "has received no successful AppendEntries reply in that term",
             (appends[0].message.order,),
             (server,),
         )
-    else:
-        replies = {rpc.reply.source: rpc.reply for rpc in answered if rpc.reply is not None and rpc.last >= index}
-        who = f"only server {min(replies)} has" if len(replies) == 1 else f"{len(replies) or 'no'} servers have"
-        yield Clue(
-            f"{who} acknowledged index {index} in a reply that reached server {server} in term {term}; a majority "
-            f"needs {run.majority - 1} of the {len(run.servers) - 1} followers",
-            tuple(reply.arrival_orders[0] for reply in replies.values()) or (appends[-1].message.order,),
-            (server,),
-        )
+    arrivals = {reply.follower: reply.order for reply in replies if reply.log_index >= index}
+    who = f"only server {min(arrivals)} has" if len(arrivals) == 1 else f"{len(arrivals) or 'no'} servers have"
+    return Clue(
+        f"{who} acknowledged index {index} in a reply that reached server {server} in term {term}; a majority "
+        f"needs {run.majority - 1} of the {len(run.servers) - 1} followers",
+        tuple(arrivals.values()) or (appends[-1].message.order,),
+        (server,),
+    )
 
 
 @explains(*STALLED)
 def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that does not commit an entry of its term, though a majority has acknowledged it."""
     for (leader, term), appends in run.appends_by_leader.items():
-        had: dict[str, int] = {}
-        since: tuple[int, int, int] | None = None
-        answers = sorted(
-            (append.reply.arrival_orders[0], append.reply.arrivals[0], append.reply.source, append.last)
-            for append in appends
-            if append.accepted and append.reply is not None and append.reply.arrivals and not append.is_snapshot
-        )
-        own = min((append.own_from for append in appends if append.own_from), default=0)
-        commit = max(append.commit for append in appends)
-        for order, at, peer, index in answers:
-            had[peer] = max(had.get(peer, 0), index)
-            held = sorted(had.values(), reverse=True)[run.majority - 2] if len(had) >= run.majority - 1 else 0
-            if own and held >= own and (since is None or held > since[0]):
-                since = held, at, order
-                applied = run.highest_applied(leader, run.trace.events + 1)
-                end = appends[-1].message.sent
-                if applied < held and end - at > 3 * _LATE_NS and commit < held:
-                    owners = sorted(name for name, last in had.items() if last >= held)
-                    yield Clue(
-                        f"leader {leader} of term {term} has neither applied index {held} nor sent it as "
-                        f"leader_commit; server{'s' * (len(owners) > 1)} {listed(owners)} had acknowledged that entry "
-                        f"by {seconds(at)}, so a majority ({run.majority} of {len(run.servers)} servers) has the entry",
-                        (order,),
-                        (leader,),
-                    )
+        announced = max(append.commit for append in appends)
+        applied = run.highest_applied(leader, run.trace.events + 1)
+        for index, followers, deciding in _majorities(run, appends):
+            had_time = appends[-1].message.sent - deciding.at > 3 * _LATE_NS
+            if had_time and applied < index and announced < index:
+                servers = "servers" if len(followers) > 1 else "server"
+                yield Clue(
+                    f"leader {leader} of term {term} has neither applied index {index} nor sent it as leader_commit; "
+                    f"{servers} {listed(followers)} had acknowledged that entry by {seconds(deciding.at)}, so a "
+                    f"majority ({run.majority} of {len(run.servers)} servers) has the entry",
+                    (deciding.order,),
+                    (leader,),
+                )
+
+
+class _Majority(NamedTuple):
+    """With the `deciding` reply, the leader and these `followers` were a majority that had `log_index`."""
+
+    log_index: int
+    followers: list[str]
+    deciding: Acknowledgement
+
+
+def _majorities(run: JudgedRun, appends: list[Append]) -> Iterator[_Majority]:
+    """Yields each advance of the commit index that the replies to one leader's `appends` allow (Fig. 2, Leaders)."""
+    # §5.4.2: a leader counts replicas only for the entries of its own term.
+    next_to_commit = _first_own_index(appends)
+    if not next_to_commit:
+        return
+    needed = run.majority - 1  # the leader has the entry itself
+    match_index: dict[str, int] = {}
+    for reply in sorted(acknowledgements(append for append in appends if not append.is_snapshot)):
+        match_index[reply.follower] = max(match_index.get(reply.follower, 0), reply.log_index)
+        held = sorted(match_index.values(), reverse=True)[needed - 1] if len(match_index) >= needed else 0
+        if held >= next_to_commit:
+            next_to_commit = held + 1
+            yield _Majority(held, sorted(name for name, last in match_index.items() if last >= held), reply)
+
+
+def _first_own_index(appends: list[Append]) -> int:
+    """Returns the lowest index at which a leader sent an entry of its own term, or 0 if it sent none."""
+    return min((append.own_from for append in appends if append.own_from), default=0)
 
 
 @explains(*STALLED)
@@ -107,11 +137,11 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that accepted a command but never sent its entry to anybody."""
     for call, index, term in run.starts:
         appends = run.appends_by_leader.get((call.host, term), [])
-        if any(rpc.first <= index <= rpc.last or (rpc.is_snapshot and index <= rpc.last) for rpc in appends):
+        if any(_carries(append, index) for append in appends):
             continue
-        due = (rpc for rpc in appends if rpc.accepted and rpc.last >= index - 1)  # other followers are catching up
-        later = [append for append in due if append.message.sent > call.start + _LATE_NS]
-        if len({append.message.target for append in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
+        later = _chances_to_send(appends, index, call.start + _LATE_NS)
+        followers = {append.message.target for append in later}
+        if len(followers) >= run.majority - 1 and len(later) >= _OFTEN:
             yield Clue(
                 f"start() returned index {index} on leader {call.host} at {seconds(call.start)}, but the leader has "
                 f"never sent that entry in term {term}, though {len(later)} of its later requests were accepted",
@@ -120,22 +150,38 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
+def _carries(append: Append, index: int) -> bool:
+    return index <= append.last and (append.is_snapshot or append.first <= index)
+
+
+def _chances_to_send(appends: list[Append], index: int, since: int) -> list[Append]:
+    """Returns the `appends` after `since` ns whose follower had all entries before `index`, and so was due that one."""
+    return [rpc for rpc in appends if rpc.accepted and rpc.last >= index - 1 and rpc.message.sent > since]
+
+
 @explains(NEW_INDEX, ONE_ENTRY, FEW_RPCS, THREADS_SURVIVE, *UNSPECIFIED)
 def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that appended entries for which the test did not call `start`."""
-    if not run.trace.is_whole:
+    if not run.trace.is_whole or not run.starts:  # the trace does not show all calls of `start`
         return
     started = {(call.host, term, index) for call, index, term in run.starts}
     waiting = {call.host for call in run.trace.calls if call.name == "start" and call.end is None}
-    if not started:
-        return
-    for (leader, term), appends in run.appends_by_leader.items():
-        for append in appends:
-            nobody = [new for new in range(append.own_from, append.last + 1) if (leader, term, new) not in started]
-            if append.own_from and nobody and leader not in waiting:
-                yield Clue(
-                    f"leader {leader} of term {term} sent a new entry at index {nobody[0]} at "
-                    f"{seconds(append.message.sent)}, but start() had never returned that index",
-                    (append.message.order,),
-                    (leader, append.message.target),
-                )
+    for (leader, _), appends in run.appends_by_leader.items():
+        if leader not in waiting:  # a call that has not returned may have made the entry
+            yield from _not_started(appends, started)
+
+
+def _not_started(appends: list[Append], started: set[tuple[str, int, int]]) -> Iterator[Clue]:
+    """Finds the `appends` with an entry of the leader's term whose (leader, term, index) is not among `started`."""
+    for append in appends:
+        if not append.own_from:
+            continue
+        leader = append.message.source
+        own_indices = range(append.own_from, append.last + 1)
+        if unknown := [index for index in own_indices if (leader, append.term, index) not in started]:
+            yield Clue(
+                f"leader {leader} of term {append.term} sent a new entry at index {unknown[0]} at "
+                f"{seconds(append.message.sent)}, but start() had never returned that index",
+                (append.message.order,),
+                (leader, append.message.target),
+            )

@@ -3,12 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from tester.base.text import seconds
 from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, VOTE_SAVED
+from tester.judge.trace.run_elements import Message, Note
 from tester.report.clues.clue import Clue, JudgedRun, explains
 
 __all__ = ["saved_before_the_answer"]
+
+
+class _Start(NamedTuple):
+    """The event `order`, at `at` ns, after which a server had to save. `title` names it in a sentence."""
+
+    title: str
+    order: int
+    at: int
 
 
 @explains(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
@@ -22,25 +32,42 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     sent = [message for message in run.sent_by(server) if message.order <= run.failed_at]
     if not sent:
         return
-    last, appends = sent[-1], run.appends_by_leader.get((server, run.term))
-    incarnation = run.incarnation_at(server, last.order)
-    request, candidacy = run.trace.messages.get(last.reply_to), run.candidacy(server, run.term)
-    if request is not None and request.arrivals:
-        start, since, began = "the request", request.arrival_orders[0], request.arrivals[0]
-    elif incarnation is None or candidacy is None or not appends or appends[0].message is not last:
+    last = sent[-1]
+    start = _arrival_of_the_request(run, last) or _before_the_election(run, sent)
+    if start is None:
         return
-    elif before := [message for message in sent if incarnation.order < message.order < candidacy.order]:
-        start, since, began = "its last message before the election", before[-1].order, before[-1].sent
-    else:
-        start, since, began = "its start", incarnation.order, incarnation.start
-    begun = [note for note in run.notes(server, "save") if since < note.order < last.order]
-    durable = max((note.value for note in run.notes(server, "saved") if since < note.order < last.order), default=-1)
+    begun = _notes_between(run, "save", start.order, last.order)
+    durable = max((note.value for note in _notes_between(run, "saved", start.order, last.order)), default=-1)
     until = "its answer" if last.reply_to else "its first heartbeat"
-    between = f"between {start} at {seconds(began)} and {until} at {seconds(last.sent)}"
+    between = f"between {start.title} at {seconds(start.at)} and {until} at {seconds(last.sent)}"
     if not begun:
-        text = f"server {server} did not start to save its state {between}"
+        yield Clue(f"server {server} did not start to save its state {between}", (last.order, start.order), (server,))
     elif begun[-1].value > durable:
         text = f"server {server} began a save {between}, but sent {until} before that save had reached the disk"
-    else:
-        return  # another thread may have made that save, before the change that it lacks
-    yield Clue(text, (*(note.order for note in begun[-1:]), last.order, since), (server,))
+        yield Clue(text, (begun[-1].order, last.order, start.order), (server,))
+    # A completed save proves nothing, because another thread may have made it before the change that it lacks.
+
+
+def _arrival_of_the_request(run: JudgedRun, answer: Message) -> _Start | None:
+    request = run.trace.messages.get(answer.reply_to)
+    if request is None or not request.arrivals:
+        return None
+    return _Start("the request", request.arrival_orders[0], request.arrivals[0])
+
+
+def _before_the_election(run: JudgedRun, sent: list[Message]) -> _Start | None:
+    """If `sent` ends with the server's first heartbeat, returns the server's last event before that election."""
+    appends = run.appends_by_leader.get((run.host, run.term))
+    if not appends or appends[0].message is not sent[-1]:
+        return None
+    incarnation = run.incarnation_at(run.host, sent[-1].order)
+    candidacy = run.candidacy(run.host, run.term)
+    if incarnation is None or candidacy is None:
+        return None
+    if before := [message for message in sent if incarnation.order < message.order < candidacy.order]:
+        return _Start("its last message before the election", before[-1].order, before[-1].sent)
+    return _Start("its start", incarnation.order, incarnation.start)
+
+
+def _notes_between(run: JudgedRun, kind: str, after: int, before: int) -> list[Note]:
+    return [note for note in run.notes(run.host, kind) if after < note.order < before]

@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import pairwise
+from typing import NamedTuple
 
 from tester.base.text import listed, seconds
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.raft_exchanges import INSTALL, Vote
+from tester.judge.trace.raft_exchanges import INSTALL, Append, Vote
+from tester.judge.trace.raft_run import Incarnation, MessageArrival
+from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, JudgedRun, explains
 from tester.report.clues.rule_groups import NO_LEADER, RIGHT_RESULT, STALLED
 
@@ -36,94 +39,158 @@ _OFTEN = 4
 _LONG_AFTER_NS = 1_000_000_000
 
 
+class _Victory(NamedTuple):
+    """`server` had a majority of votes for `term` at `at` ns, as event `order`. `heartbeat` is its first, if any."""
+
+    server: str
+    term: int
+    at: int
+    order: int
+    heartbeat: Message | None
+
+
 @explains(STEADY_TERM, *NO_LEADER, *STALLED)
 def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
-    votes: dict[tuple[str, int], dict[str, tuple[int, int]]] = defaultdict(dict)
-    for vote in run.votes:
-        reply = vote.reply
-        if not vote.granted or reply is None or not reply.arrivals or reply.receiver_term != vote.term:
-            continue
-        if reply.arrivals[0] - vote.message.sent < _PATIENT_NS:
-            votes[reply.target, vote.term].setdefault(reply.source, (reply.arrivals[0], reply.arrival_orders[0]))
-    won, late = 0, []
-    for (server, term), came in votes.items():
-        if len(came) < run.majority - 1:
-            continue
-        at, order = sorted(came.values())[run.majority - 2]
-        incarnation, appends = run.incarnation_at(server, order), run.appends_by_leader.get((server, term))
-        end = min(
-            appends[0].message.sent if appends else run.trace.end, incarnation.end if incarnation else run.trace.end
-        )
-        won += 1
-        if min(end, run.time_in_term(server, term)) - at > _LATE_NS:
-            late.append((server, term, at, order, [append.message for append in (appends or [])[:1]]))
-    for server, term, at, order, first in late if 2 * len(late) >= won else ():
-        then = (
-            f"sent its first heartbeat only at {seconds(first[0].sent)}" if first else "sent no heartbeat in that term"
-        )
+    """Finds a server that won an election, but did not send a heartbeat at once."""
+    victories = list(_victories(run))
+    late = [victory for victory in victories if _silent_until(run, victory) - victory.at > _LATE_NS]
+    if 2 * len(late) < len(victories):  # most leaders did announce themselves in time
+        return
+    for server, term, at, order, heartbeat in late:
+        if heartbeat is None:
+            then = "sent no heartbeat in that term"
+            events: tuple[int, ...] = (order,)
+        else:
+            then = f"sent its first heartbeat only at {seconds(heartbeat.sent)}"
+            events = order, heartbeat.order
         yield Clue(
             f"server {server} had received the votes of a majority for term {term} at {seconds(at)}, and {then}: a "
             "new leader must send heartbeats at once (Fig. 2, Leaders)",
-            (order, *(message.order for message in first)),
+            events,
             (server,),
         )
+
+
+def _victories(run: JudgedRun) -> Iterator[_Victory]:
+    needed = run.majority - 1  # a candidate votes for itself
+    for (server, term), by_voter in _prompt_votes(run).items():
+        if len(by_voter) < needed:
+            continue
+        deciding = sorted(by_voter.values(), key=lambda arrival: (arrival.at, arrival.order))[needed - 1]
+        appends = run.appends_by_leader.get((server, term))
+        yield _Victory(server, term, deciding.at, deciding.order, appends[0].message if appends else None)
+
+
+def _prompt_votes(run: JudgedRun) -> dict[tuple[str, int], dict[str, MessageArrival]]:
+    """Maps (candidate, term) to each voter's first vote that came in that term, and soon enough to be counted."""
+    votes: dict[tuple[str, int], dict[str, MessageArrival]] = defaultdict(dict)
+    for vote in run.votes:
+        reply = vote.reply
+        if not vote.granted or reply is None or not reply.arrivals:
+            continue
+        arrival = MessageArrival(reply.arrival_orders[0], reply.arrivals[0], reply)
+        if reply.receiver_term == vote.term and arrival.at - vote.message.sent < _PATIENT_NS:
+            votes[reply.target, vote.term].setdefault(reply.source, arrival)
+    return votes
+
+
+def _silent_until(run: JudgedRun, victory: _Victory) -> int:
+    """Returns the time at which the winner sent its first heartbeat, stopped, or left its term, whichever was first."""
+    incarnation = run.incarnation_at(victory.server, victory.order)
+    return min(
+        victory.heartbeat.sent if victory.heartbeat else run.trace.end,
+        incarnation.end if incarnation else run.trace.end,
+        run.time_in_term(victory.server, victory.term),
+    )
 
 
 @explains(*NO_LEADER, *STALLED, of_an_election=True)
 def not_asked(run: JudgedRun) -> Iterator[Clue]:
     """Finds a candidate that does not ask every peer for a vote."""
-    asked: dict[tuple[str, int], dict[str, Vote]] = defaultdict(dict)
-    for vote in run.votes:
-        asked[vote.message.source, vote.term].setdefault(vote.message.target, vote)
-    missing: dict[tuple[str, str], list[Vote]] = defaultdict(list)
-    for (server, term), votes in asked.items():
-        first = min(votes.values(), key=lambda vote: vote.message.order)
-        if run.time_in_term(server, term) - first.message.sent < _LATE_NS or (server, term) in run.appends_by_leader:
-            continue
+    missed: dict[tuple[str, str], list[_Election]] = defaultdict(list)
+    for election in _lasting_elections(run):
+        candidate = election.first.message.source
         for peer in run.servers:
-            if peer != server and peer not in votes:
-                missing[server, peer].append(first)
-    for (server, peer), votes_without in missing.items():
-        if len(votes_without) < 2:
-            continue
-        last = votes_without[-1]
-        few = [len(asked[server, vote.term]) for vote in votes_without]
-        text = f"server {server} started {len(votes_without)} elections without asking server {peer} for its vote"
-        why = f", the last in term {last.term} at {seconds(last.message.sent)}"
-        waiting, orders = run.unanswered(server, peer, last.message.order), [last.message.order]
-        if 2 * max(few) < len(run.servers):
-            others = f"{max(few)} of the {len(run.servers) - 1} other servers for a vote"
-            text = f"server {server} started {len(votes_without)} elections in which it asked at most {others}"
-        elif waiting is not None and last.message.sent - waiting > _LATE_NS:
-            why += (
-                f"; the request that server {server} sent to server {peer} at {seconds(waiting)} was still unanswered"
-            )
-            orders += [sent.order for sent in run.sent_by(server) if (sent.sent, sent.target) == (waiting, peer)][-1:]
-        yield Clue(text + why, tuple(orders), (server, peer))
+            if peer != candidate and peer not in election.asked:
+                missed[candidate, peer].append(election)
+    for (candidate, peer), elections in missed.items():
+        if len(elections) >= 2:
+            yield _elections_without(run, candidate, peer, elections)
+
+
+class _Election(NamedTuple):
+    """A candidate's `first` request for a vote in a term, and all servers that it `asked` in that term."""
+
+    first: Vote
+    asked: set[str]
+
+
+def _lasting_elections(run: JudgedRun) -> Iterator[_Election]:
+    """Yields the elections in which the candidate had both the time and the need to ask every peer."""
+    requests: dict[tuple[str, int], list[Vote]] = defaultdict(list)
+    for vote in run.votes:
+        requests[vote.message.source, vote.term].append(vote)
+    for (server, term), votes in requests.items():
+        first = votes[0]
+        was_cut_short = run.time_in_term(server, term) - first.message.sent < _LATE_NS
+        was_won = (server, term) in run.appends_by_leader
+        if not was_cut_short and not was_won:
+            yield _Election(first, {vote.message.target for vote in votes})
+
+
+def _elections_without(run: JudgedRun, server: str, peer: str, elections: list[_Election]) -> Clue:
+    """Describes the `elections` in which the candidate `server` did not ask `peer`."""
+    last = elections[-1].first
+    started = f"server {server} started {len(elections)} elections"
+    when = f"the last in term {last.term} at {seconds(last.message.sent)}"
+    orders = [last.message.order]
+    most_asked = max(len(election.asked) for election in elections)
+    if 2 * most_asked < len(run.servers):  # it leaves out many peers, so naming one would mislead
+        others = f"{most_asked} of the {len(run.servers) - 1} other servers"
+        return Clue(f"{started} in which it asked at most {others} for a vote, {when}", tuple(orders), (server, peer))
+    text = f"{started} without asking server {peer} for its vote, {when}"
+    # A candidate with one thread for each peer cannot ask again while that thread waits for an earlier reply.
+    waiting = run.unanswered(server, peer, last.message.order)
+    if waiting is not None and last.message.sent - waiting > _LATE_NS:
+        text += f"; the request that server {server} sent to server {peer} at {seconds(waiting)} was still unanswered"
+        orders += [sent.order for sent in run.sent_by(server) if sent.sent == waiting and sent.target == peer][-1:]
+    return Clue(text, tuple(orders), (server, peer))
 
 
 @explains(*NO_LEADER, *STALLED, of_an_election=True)
 def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that keeps saving its state but sends no requests."""
-    for server in run.verdict.hosts if run.facts.get("overdue") else ():
-        sent = [message for message in run.sent_by(server) if not message.reply_to]
-        last = sent[-1] if sent else None
-        saves = [note for note in run.notes(server, "save") if last is None or note.order > last.order]
-        heard = any(last is None or arrival.order > last.order for arrival in run.arrivals_at(server))
-        if len(saves) >= _OFTEN and not heard:
-            since = f"since {seconds(last.sent)}" if last else "at all"
-            yield Clue(
-                f"server {server} has sent no request {since}, but has saved its state {len(saves)} times; a server "
-                "that starts an election must also request votes",
-                (saves[0].order, saves[-1].order, *(message.order for message in sent[-1:])),
-                (server,),
-            )
+    if run.facts.get("overdue"):
+        for server in run.verdict.hosts:
+            requests = [message for message in run.sent_by(server) if not message.reply_to]
+            yield from _saves_in_silence(run, server, requests[-1] if requests else None)
+
+
+def _saves_in_silence(run: JudgedRun, server: str, last_request: Message | None) -> Iterator[Clue]:
+    silent_since = last_request.order if last_request else -1
+    if any(arrival.order > silent_since for arrival in run.arrivals_at(server)):
+        return  # a message, and not an election of its own, may have made it save
+    saves = [note for note in run.notes(server, "save") if note.order > silent_since]
+    if len(saves) < _OFTEN:
+        return
+    since = "at all"
+    orders = [saves[0].order, saves[-1].order]
+    if last_request:
+        since = f"since {seconds(last_request.sent)}"
+        orders.append(last_request.order)
+    yield Clue(
+        f"server {server} has sent no request {since}, but has saved its state {len(saves)} times; a server "
+        "that starts an election must also request votes",
+        tuple(orders),
+        (server,),
+    )
 
 
 @explains(TIMER_RESET)
 def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that started an election too soon, after it had received only snapshots from its leader."""
-    server, leader = run.host, run.facts.get("leader")
+    server = run.host
+    leader = run.facts.get("leader")
     came = [arrival for arrival in run.arrivals_at(server) if arrival.message.source == leader]
     recent = [arrival for arrival in came if run.trace.end - arrival.at < _LATE_NS and not arrival.message.reply_to]
     if recent and all(arrival.message.method == INSTALL for arrival in recent):
@@ -141,50 +208,56 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
 
     It had not voted in that term, and the candidate's log was at least as up to date as its own.
     """
-    if not run.trace.is_whole:
+    if not run.trace.is_whole:  # the voter's earlier vote may be among the events that are left out
         return
-    given = {(vote.message.source, vote.term) for vote in run.votes} | run.grants()
+    # A candidate has voted for itself, and so has a leader.
+    has_voted = {(vote.message.source, vote.term) for vote in run.votes} | run.grants() | set(run.appends_by_leader)
     for vote in run.votes:
         reply = vote.reply
-        if reply is None or vote.granted or vote.reply_term != vote.term or (reply.source, vote.term) in given:
+        if reply is None or vote.granted or vote.reply_term != vote.term:
             continue
-        has_led = any(name == reply.source for name, _ in run.appends_by_leader)
-        if has_led and not run.knows_all_starts:  # it may have entries that it has sent to nobody
+        if (reply.source, vote.term) in has_voted or _may_have_a_newer_log(run, vote, reply):
             continue
-        offered = vote.last_term, vote.last_index
-        logs = (log for log in run.trace.progress if log.lane == reply.source)
-        # The trace shows an entry only once `start` has returned, which may be after the refusal.
-        ends = ((log.last_term, log.last_index) for log in logs if log.at < reply.sent + _PATIENT_NS)
-        if (reply.source, vote.term) in run.appends_by_leader or offered < max(ends, default=(0, 0)):
-            continue
-        granted = [other for other in run.votes if other.granted and other.message.target == reply.source]
-        earlier = [other for other in granted if other.reply is not None and other.reply.order < reply.order]
-        last = (
-            f"; the voter's latest vote was for server {earlier[-1].message.source} in term {earlier[-1].term}"
-            if earlier
-            else ""
-        )
         yield Clue(
             f"server {reply.source} refused to vote for server {vote.message.source} in term {vote.term} at "
             f"{seconds(reply.sent)}, though no message shows that the voter had already voted in that term, or that "
-            f"its log was more up to date{last}",
+            f"its log was more up to date{_latest_vote(run, reply)}",
             (reply.order,),
             (reply.source, vote.message.source),
         )
+
+
+def _may_have_a_newer_log(run: JudgedRun, vote: Vote, refusal: Message) -> bool:
+    """Whether the sender of `refusal` may have had a more up-to-date log than `vote` offered (§5.4.1)."""
+    voter = refusal.source
+    has_led = any(leader == voter for leader, _ in run.appends_by_leader)
+    if has_led and not run.knows_all_starts:  # it may have entries that it has sent to nobody
+        return True
+    logs = (log for log in run.trace.progress if log.lane == voter)
+    # The trace shows an entry only once `start` has returned, which may be after the refusal.
+    ends = ((log.last_term, log.last_index) for log in logs if log.at < refusal.sent + _PATIENT_NS)
+    return (vote.last_term, vote.last_index) < max(ends, default=(0, 0))
+
+
+def _latest_vote(run: JudgedRun, refusal: Message) -> str:
+    """Returns a clause on the last vote that the sender of `refusal` had granted before, or "" if there is none."""
+    granted = [vote for vote in run.votes if vote.granted and vote.message.target == refusal.source]
+    earlier = [vote for vote in granted if vote.reply is not None and vote.reply.order < refusal.order]
+    if not earlier:
+        return ""
+    return f"; the voter's latest vote was for server {earlier[-1].message.source} in term {earlier[-1].term}"
 
 
 @explains(*NO_LEADER, *STALLED)
 def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
     """Finds a server that keeps ignoring the newer terms of candidates, though it has long been without a leader."""
     for server in run.servers:
-        appends = (append.message for append in run.appends if server in (append.message.source, append.message.target))
-        since = max((at for message in appends for at in message.arrivals), default=0) + _LONG_AFTER_NS
-        votes = [rpc for rpc in run.votes if rpc.message.target == server and rpc.reply and rpc.message.sent > since]
-        # A reply may carry the term from before its request. So the next reply shows whether the term was entered.
-        ignored = [(vote, later) for vote, later in pairwise(votes) if later.reply_term < vote.term < later.term]
-        ignored = [(vote, later) for vote, later in ignored if vote.reply and vote.reply.order < later.message.order]
-        if len(ignored) >= _OFTEN and (reply := ignored[-1][1].reply) is not None:
-            vote, later = ignored[-1]
+        votes = _answered_without_a_leader(run, server)
+        ignored = [(vote, later) for vote, later in pairwise(votes) if _has_ignored(vote, later)]
+        if len(ignored) < _OFTEN:
+            continue
+        vote, later = ignored[-1]
+        if (reply := later.reply) is not None:
             yield Clue(
                 f"server {server} has ignored the newer term of a candidate {len(ignored)} times; server {server} was "
                 f"asked for a vote in term {vote.term}, and still answered with term {later.reply_term} at "
@@ -195,8 +268,30 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
+def _answered_without_a_leader(run: JudgedRun, server: str) -> list[Vote]:
+    """Returns the requests for votes that `server` answered long after it had last led, or heard from a leader.
+
+    Before that time, a server may ignore candidates (§6).
+    """
+    appends = (append.message for append in run.appends if server in (append.message.source, append.message.target))
+    since = max((at for message in appends for at in message.arrivals), default=0) + _LONG_AFTER_NS
+    return [vote for vote in run.votes if vote.message.target == server and vote.reply and vote.message.sent > since]
+
+
+def _has_ignored(vote: Vote, later: Vote) -> bool:
+    """Whether the voter did not enter the term of `vote`.
+
+    A reply may carry the term from before its request, so only the reply to the `later` request shows that.
+    """
+    is_answered_first = vote.reply is not None and vote.reply.order < later.message.order
+    is_new_election = later.term > vote.term
+    is_still_behind = later.reply_term < vote.term
+    return is_answered_first and is_new_election and is_still_behind
+
+
 @explains(*NO_LEADER, *STALLED, of_an_election=True)
 def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
+    """Finds that in most terms several servers started their elections at almost the same time."""
     began: dict[int, dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
         began[vote.term].setdefault(vote.message.source, vote)
@@ -221,44 +316,56 @@ def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
 def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that stopped leading, though a majority answered it and it had heard of no newer term."""
     arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.appends_by_leader}}
-    ended = []
-    for (server, term), appends in run.appends_by_leader.items():
-        last = appends[-1].message
-        incarnation = run.incarnation_at(server, last.order)
-        newer = (at for _, at, message in arrivals[server] if message.sender_term > term)
-        heard = min(newer, default=run.trace.end)
-        candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
-        end = min([heard, incarnation.end if incarnation else last.sent, *(candidacies[:1])])
-        answers = {
-            rpc.message.target
-            for rpc in appends
-            if rpc.reply is not None and rpc.reply.arrivals and last.sent - rpc.reply.arrivals[0] < 2 * _LATE_NS
-        }
-        if len(answers) >= len(run.servers) // 2 and end - last.sent > 2 * _LATE_NS:
-            ended.append((server, term, appends[0].message, last))
-    for server, term, first, last in ended if len(ended) > 1 or run.verdict.breaks(APPLIED_IN_TIME) else ():
-        times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
+    given_up = [
+        appends for (server, _), appends in run.appends_by_leader.items() if _gave_up(run, appends, arrivals[server])
+    ]
+    # One lost leadership can explain why a command was not applied. The other failures take more than one.
+    if len(given_up) < 2 and not run.verdict.breaks(APPLIED_IN_TIME):
+        return
+    times = f"{len(given_up)} times a leader" if len(given_up) > 1 else "a leader"
+    for appends in given_up:
+        first, last = appends[0].message, appends[-1].message
         yield Clue(
             f"{times} stopped sending heartbeats, though a majority was answering and no newer term had reached the "
-            f"leader; server {server} acted as the leader of term {term} from {seconds(first.sent)} to "
-            f"{seconds(last.sent)}",
+            f"leader; server {last.source} acted as the leader of term {appends[0].term} from {seconds(first.sent)} "
+            f"to {seconds(last.sent)}",
             (last.order, first.order),
-            (server,),
+            (last.source,),
         )
+
+
+def _gave_up(run: JudgedRun, appends: list[Append], arrivals: list[MessageArrival]) -> bool:
+    """Whether a leader fell silent without reason after `appends`, which are all that it sent in one term."""
+    last = appends[-1].message
+    answering = {
+        rpc.message.target
+        for rpc in appends
+        if rpc.reply is not None and rpc.reply.arrivals and last.sent - rpc.reply.arrivals[0] < 2 * _LATE_NS
+    }
+    has_a_majority = len(answering) >= run.majority - 1
+    return has_a_majority and _end_of_duty(run, appends[-1], arrivals) - last.sent > 2 * _LATE_NS
+
+
+def _end_of_duty(run: JudgedRun, last: Append, arrivals: list[MessageArrival]) -> int:
+    """Returns the time at which the sender of `last` heard of a newer term, stopped, or became a candidate again."""
+    server = last.message.source
+    incarnation = run.incarnation_at(server, last.message.order)
+    stopped = incarnation.end if incarnation else last.message.sent
+    heard = min((at for _, at, message in arrivals if message.sender_term > last.term), default=run.trace.end)
+    candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > last.term]
+    return min(heard, stopped, *candidacies[:1])
 
 
 @explains(QUIET_RESTART)
 def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
     """Finds a restarted follower that started an election before its leader had sent it anything."""
     for incarnation in run.incarnations:
-        if incarnation.number == 1:
+        if incarnation.number == 1 or (candidacy := _first_candidacy(run, incarnation)) is None:
             continue
-        asked = [vote.message for vote in run.votes_asked_by(incarnation.server)]
-        candidacy = next((sent for sent in asked if incarnation.order < sent.order < incarnation.end_order), None)
-        wrote = [append.message for append in run.appends_to(incarnation.server)]
-        before = [message for message in wrote if message.order < incarnation.order]
-        first = next((message for message in wrote if message.order > incarnation.order), None)
-        if candidacy is not None and before and (first is None or first.order > candidacy.order):
+        appends = [append.message for append in run.appends_to(incarnation.server)]
+        before = [message for message in appends if message.order < incarnation.order]
+        was_contacted = any(incarnation.order < message.order <= candidacy.order for message in appends)
+        if before and not was_contacted:
             yield Clue(
                 f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
                 f"{seconds(candidacy.sent)}, before leader {before[-1].source} contacted it again; the leader had "
@@ -268,30 +375,55 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
+def _first_candidacy(run: JudgedRun, incarnation: Incarnation) -> Message | None:
+    requests = (vote.message for vote in run.votes_asked_by(incarnation.server))
+    return next((request for request in requests if incarnation.order < request.order < incarnation.end_order), None)
+
+
 @explains(STEADY_TERM, RIGHT_RESULT, JUSTIFIED_MAYBE)
 def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
     """Finds a follower that started an election because its leader had paused, in a run without faults."""
     if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
         return
-    began: dict[tuple[str, int], Vote] = {}
+    candidacies: dict[tuple[str, int], Vote] = {}
     for vote in run.votes:
-        server, at = vote.message.source, vote.message.sent
-        if began.setdefault((server, vote.term), vote) is not vote:
-            continue
-        terms = [term for _, term in run.appends_by_leader if term < vote.term]
-        leader = next((name for name, term in run.appends_by_leader if term == max(terms, default=0)), server)
-        if leader == server:
-            continue
-        appends = run.appends_by_leader[leader, max(terms)]
-        sent = [rpc.message for rpc in appends if rpc.message.target == server and rpc.message.sent < at]
-        others = {rpc.message.target for rpc in appends if at - rpc.message.sent < _LATE_NS and rpc.message.sent < at}
-        if at - (sent[-1] if sent else appends[0].message).sent < _LATE_NS:
-            continue
-        since = f"since {seconds(sent[-1].sent)}" if sent else "in its term"
-        rest = f", but had sent some to server {min(others)}" if others else ""
-        yield Clue(
-            f"server {server} started an election at {seconds(at)}; leader {leader} had sent that follower no "
-            f"heartbeat or entries {since}{rest}",
-            (vote.message.order, *(message.order for message in sent[-1:])),
-            (leader, server),
-        )
+        candidacies.setdefault((vote.message.source, vote.term), vote)
+    for (server, term), vote in candidacies.items():
+        if appends := _appends_of_previous_leader(run, server, term):
+            yield from _pause_before(vote.message, appends)
+
+
+def _appends_of_previous_leader(run: JudgedRun, candidate: str, term: int) -> list[Message]:
+    """Returns what the newest leader before `term` sent. Returns [] if there was none, or if it was `candidate`."""
+    earlier_terms = [led for _, led in run.appends_by_leader if led < term]
+    leaders = [name for name, led in run.appends_by_leader if led == max(earlier_terms, default=0)]
+    if not leaders or leaders[0] == candidate:
+        return []
+    return [append.message for append in run.appends_by_leader[leaders[0], max(earlier_terms)]]
+
+
+def _pause_before(candidacy: Message, appends: list[Message]) -> Iterator[Clue]:
+    """Yields a clue if none of the leader's `appends` went to the candidate shortly before its `candidacy`."""
+    server = candidacy.source
+    leader = appends[0].source
+    earlier = [message for message in appends if message.sent < candidacy.sent]
+    last = next((message for message in reversed(earlier) if message.target == server), None)
+    # If the leader has never written to this follower, its pause has lasted since its first message to anybody.
+    if candidacy.sent - (last or appends[0]).sent < _LATE_NS:
+        return
+    since = "in its term"
+    orders = [candidacy.order]
+    if last:
+        since = f"since {seconds(last.sent)}"
+        orders.append(last.order)
+    text = (
+        f"server {server} started an election at {seconds(candidacy.sent)}; leader {leader} had sent that follower no "
+        f"heartbeat or entries {since}"
+    )
+    if others := _recent_targets(earlier, candidacy.sent):
+        text += f", but had sent some to server {min(others)}"
+    yield Clue(text, tuple(orders), (leader, server))
+
+
+def _recent_targets(messages: list[Message], at: int) -> set[str]:
+    return {message.target for message in messages if at - message.sent < _LATE_NS}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
@@ -13,7 +14,10 @@ from tester.judge.elections import NEW_INDEX
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.graded_rules import FEW_RPCS, RIGHT_COUNT, STEADY_TERM
 from tester.judge.trace.raft_exchanges import Append
+from tester.judge.trace.raft_run import Incarnation
+from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.replies import acknowledgements, is_refused
 from tester.report.clues.rule_groups import DIVERGED, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
 
 __all__ = [
@@ -38,13 +42,13 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
     for incarnation in run.incarnations:
         if incarnation.end - incarnation.start < _LONG_NS:
             continue
-        requests = [request for request in run.sent_by(incarnation.server) if not request.reply_to]
-        requests = [request for request in requests if incarnation.order <= request.order <= incarnation.end_order]
+        requests = _requests_of(run, incarnation)
         sent = Counter(request.target for request in requests)
-        most = max(sent.values(), default=0)
+        if max(sent.values(), default=0) < 10:  # too few to show that a peer is left out
+            continue
+        others = ", ".join(f"{count} requests to server {name}" for name, count in sorted(sent.items()))
         for peer in run.servers:
-            if peer != incarnation.server and not sent[peer] and most >= 10:
-                others = ", ".join(f"{count} requests to server {name}" for name, count in sorted(sent.items()))
+            if peer != incarnation.server and peer not in sent:
                 yield Clue(
                     f"from {seconds(requests[0].sent)} to {seconds(requests[-1].sent)}, server {incarnation.server} "
                     f"sent {others} but none to server {peer}",
@@ -53,47 +57,66 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
                 )
 
 
+def _requests_of(run: JudgedRun, incarnation: Incarnation) -> list[Message]:
+    requests = (message for message in run.sent_by(incarnation.server) if not message.reply_to)
+    return [request for request in requests if incarnation.order <= request.order <= incarnation.end_order]
+
+
 @explains(SNAPSHOT_STATE)
 def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that sent a snapshot other than the last one it saved. Only the sizes are compared."""
-    sent = [append for append in run.appends_to(run.host) if append.is_snapshot and append.message.arrivals]
-    sent = [append for append in sent if run.index in (0, append.last)]
-    if not sent:
+    if (sent := _snapshot_of_the_verdict(run)) is None:
         return
-    leader, order = sent[-1].message.source, sent[-1].message.order
-    saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < order]
+    leader = sent.message.source
+    saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < sent.message.order]
     size = saves[-1].snapshot_size if saves else 0
-    if size != sent[-1].size:
+    if size != sent.size:
         saved = f"the leader's last saved snapshot has {size} bytes" if saves else "the leader had saved no snapshot"
         yield Clue(
-            f"leader {leader} sent a snapshot of {sent[-1].size} bytes for index {sent[-1].last} at "
-            f"{seconds(sent[-1].message.sent)}, but {saved}",
-            (order, *(note.order for note in saves[-1:])),
+            f"leader {leader} sent a snapshot of {sent.size} bytes for index {sent.last} at "
+            f"{seconds(sent.message.sent)}, but {saved}",
+            (sent.message.order, *(note.order for note in saves[-1:])),
             (leader, run.host),
         )
 
 
+def _snapshot_of_the_verdict(run: JudgedRun) -> Append | None:
+    """Returns the last snapshot that reached the verdict's server. If the verdict names an index, it must match."""
+    arrived = [append for append in run.appends_to(run.host) if append.is_snapshot and append.message.arrivals]
+    return next((snapshot for snapshot in reversed(arrived) if run.index in (0, snapshot.last)), None)
+
+
 @explains(FEW_RPCS, *STALLED)
 def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
+    """Finds a leader that keeps sending a snapshot, though it has received the follower's acceptance."""
     for (leader, peer, term), appends in run.conversations.items():
-        again = 0
-        first: Append | None = None
+        accepted: Append | None = None
+        repeats = 0
         for append in appends:
-            if append.is_snapshot and first is not None and append.last == first.last:
-                again += first.reply is not None and any(at < append.message.order for at in first.reply.arrival_orders)
-            elif append.is_snapshot and append.accepted:
-                again, first = 0, append
-            if first is not None and again >= _OFTEN:
+            if append.is_snapshot:
+                if accepted is not None and append.last == accepted.last:
+                    if _is_answered_before(accepted, append):
+                        repeats += 1
+                elif append.accepted:
+                    accepted = append
+                    repeats = 0
+            if accepted is not None and repeats >= _OFTEN:
                 yield Clue(
-                    f"leader {leader} of term {term} sent server {peer} the snapshot of index {first.last} again and "
-                    f"again, though server {peer} had answered the first one by {seconds(append.message.sent)}",
+                    f"leader {leader} of term {term} sent server {peer} the snapshot of index {accepted.last} again "
+                    f"and again, though server {peer} had answered the first one by {seconds(append.message.sent)}",
                     (append.message.order,),
                     (leader, peer),
                 )
 
 
+def _is_answered_before(append: Append, later: Append) -> bool:
+    """Whether the reply to `append` had reached the leader when it sent `later`."""
+    return append.reply is not None and any(order < later.message.order for order in append.reply.arrival_orders)
+
+
 @explains(KEEPS_ACKNOWLEDGED, *DIVERGED, *STALLED, *UNSPECIFIED)
 def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
+    """Finds a leader whose requests in one term disagree about the term of an entry."""
     for (leader, _), appends in run.appends_by_leader.items():
         terms: dict[int, tuple[int, Append]] = {}
         for append in appends:
@@ -132,31 +155,36 @@ def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
 
 @explains(FEW_RPCS)
 def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
+    """Finds a leader that sends a follower mostly entries which the follower has already acknowledged."""
     for (leader, peer, term), appends in run.conversations.items():
-        acknowledged, again, with_entries, last = 0, 0, 0, None
-        replies = sorted(
-            (append.reply.arrival_orders[0], append.last)
-            for append in appends
-            if append.accepted and append.reply is not None and append.reply.arrival_orders
-        )
-        for append in appends:
-            while replies and replies[0][0] < append.message.order:
-                acknowledged = max(acknowledged, replies.pop(0)[1])
-            if append.is_snapshot or append.last < append.first:
-                continue
-            with_entries += 1
-            if append.first <= acknowledged:
-                again += 1
-                last = append, acknowledged
-        if last is not None and again >= _MOST_RESENT and 2 * again > with_entries:
-            append, had = last
+        batches = list(_batches(appends))
+        resent = [batch for batch in batches if batch.append.first <= batch.acknowledged]
+        if len(resent) >= _MOST_RESENT and 2 * len(resent) > len(batches):
+            append, acknowledged = resent[-1]
             yield Clue(
-                f"leader {leader} of term {term} resent entries {again} times after server {peer} had acknowledged "
-                f"them; at {seconds(append.message.sent)} the leader sent the entries from index {append.first} to "
-                f"{append.last}, though server {peer} had acknowledged index {had}",
+                f"leader {leader} of term {term} resent entries {len(resent)} times after server {peer} had "
+                f"acknowledged them; at {seconds(append.message.sent)} the leader sent the entries from index "
+                f"{append.first} to {append.last}, though server {peer} had acknowledged index {acknowledged}",
                 (append.message.order,),
                 (leader, peer),
             )
+
+
+class _Batch(NamedTuple):
+    """An `append` with entries, and the highest index whose acknowledgement had reached the leader before."""
+
+    append: Append
+    acknowledged: int
+
+
+def _batches(appends: list[Append]) -> Iterator[_Batch]:
+    replies = sorted(acknowledgements(appends))
+    acknowledged = 0
+    for append in appends:
+        while replies and replies[0].order < append.message.order:
+            acknowledged = max(acknowledged, replies.pop(0).log_index)
+        if append.entries:
+            yield _Batch(append, acknowledged)
 
 
 @explains(*STALLED)
@@ -169,19 +197,19 @@ def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
             later = appends[place + 1 :]
             if any(other.is_snapshot for other in later):
                 continue
-            refused = [
-                rpc
-                for rpc in later
-                if rpc.first > append.last and rpc.reply is not None and not rpc.accepted and rpc.reply_term == term
-            ]
-            if len(refused) >= 3:
+            refusals = _refusals_beyond(later, append.last)
+            if refusals >= 3:
                 yield Clue(
                     f"leader {leader} of term {term} sent server {peer} its snapshot of index {append.last} at "
                     f"{seconds(append.message.sent)}, and got no answer; the leader has not resent the snapshot, "
-                    f"though server {peer} has rejected later entries {len(refused)} times",
+                    f"though server {peer} has rejected later entries {refusals} times",
                     (append.message.order,),
                     (leader, peer),
                 )
+
+
+def _refusals_beyond(appends: list[Append], index: int) -> int:
+    return sum(append.first > index and is_refused(append) for append in appends)
 
 
 @explains(SNAPSHOT_STATE, THREADS_SURVIVE, RIGHT_COUNT, *WRONG_RESULT)

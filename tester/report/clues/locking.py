@@ -20,37 +20,50 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
     """Finds an `acquire` that returned, though the replies to its clerk do not show that it got the lock."""
     marks = _marks(run.clerks)
     for call in _calls(run.clerks, "acquire"):
-        if call.end is None:
+        if call.end is None or not (answered := _answered_during(run.clerks, call)):
             continue
-        answered = [rpc for rpc in run.clerks.during(call) if rpc.answer_order and rpc.answer_order < call.end_order]
-        answered.sort(key=lambda request: request.answer_order)
-        if not answered:
-            continue
-        last, puts = answered[-1], {request.value for request in run.clerks.during(call) if request.is_put}
-        name = f"clerk {call.host[1:]}'s acquire() returned at {seconds(call.end)}"
-        if last.is_put and last.error not in ("OK", ""):
+        written = {request.value for request in run.clerks.during(call) if request.is_put}
+        last = answered[-1]
+        if objection := _objection(last, written):
             yield Clue(
-                f"{name}, though the last reply was {last.error} instead of OK, for {last.asked}",
+                f"clerk {call.host[1:]}'s acquire() returned at {seconds(call.end)}, though {objection}",
                 (last.answer_order, call.end_order),
                 (call.host,),
             )
-        if not last.is_put and last.error == "OK" and last.value not in puts:
-            yield Clue(
-                f"{name}, though its last get() returned {last.value!r}, a value that this acquire() had not written",
-                (last.answer_order, call.end_order),
-                (call.host,),
-            )
-        seen = [
-            get for get in answered if not get.is_put and get.key == last.key and get.answer_order < last.request.order
-        ]
-        if last.is_put and seen and (last.key, seen[-1].value) in marks and seen[-1].value not in puts:
-            yield Clue(
-                f"clerk {call.host[1:]}'s acquire() sent {last.asked} at {seconds(last.request.sent)}, though the "
-                f"clerk had just read the value {seen[-1].value!r} from the lock's key, which means that another "
-                "clerk holds the lock",
-                (seen[-1].answer_order, last.request.order),
-                (call.host,),
-            )
+        if last.is_put:
+            yield from _put_over_a_holder(answered, written, marks)
+
+
+def _answered_during(run: ClerkRun, call: Call) -> list[ClerkRequest]:
+    """Returns the requests of `call` whose answers came before it returned, in the order of those answers."""
+    answered = [request for request in run.during(call) if 0 < request.answer_order < call.end_order]
+    return sorted(answered, key=lambda request: request.answer_order)
+
+
+def _objection(last: ClerkRequest, written: set[str]) -> str:
+    """Says why the answer to the `last` request of an `acquire` does not give it the lock. Returns "" if it may."""
+    if last.is_put and last.error not in ("OK", ""):
+        return f"the last reply was {last.error} instead of OK, for {last.asked}"
+    if not last.is_put and last.error == "OK" and last.value not in written:
+        return f"its last get() returned {last.value!r}, a value that this acquire() had not written"
+    return ""
+
+
+def _put_over_a_holder(answered: list[ClerkRequest], written: set[str], marks: set[tuple[str, str]]) -> Iterator[Clue]:
+    """Yields a clue if a clerk sent the put that ends `answered` just after it had read another clerk's mark."""
+    put = answered[-1]
+    gets = [get for get in answered if not get.is_put and get.key == put.key and get.answer_order < put.request.order]
+    if not gets:
+        return
+    seen = gets[-1]
+    if (put.key, seen.value) in marks and seen.value not in written:
+        clerk = put.request.source
+        yield Clue(
+            f"clerk {clerk[1:]}'s acquire() sent {put.asked} at {seconds(put.request.sent)}, though the clerk had just "
+            f"read the value {seen.value!r} from the lock's key, which means that another clerk holds the lock",
+            (seen.answer_order, put.request.order),
+            (clerk,),
+        )
 
 
 @explains(ONE_HOLDER, THREADS_SURVIVE)

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from tester.base.text import seconds
 from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.raft_exchanges import Append
+from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.replies import is_refused
 from tester.report.clues.rule_groups import STALLED
 
 __all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
@@ -20,99 +23,156 @@ _OFTEN = 5
 @explains(CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, *STALLED)
 def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
     """Finds a follower that accepted a heartbeat, but then refused entries at the same or an earlier log position."""
-    accepted: dict[tuple[str, int], Append] = {}
+    furthest_heartbeats: dict[tuple[str, int], Append] = {}
     for append in run.appends:
         reply = append.reply
         if reply is None or append.is_snapshot or append.reply_term != append.term:
             continue
-        who = reply.source, append.term
-        before = accepted.get(who)
-        if append.accepted:
-            if append.last < append.first and (before is None or append.last > before.last):
-                accepted[who] = append
-        elif before is not None and before.reply is not None and append.first <= before.last + 1:
-            arrived = append.message.arrival_orders
-            if not arrived or arrived[0] < before.reply.order or run.has_snapshot(reply.source, reply.order):
-                continue
-            if any(sent.sender_term > append.term for sent in run.sent_by(reply.source) if sent.order < reply.order):
-                continue
-            yield Clue(
-                f"server {reply.source} accepted a heartbeat with prev_log_index {before.first - 1} at "
-                f"{seconds(before.reply.sent)}, but rejected a request with prev_log_index {append.first - 1} at "
-                f"{seconds(reply.sent)}, in the same term; both need the same log check (Fig. 2, AppendEntries "
-                "receiver: step 2)",
-                (before.reply.order, reply.order),
-                (reply.source, reply.target),
-            )
+        heartbeat = furthest_heartbeats.get((reply.source, append.term))
+        if not append.accepted:
+            yield from _contradiction(run, heartbeat, append, reply)
+        elif not append.entries and (heartbeat is None or append.last > heartbeat.last):
+            furthest_heartbeats[reply.source, append.term] = append
+
+
+def _contradiction(run: JudgedRun, heartbeat: Append | None, refused: Append, refusal: Message) -> Iterator[Clue]:
+    """Yields a clue if a follower that had accepted `heartbeat` had no reason for its `refusal` of `refused`."""
+    if heartbeat is None or heartbeat.reply is None or refused.previous > heartbeat.previous:
+        return
+    arrivals = refused.message.arrival_orders
+    if not arrivals or arrivals[0] < heartbeat.reply.order:  # the follower may have handled the heartbeat second
+        return
+    if _may_have_another_reason(run, refusal, refused.term):
+        return
+    yield Clue(
+        f"server {refusal.source} accepted a heartbeat with prev_log_index {heartbeat.previous} at "
+        f"{seconds(heartbeat.reply.sent)}, but rejected a request with prev_log_index {refused.previous} at "
+        f"{seconds(refusal.sent)}, in the same term; both need the same log check (Fig. 2, AppendEntries "
+        "receiver: step 2)",
+        (heartbeat.reply.order, refusal.order),
+        (refusal.source, refusal.target),
+    )
+
+
+def _may_have_another_reason(run: JudgedRun, refusal: Message, term: int) -> bool:
+    """Whether the follower may have refused because the request began in its snapshot, or it had left `term`."""
+    if run.has_snapshot(refusal.source, refusal.order):
+        return True
+    return any(sent.sender_term > term for sent in run.sent_by(refusal.source) if sent.order < refusal.order)
 
 
 @explains(APPLIED_IN_TIME)
 def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     """If a follower keeps refusing the same request, describes what the follower had acknowledged before."""
-    leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
+    leader = run.facts.get("leader")
+    index = run.facts.get("refused_after")
     if not isinstance(leader, str) or not isinstance(index, int):
         return
-    term = max((term for name, term in run.appends_by_leader if name == leader), default=0)
-    appends = run.appends_by_leader.get((leader, term), [])
-    accepted = [rpc for rpc in run.appends_to(str(follower)) if rpc.message.source == leader and rpc.accepted]
-    earlier = [append for append in accepted if not append.is_snapshot]
-    hosts = str(follower), leader
-    snapshot = next((rpc for rpc in accepted if rpc.is_snapshot and (rpc.term, rpc.last) == (term, index)), None)
-    if snapshot is not None and snapshot.reply is not None:
-        yield Clue(
-            f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, but has "
-            f"since rejected requests with prev_log_index {index}, which that snapshot should match (Fig. 13)",
-            (snapshot.reply.order,),
-            hosts,
+    refusals = _Refusals(run, leader, str(run.facts.get("follower")), index)
+    clue = refusals.despite_a_snapshot()
+    if clue is None and not refusals.has_accepted_in_this_term():
+        clue = refusals.despite_an_earlier_term() or refusals.down_to_the_commit_index()
+    if clue is not None:
+        yield clue
+
+
+class _Refusals:
+    """A follower's repeated refusals of requests with the `prev_log_index` `index`, in the leader's newest term."""
+
+    def __init__(self, run: JudgedRun, leader: str, follower: str, index: int) -> None:
+        self._leader = leader
+        self._follower = follower
+        self._index = index
+        self._term = run.last_term_led_by(leader)
+        self._sent = run.appends_by_leader.get((leader, self._term), [])
+        accepted = [rpc for rpc in run.appends_to(follower) if rpc.message.source == leader and rpc.accepted]
+        self._accepted_snapshots = [rpc for rpc in accepted if rpc.is_snapshot]
+        self._accepted_appends = [rpc for rpc in accepted if not rpc.is_snapshot]
+
+    def has_accepted_in_this_term(self) -> bool:
+        return any(append.term == self._term for append in self._accepted_appends)
+
+    def despite_a_snapshot(self) -> Clue | None:
+        matching = [rpc for rpc in self._accepted_snapshots if rpc.term == self._term and rpc.last == self._index]
+        if not matching or (reply := matching[0].reply) is None:
+            return None
+        return self._clue(
+            f"server {self._follower} answered the snapshot of index {self._index} at {seconds(reply.sent)}, but has "
+            f"since rejected requests with prev_log_index {self._index}, which that snapshot should match (Fig. 13)",
+            reply.order,
         )
-        return
-    if any(append.term == term for append in earlier):
-        return
-    before = [append for append in earlier if append.term < term and append.last >= index]
-    if before and appends and (reply := before[-1].reply) is not None:
-        yield Clue(
-            f"server {follower} had acknowledged index {before[-1].last} to leader {leader} in term "
-            f"{before[-1].term}, but has accepted no AppendEntries from that leader in term {term}",
-            (reply.order, appends[-1].message.order),
-            hosts,
+
+    def despite_an_earlier_term(self) -> Clue | None:
+        earlier = [rpc for rpc in self._accepted_appends if rpc.term < self._term and rpc.last >= self._index]
+        if not earlier or not self._sent or (reply := earlier[-1].reply) is None:
+            return None
+        return self._clue(
+            f"server {self._follower} had acknowledged index {earlier[-1].last} to leader {self._leader} in term "
+            f"{earlier[-1].term}, but has accepted no AppendEntries from that leader in term {self._term}",
+            reply.order,
+            self._sent[-1].message.order,
         )
-    elif appends and appends[0].commit == index < appends[0].first - 1:  # it backed up to there
-        yield Clue(
-            f"leader {leader} has lowered prev_log_index to {index}, which was its first leader_commit in term "
-            f"{term}, but server {follower} has still accepted no AppendEntries in that term",
-            (appends[0].message.order, appends[-1].message.order),
-            hosts,
+
+    def down_to_the_commit_index(self) -> Clue | None:
+        """Describes a leader that has backed up as far as the commit index with which it began its term."""
+        if not self._sent:
+            return None
+        first = self._sent[0]
+        has_backed_up = self._index < first.first - 1
+        if not has_backed_up or self._index != first.commit:
+            return None
+        return self._clue(
+            f"leader {self._leader} has lowered prev_log_index to {self._index}, which was its first leader_commit in "
+            f"term {self._term}, but server {self._follower} has still accepted no AppendEntries in that term",
+            first.message.order,
+            self._sent[-1].message.order,
         )
+
+    def _clue(self, text: str, *orders: int) -> Clue:
+        return Clue(text, orders, (self._follower, self._leader))
 
 
 @explains(*STALLED)
 def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
     """Finds a leader that skips over entries which it has never sent to a follower."""
     for (leader, peer, term), appends in run.conversations.items():
-        sent, before, refused = -1, -1, 0
-        jump: Append | None = None
-        for append in appends:
-            if jump is not None and append.first == jump.first:
-                refused += append.reply is not None and not append.accepted and append.reply_term == term
-            elif sent >= 0 and append.first > sent + 1 and not append.is_snapshot:
-                jump, refused, before = append, 0, sent
-            sent = max(sent, append.last)
-            if jump is not None and refused >= _OFTEN:
-                answer, answered = _last_accepted(appends, jump.message.order)
-                last, orders = "", [jump.message.order]
-                if answered is not None and answered.is_snapshot:
-                    last = (
-                        f"; the last acknowledgement from server {peer} was for the snapshot of index {answered.last}"
-                    )
-                    orders.append(answer)
-                yield Clue(
-                    f"leader {leader} of term {term} sent server {peer} a request with prev_log_index "
-                    f"{jump.first - 1} at {seconds(jump.message.sent)}, though the leader had sent that server "
-                    f"nothing after index {before} in that term{last}",
-                    tuple(orders),
-                    (leader, peer),
-                )
+        for jump, sent_before in _refused_jumps(appends):
+            text = (
+                f"leader {leader} of term {term} sent server {peer} a request with prev_log_index {jump.first - 1} at "
+                f"{seconds(jump.message.sent)}, though the leader had sent that server nothing after index "
+                f"{sent_before} in that term"
+            )
+            orders = [jump.message.order]
+            answer, answered = _last_accepted(appends, jump.message.order)
+            if answered is not None and answered.is_snapshot:
+                text += f"; the last acknowledgement from server {peer} was for the snapshot of index {answered.last}"
+                orders.append(answer)
+            yield Clue(text, tuple(orders), (leader, peer))
+
+
+class _Jump(NamedTuple):
+    """An `append` that begins further on than just after `sent_before`, the highest index that the leader had sent."""
+
+    append: Append
+    sent_before: int
+
+
+def _refused_jumps(appends: list[Append]) -> Iterator[_Jump]:
+    """Yields the jumps among one leader's `appends` to one follower that the leader often repeated in vain."""
+    highest_sent = -1  # a term's first request may begin anywhere
+    jump: _Jump | None = None
+    refusals = 0
+    for append in appends:
+        if jump is not None and append.first == jump.append.first:
+            if is_refused(append):
+                refusals += 1
+            if refusals >= _OFTEN:
+                yield jump
                 jump = None
+        elif highest_sent >= 0 and append.first > highest_sent + 1 and not append.is_snapshot:
+            jump = _Jump(append, highest_sent)
+            refusals = 0
+        highest_sent = max(highest_sent, append.last)
 
 
 def _last_accepted(appends: list[Append], order: int) -> tuple[int, Append | None]:
@@ -174,7 +234,7 @@ def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
         return
     last = led[-1]
     since = [append for append in run.appends_to(server) if append.reply and append.reply.order > last.message.order]
-    if not any(append.accepted and append.first <= min(index, append.last) for append in since):
+    if not any(_may_replace(append, index) for append in since):
         yield Clue(
             f"server {server} should still have index {index}; its log reached index {last.last} when it acted as the "
             f"leader of term {last.term} at {seconds(last.message.sent)}, and since then it has accepted no entry at "
@@ -182,3 +242,8 @@ def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
             (last.message.order,),
             (server,),
         )
+
+
+def _may_replace(append: Append, index: int) -> bool:
+    """Whether `append` was accepted with an entry at or before `index`. A conflict there removes all later entries."""
+    return append.accepted and append.first <= min(index, append.last)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
@@ -10,10 +11,11 @@ from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.trace.raft_run import Incarnation, RaftRun
-from tester.judge.trace.run_elements import Note
+from tester.judge.trace.run_elements import Call, Note
 from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.replies import is_refused
 from tester.report.clues.rule_groups import DIVERGED, STALLED
 
 __all__ = [
@@ -64,10 +66,10 @@ def refused_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
 
     A server may refuse what begins before its snapshot. That matters only if it accepts nothing from then on.
     """
-    accepted_at = {rpc.reply.source: rpc.reply.order for rpc in run.appends if rpc.reply is not None and rpc.accepted}
+    accepted_at = _last_acceptances(run)
     for append in run.appends:
         reply = append.reply
-        if append.is_snapshot or reply is None or append.accepted or append.reply_term != append.term:
+        if reply is None or append.is_snapshot or not is_refused(append):
             continue
         had = run.highest_applied(reply.source, reply.order)
         if not 0 < append.first <= had:
@@ -86,6 +88,11 @@ def refused_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
+def _last_acceptances(run: RaftRun) -> dict[str, int]:
+    """Maps each server to the event in which it answered the latest of the requests that it has accepted."""
+    return {rpc.reply.source: rpc.reply.order for rpc in run.appends if rpc.reply is not None and rpc.accepted}
+
+
 def _restart(run: RaftRun, server: str, order: int) -> tuple[str, list[int]]:
     """Returns a phrase about the last restart of `server` before event `order`, and the events that it names.
 
@@ -95,46 +102,62 @@ def _restart(run: RaftRun, server: str, order: int) -> tuple[str, list[int]]:
     if incarnation is None or run.highest_applied(server, incarnation.order) < run.highest_applied(server, order):
         return "", []
     saves, events = _last_saves(run, server, incarnation)
-    return f" before its restart at {seconds(incarnation.start)}{saves and f'; {saves}'}", [*events, incarnation.order]
+    text = f" before its restart at {seconds(incarnation.start)}"
+    if saves:
+        text += f"; {saves}"
+    return text, [*events, incarnation.order]
 
 
 def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> tuple[str, list[int]]:
     """Describes anything unusual about the saves of `server` before `incarnation` began, and lists those events."""
     saves, ended = run.saves_before(incarnation)
     durable = [note for note in saves if note.value <= max(ended, default=-1)]  # a save completes all earlier ones
-    pending = saves[len(durable) :]
-    if pending:
+    if pending := saves[len(durable) :]:
         return _under_way(saves, pending)
-    sizes = [note.state_size for note in durable]
-    if sizes and 2 * sizes[-1] < max(sizes) and durable[-1].snapshot_size < 0:
-        return f"the last state that it had saved has {sizes[-1]} bytes, an earlier one {max(sizes)}", [saves[-1].order]
+    if saves:
+        last = saves[-1]
+        largest = max(note.state_size for note in saves)
+        if 2 * last.state_size < largest and last.snapshot_size < 0:  # a snapshot would explain the smaller state
+            text = f"the last state that it had saved has {last.state_size} bytes, an earlier one {largest}"
+            return text, [last.order]
+    if (start := _last_start(run, server, incarnation)) is None:
+        return "", []
+    return _unsaved_entry(saves, *start)
+
+
+def _last_start(run: RaftRun, server: str, incarnation: Incarnation) -> tuple[Call, int] | None:
+    """Returns the last call of `start` that `server` accepted in the incarnation before this one, and its index."""
     booted = max((note.order for note in run.notes(server, "boot") if note.order < incarnation.order), default=0)
-    starts = [(call, index) for call, index, _ in run.starts if call.host == server]
-    starts = [(call, index) for call, index in starts if booted < call.order < incarnation.order]
-    if starts:
-        call, index = starts[-1]
-        after = [note for note in saves if note.order > call.order]
-        before = [note for note in saves if note.order < call.order]
-        started = f"start() returned index {index} at {seconds(call.start)}"
-        if not after:
-            return f"it saved nothing after {started}", [call.order]
-        if before and after[-1].state_size <= before[-1].state_size:
-            return f"its saved state did not grow after {started}", [after[-1].order, call.order]
+    for call, index, _ in reversed(run.starts):
+        if call.host == server and booted < call.order < incarnation.order:
+            return call, index
+    return None
+
+
+def _unsaved_entry(saves: list[Note], start: Call, index: int) -> tuple[str, list[int]]:
+    """Describes a sign that the `saves` lack the entry that `start` appended. The phrase is "" if there is none."""
+    after = [note for note in saves if note.order > start.order]
+    before = [note for note in saves if note.order < start.order]
+    started = f"start() returned index {index} at {seconds(start.start)}"
+    if not after:
+        return f"it saved nothing after {started}", [start.order]
+    if before and after[-1].state_size <= before[-1].state_size:
+        return f"its saved state did not grow after {started}", [after[-1].order, start.order]
     return "", []
 
 
 def _under_way(saves: list[Note], pending: list[Note]) -> tuple[str, list[int]]:
     """Describes one of the saves that were pending at a crash: one of under half the largest size, or else the last."""
-    shortest, largest = min(pending, key=lambda note: note.state_size), max(note.state_size for note in saves)
+    shortest = min(pending, key=lambda note: note.state_size)
+    largest = max(note.state_size for note in saves)
     if 2 * shortest.state_size < largest:
         return (
             f"one of the saves that were under way when it stopped has {shortest.state_size} bytes of Raft state, "
             f"others up to {largest}: each save replaces all of the state, and any of them may be the last that "
             "survives"
         ), [shortest.order]
-    return f"the save that it began at {seconds(pending[-1].at)} was still under way when it stopped", [
-        pending[-1].order
-    ]
+    last = pending[-1]
+    return f"the save that it began at {seconds(last.at)} was still under way when it stopped", [last.order]
 
 
 @explains(IN_ORDER)
@@ -169,25 +192,49 @@ def _snapshot_at_restart(run: JudgedRun, incarnation: Incarnation, expected: int
 @explains(ON_A_MAJORITY, OWN_TERM, SAME_COMMAND, THREADS_SURVIVE)
 def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
     """Finds a restarted follower that applied an entry before any leader had announced it as committed."""
+    if len(run.servers) <= 1:  # a single server commits without any message
+        return
     known: dict[str, int] = {}
-    events: list[tuple[int, str, int, int, bool]] = []
-    for append in run.appends:
-        events.append((append.message.order, append.message.source, append.commit, append.message.sent, False))
-        events += [(order, append.message.target, append.commit, 0, False) for order in append.message.arrival_orders]
-    for server, notes in run.applied.items():
-        events += [(note.order, server, note.value, note.at, True) for note in notes]
-    for order, server, index, at, is_applied in sorted(events):
-        is_untold = is_applied and index > known.get(server, 0) and run.index in (0, index)
-        incarnation = run.incarnation_at(server, order) if is_untold else None
-        has_led = incarnation and any(
-            append.message.source == server and incarnation.order < append.message.order < order
-            for append in run.appends
-        )
-        if incarnation is not None and incarnation.number > 1 and len(run.servers) > 1 and not has_led:
+    for sign in _signs_of_commits(run):
+        is_untold = sign.is_applied and sign.log_index > known.get(sign.server, 0)
+        is_of_the_verdict = run.index in (0, sign.log_index)
+        if is_untold and is_of_the_verdict and (restart := _restart_as_follower(run, sign.server, sign.order)):
             yield Clue(
-                f"server {server} applied index {index} at {seconds(at)}, after its restart at "
-                f"{seconds(incarnation.start)} and before any AppendEntries had said that this index is committed",
-                (incarnation.order, order),
-                (server,),
+                f"server {sign.server} applied index {sign.log_index} at {seconds(sign.at)}, after its restart at "
+                f"{seconds(restart.start)} and before any AppendEntries had said that this index is committed",
+                (restart.order, sign.order),
+                (sign.server,),
             )
-        known[server] = max(known.get(server, 0), index)
+        known[sign.server] = max(known.get(sign.server, 0), sign.log_index)
+
+
+class _CommitSign(NamedTuple):
+    """At event `order`, `server` applied `log_index`, or else sent or received it as the leader's commit index."""
+
+    order: int
+    server: str
+    log_index: int
+    at: int
+    is_applied: bool = False
+
+
+def _signs_of_commits(run: RaftRun) -> list[_CommitSign]:
+    signs = []
+    for append in run.appends:
+        message = append.message
+        signs.append(_CommitSign(message.order, message.source, append.commit, message.sent))
+        for order, at in zip(message.arrival_orders, message.arrivals, strict=True):
+            signs.append(_CommitSign(order, message.target, append.commit, at))
+    for server, notes in run.applied.items():
+        signs += [_CommitSign(note.order, server, note.value, note.at, is_applied=True) for note in notes]
+    return sorted(signs)
+
+
+def _restart_as_follower(run: RaftRun, server: str, order: int) -> Incarnation | None:
+    """Returns the incarnation of `server` at event `order`, if it is a restarted one that had not led by then."""
+    incarnation = run.incarnation_at(server, order)
+    if incarnation is None or incarnation.number <= 1:
+        return None
+    sent = (append.message for append in run.appends if append.message.source == server)
+    has_led = any(incarnation.order < message.order < order for message in sent)
+    return None if has_led else incarnation

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from statistics import median
+from typing import NamedTuple
 
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Message
+from tester.judge.trace.run_elements import Message, Note
 from tester.report.clues.clue import Clue, JudgedRun, explains
 from tester.report.clues.rule_groups import WRONG_RESULT
 
@@ -28,29 +29,41 @@ def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
 @explains(*WRONG_RESULT)
 def mixed_get(run: JudgedRun) -> Iterator[Clue]:
     """Finds a get whose value and version belong to different puts."""
-    values: dict[tuple[str, int], str] = {}
-    for request, _ in _accepted(run, "KV.put"):
-        asked = request.body.fields
-        if type(asked.get("version")) is int:
-            values[str(asked.get("key")), asked["version"] + 1] = str(asked.get("value"))
+    values = _written_values(run)
     for request, reply in _accepted(run, "KV.get"):
         fields = reply.body.fields
-        key, value, version = str(request.body.fields.get("key")), str(fields.get("value")), fields.get("version")
+        key = str(request.body.fields.get("key"))
+        value, version = str(fields.get("value")), fields.get("version")
         if type(version) is not int:
             continue
         right = values.get((key, version), value)
         other = next((other for other in (version - 1, version + 1) if values.get((key, other)) == value), None)
         if right == value or other is None:
             continue
-        restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
         text = (
             f"server {reply.source} answered get({key!r}) at {seconds(reply.sent)} with the value {value!r} and "
-            "version "
+            f"version {version}, but that is the value of version {other}"
         )
-        text += f"{version}, but that is the value of version {other}"
-        if restored:
-            text += f"; the server had restored a snapshot at {seconds(restored[-1].at)}"
-        yield Clue(text, (reply.order, *(note.order for note in restored[-1:])), (reply.source, reply.target), key)
+        orders = [reply.order]
+        if restored := _restored_before(run, reply):
+            text += f"; the server had restored a snapshot at {seconds(restored.at)}"
+            orders.append(restored.order)
+        yield Clue(text, tuple(orders), (reply.source, reply.target), key)
+
+
+def _written_values(run: JudgedRun) -> dict[tuple[str, int], str]:
+    """Maps (key, version) to the value of the successful put that created this version."""
+    values: dict[tuple[str, int], str] = {}
+    for request, _ in _accepted(run, "KV.put"):
+        asked = request.body.fields
+        if type(asked.get("version")) is int:
+            values[str(asked.get("key")), asked["version"] + 1] = str(asked.get("value"))
+    return values
+
+
+def _restored_before(run: JudgedRun, reply: Message) -> Note | None:
+    restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
+    return restored[-1] if restored else None
 
 
 @explains(RIGHT_COUNT, DISTINCT_RESULTS)
@@ -73,25 +86,46 @@ def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
 @explains(FAST_PUTS)
 def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
     """Reports the median time of each stage of a put at the leader: arrival to send, to apply, and to answer."""
-    sends: dict[str, list[int]] = defaultdict(list)
-    for append in run.appends:
-        if append.last >= append.first and not append.is_snapshot:
-            sends[append.message.source].append(append.message.sent)
-    stages, replies = [], []
+    puts = list(_timed_puts(run))
+    if len(puts) < 10:  # too few to say what is typical
+        return
+    to_send_ms = median(put.sent - put.arrived for put in puts) / 1e6
+    to_apply_ms = median(put.applied - put.sent for put in puts) / 1e6
+    to_answer_ms = median(put.reply.sent - put.applied for put in puts) / 1e6
+    last = puts[-1].reply
+    yield Clue(
+        f"typically (median), the leader sends entries {to_send_ms:.1f} ms after a put request arrives, applies an "
+        f"entry {to_apply_ms:.1f} ms later, and answers {to_answer_ms:.1f} ms after that",
+        (last.order,),
+        (last.source, last.target),
+    )
+
+
+class _TimedPut(NamedTuple):
+    """When a put `arrived` at the leader, and when the leader next `sent` entries and `applied` one, all in ns."""
+
+    arrived: int
+    sent: int
+    applied: int
+    reply: Message
+
+
+def _timed_puts(run: JudgedRun) -> Iterator[_TimedPut]:
+    """Yields the successful puts whose stages followed each other in the expected order."""
+    sends = _times_of_sending_entries(run)
     for request, reply in _accepted(run, "KV.put"):
         if not request.arrivals:
             continue
-        leader, came, answered = reply.source, request.arrivals[0], reply.sent
-        sent = next((at for at in sends[leader] if at >= came), None)
-        applied = next((note.at for note in run.applied.get(leader, []) if note.at >= came), None)
-        if sent is not None and applied is not None and came <= sent <= applied <= answered:
-            stages.append((sent - came, applied - sent, answered - applied))
-            replies.append(reply)
-    if len(stages) >= 10:
-        first, second, third = (median(times) / 1e6 for times in zip(*stages, strict=True))
-        yield Clue(
-            f"typically (median), the leader sends entries {first:.1f} ms after a put request arrives, applies an "
-            f"entry {second:.1f} ms later, and answers {third:.1f} ms after that",
-            (replies[-1].order,),
-            (replies[-1].source, replies[-1].target),
-        )
+        arrived = request.arrivals[0]
+        sent = next((at for at in sends[reply.source] if at >= arrived), None)
+        applied = next((note.at for note in run.applied.get(reply.source, []) if note.at >= arrived), None)
+        if sent is not None and applied is not None and sent <= applied <= reply.sent:
+            yield _TimedPut(arrived, sent, applied, reply)
+
+
+def _times_of_sending_entries(run: JudgedRun) -> dict[str, list[int]]:
+    times: dict[str, list[int]] = defaultdict(list)
+    for append in run.appends:
+        if append.entries:
+            times[append.message.source].append(append.message.sent)
+    return times

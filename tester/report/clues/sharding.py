@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 
 from labrpc.base.code_rules import CALLS_RETURN
@@ -13,6 +13,7 @@ from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
 from tester.judge.shard_rules import OLD_IS_REFUSED, ONLY_OLD_IS_OLD
 from tester.judge.trace.message_text import request_text
 from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.run_elements import Message
 from tester.report.clues.breaches import Breach
 from tester.report.clues.clue import Clue, JudgedRun, explains
 
@@ -24,30 +25,54 @@ _LAST_NS = 5_000_000_000
 @explains(CALLS_RETURN)
 def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
     """Describes the request that the verdict's host sent most often in the run's last seconds, and the answers."""
-    host, trace = run.host, run.trace
+    host = run.host
     if not is_clerk(host):
         return
-    recent = [msg for msg in trace.messages.values() if msg.sent >= trace.end - _LAST_NS]
-    sent = {msg.number: (group_of(msg.target), request_text(msg)) for msg in recent if msg.source == host}
-    for (group, text), times in Counter(pair for pair in sent.values() if pair[0]).most_common(1):
-        answers = [msg for msg in recent if msg.arrivals and sent.get(msg.reply_to) == (group, text)]
-        leaders = [answer for answer in answers if err_of(answer.body) != "WRONG_LEADER"][-1:]
-        requests = [msg for msg in recent if sent.get(msg.number) == (group, text)]
-        errors = Counter(err_of(answer.body) for answer in answers)
-        heard = f"got {listed(f'{count} {err}' for err, count in errors.most_common()) or 'no answer'}"
-        # Any other answer, such as that a key is locked, comes from a group that does serve the shard.
-        may_have_moved = host.startswith("c") and errors.keys() <= {"WRONG_GROUP", "WRONG_LEADER"}
-        has_read = any(not pair[0] for pair in sent.values())
-        reads = (
-            "; the clerk did not read the configuration in that time, though the shard may have moved"
-            if may_have_moved and not has_read
-            else ""
-        )
-        yield Clue(
-            f"in the last 5 s {host_title(host)} sent {text} {times} times to group {group}, and {heard}{reads}",
-            tuple(message.order for message in leaders or requests[-1:]),
-            (host,),
-        )
+    recent = [message for message in run.trace.messages.values() if message.sent >= run.trace.end - _LAST_NS]
+    sent = [message for message in recent if message.source == host]
+    requests = _most_repeated(sent)
+    if not requests:
+        return
+    answers = _answers_to(requests, recent)
+    text = (
+        f"in the last 5 s {host_title(host)} sent {request_text(requests[0])} {len(requests)} times to group "
+        f"{group_of(requests[0].target)}, and got {_counted(answers)}"
+    )
+    if _has_missed_a_move(host, sent, answers):
+        text += "; the clerk did not read the configuration in that time, though the shard may have moved"
+    telling = _last_from_a_leader(answers) or requests[-1]
+    yield Clue(text, (telling.order,), (host,))
+
+
+def _most_repeated(sent: list[Message]) -> list[Message]:
+    """Returns the largest set of equal requests that went to the servers of one group, or [] if none went to any."""
+    alike: dict[tuple[str, str], list[Message]] = defaultdict(list)
+    for request in sent:
+        if group := group_of(request.target):
+            alike[group, request_text(request)].append(request)
+    return max(alike.values(), key=len, default=[])
+
+
+def _answers_to(requests: list[Message], messages: list[Message]) -> list[Message]:
+    numbers = {request.number for request in requests}
+    return [message for message in messages if message.arrivals and message.reply_to in numbers]
+
+
+def _last_from_a_leader(answers: list[Message]) -> Message | None:
+    return next((answer for answer in reversed(answers) if err_of(answer.body) != "WRONG_LEADER"), None)
+
+
+def _counted(answers: list[Message]) -> str:
+    errors = Counter(err_of(answer.body) for answer in answers)
+    return listed(f"{count} {err}" for err, count in errors.most_common()) or "no answer"
+
+
+def _has_missed_a_move(host: str, sent: list[Message], answers: list[Message]) -> bool:
+    """Whether `host` is a clerk whose shard may have moved, and that has not read the configuration to find out."""
+    # Any other answer, such as that a key is locked, comes from a group that does serve the shard.
+    may_have_moved = all(err_of(answer.body) in ("WRONG_GROUP", "WRONG_LEADER") for answer in answers)
+    has_read = any(not group_of(request.target) for request in sent)  # the configuration's store is in no group
+    return host.startswith("c") and may_have_moved and not has_read
 
 
 def harmful_replies(verdict: Verdict, waived: Mapping[str, Verdict], texts: Mapping[str, str]) -> Iterator[Clue]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from tester.base.text import seconds
 from tester.judge.election_timers import NEW_TIMEOUT
@@ -80,30 +81,43 @@ def _rpc_name(append: Append) -> str:
 def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
     """Finds a restart, or a newer term, between the two votes that a server gave in one term."""
     server, term = run.host, run.term
-    votes = [vote for vote in run.votes if vote.term == term and vote.granted and vote.message.target == server]
-    given = [(vote.reply.order, vote.message) for vote in votes if vote.reply is not None]
-    if candidacy := run.candidacy(server, term):
-        given.append((candidacy.order, candidacy))
+    given = _votes_given(run, server, term)
     if len(given) < 2:
         return
-    (first, _), *_, (last, request) = sorted(given, key=lambda vote: vote[0])
-    incarnation = run.incarnation_at(server, last)
+    first, last = given[0], given[-1]
+    incarnation = run.incarnation_at(server, last.order)
     # The term of a pre-vote is one that its sender has not entered.
     newer = next((sent for sent in run.sent_by(server) if min(term_of(sent), sent.sender_term) > term), None)
-    if incarnation is not None and first < incarnation.order:
+    candidate = last.request.source
+    if incarnation is not None and first.order < incarnation.order:
         yield Clue(
             f"server {server} restarted at {seconds(incarnation.start)}, between its two votes; a vote must survive a "
             "restart",
             (incarnation.order,),
             (server,),
         )
-    elif newer is not None and request.source != server and newer.order < request.arrival_orders[0]:
+    elif newer is not None and candidate != server and newer.order < last.request.arrival_orders[0]:
         yield Clue(
             f"server {server} had sent a message of term {term_of(newer)} at {seconds(newer.sent)}, but later granted "
-            f"server {request.source} a vote for the older term {term} (Fig. 2, RequestVote receiver: step 1)",
-            (last, newer.order),
+            f"server {candidate} a vote for the older term {term} (Fig. 2, RequestVote receiver: step 1)",
+            (last.order, newer.order),
             (server,),
         )
+
+
+class _GivenVote(NamedTuple):
+    """At event `order`, a server showed that it had voted for the sender of `request`."""
+
+    order: int
+    request: Message
+
+
+def _votes_given(run: RaftRun, server: str, term: int) -> list[_GivenVote]:
+    granted = [vote for vote in run.votes if vote.term == term and vote.granted and vote.message.target == server]
+    given = [_GivenVote(vote.reply.order, vote.message) for vote in granted if vote.reply is not None]
+    if candidacy := run.candidacy(server, term):  # a candidate has voted for itself
+        given.append(_GivenVote(candidacy.order, candidacy))
+    return sorted(given, key=lambda vote: vote.order)
 
 
 @explains(MAJORITY, TRUE_ROLE)
@@ -112,47 +126,52 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
 
     These are votes for an older term, repeated votes, and refusals.
     """
-    server, term = run.host, run.term
     if "votes" not in run.facts:
         return
-    candidacy = run.candidacy(server, term)
-    if candidacy is None:
-        led = [
-            (old_term, appends[-1].message)
-            for (name, old_term), appends in run.appends_by_leader.items()
-            if name == server and old_term < term
-        ]
-        if led and run.verdict.breaks(TRUE_ROLE):
-            before, message = led[-1]
-            yield Clue(
-                f"server {server} has requested no votes in term {term}; it acted as the leader of term {before} "
-                f"until {seconds(message.sent)}",
-                (message.order,),
-                (server,),
-            )
-        return
+    if (candidacy := run.candidacy(run.host, run.term)) is not None:
+        yield from _miscounted_replies(run, candidacy)
+    elif run.verdict.breaks(TRUE_ROLE):
+        yield from _leader_of_an_older_term(run)
+
+
+def _leader_of_an_older_term(run: JudgedRun) -> Iterator[Clue]:
+    """Describes the last leadership of a server that claims to lead in a term in which it has not been a candidate."""
+    server, term = run.host, run.term
+    led = [appends for (name, old_term), appends in run.appends_by_leader.items() if name == server and old_term < term]
+    if led:
+        last = led[-1][-1]
+        yield Clue(
+            f"server {server} has requested no votes in term {term}; it acted as the leader of term {last.term} "
+            f"until {seconds(last.message.sent)}",
+            (last.message.order,),
+            (server,),
+        )
+
+
+def _miscounted_replies(run: JudgedRun, candidacy: Message) -> Iterator[Clue]:
+    server, term = run.host, run.term
     voters: set[str] = set()
     refusals: list[Message] = []
     for vote, reply in _answers(run, server, candidacy.order):
         at = seconds(reply.arrivals[0])
-        if vote.term < term and vote.granted:
+        if not vote.granted:
+            refusals.append(reply)
+        elif vote.term < term:
             yield Clue(
                 f"the vote of server {reply.source} for term {vote.term} reached server {server} at {at}, after it "
                 f"had asked for votes in term {term} (§5.2: only votes for the current term count)",
                 (reply.arrival_orders[0], candidacy.order),
                 (server,),
             )
-        if vote.term == term and vote.granted and reply.source in voters:
-            yield Clue(
-                f"a second vote of server {reply.source} for term {term} reached server {server} at {at}; each "
-                "server's vote counts only once",
-                (reply.arrival_orders[0],),
-                (server,),
-            )
-        if vote.granted and vote.term == term:
+        elif vote.term == term:
+            if reply.source in voters:
+                yield Clue(
+                    f"a second vote of server {reply.source} for term {term} reached server {server} at {at}; each "
+                    "server's vote counts only once",
+                    (reply.arrival_orders[0],),
+                    (server,),
+                )
             voters.add(reply.source)
-        elif not vote.granted:
-            refusals.append(reply)
     if refusals:
         yield Clue(
             f"since server {server} asked for votes in term {term}, {len(refusals)} of the replies that it received "

@@ -9,6 +9,8 @@ from itertools import pairwise
 from labrpc.base.code_rules import CALLS_RETURN
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
+from tester.judge.trace.clerk_run import ClerkRequest
+from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.run_elements import Call
 from tester.report.clues.clue import Clue, JudgedRun, explains
 
@@ -23,62 +25,92 @@ _RACE_NS = 2_000_000
 def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
     """Summarises the latest requests of a clerk's call that hangs, and the answers to them."""
     began = max((call.order for call in run.clerks.calls[run.host]), default=0)
-    exchanges = [sent for sent in run.clerks.exchanges.get(run.host, [])[-_LATEST:] if sent.request.order > began]
-    if not exchanges:
+    exchanges = run.clerks.exchanges.get(run.host, [])
+    latest = [exchange for exchange in exchanges[-_LATEST:] if exchange.request.order > began]
+    if not latest:
         return
-    kinds: Counter[str] = Counter()
-    written = {exchange.value for exchange in run.clerks.exchanges[run.host] if exchange.is_put}
-    for exchange in exchanges:
-        answer = f"answered {exchange.error}" if exchange.answer_order else "not answered"
-        if exchange.answer_order and not exchange.is_put and exchange.error == "OK":
-            own = " (the clerk's own value)" if exchange.value and exchange.value in written else ""
-            answer = f"answered {exchange.value!r}{own}"
-        asked = f"put({exchange.key!r}, …, version {exchange.version})" if exchange.is_put else exchange.asked
-        kinds[f"{asked} to server {exchange.request.target}, {answer}"] += 1
-    text = "; ".join(f"{kind} ({count} times)" if count > 1 else kind for kind, count in kinds.most_common(3))
-    since = seconds(exchanges[0].request.sent)
-    last = exchanges[-1]
+    first, last = latest[0], latest[-1]
+    text = _most_frequent(latest, written={exchange.value for exchange in exchanges if exchange.is_put})
     if not last.answer_order and run.trace.end - last.request.sent > _LONG_NS:
         text += f"; the last one, {last.asked} at {seconds(last.request.sent)}, has no answer"
     yield Clue(
-        f"the latest requests of clerk {exchanges[0].request.source[1:]}, since {since}: {text}",
-        (last.request.order, exchanges[0].request.order),
+        f"the latest requests of clerk {run.host[1:]}, since {seconds(first.request.sent)}: {text}",
+        (last.request.order, first.request.order),
         (run.host,),
     )
+
+
+def _most_frequent(exchanges: list[ClerkRequest], written: set[str]) -> str:
+    """Lists the most frequent kinds of `exchanges`. `written` are all values that the clerk has tried to put."""
+    kinds: Counter[str] = Counter()
+    for exchange in exchanges:
+        # Puts that differ only in their value count as one kind.
+        asked = f"put({exchange.key!r}, …, version {exchange.version})" if exchange.is_put else exchange.asked
+        kinds[f"{asked} to server {exchange.request.target}, {_answer_in_words(exchange, written)}"] += 1
+    return "; ".join(f"{kind} ({count} times)" if count > 1 else kind for kind, count in kinds.most_common(3))
+
+
+def _answer_in_words(exchange: ClerkRequest, written: set[str]) -> str:
+    if not exchange.answer_order:
+        return "not answered"
+    if exchange.is_put or exchange.error != "OK":
+        return f"answered {exchange.error}"
+    if exchange.value and exchange.value in written:
+        return f"answered {exchange.value!r} (the clerk's own value)"
+    return f"answered {exchange.value!r}"
 
 
 @explains(CALLS_RETURN)
 def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
     """Describes the server of a submit that hangs: whether it still leads, and how far it has applied its log."""
-    submits = [call for call in run.clerks.calls[run.host] if call.name == "submit"]
+    server = run.host
+    submits = [call for call in run.clerks.calls[server] if call.name == "submit"]
     open_calls = [call for call in submits if call.end is None]
     if run.facts.get("call") != "submit" or not open_calls:
         return
-    server, call = run.host, run.own(open_calls)[0]
-    led = [
-        (appends[0].message.order, appends[-1].message.sent, term, appends[-1].message.order)
-        for (name, term), appends in run.appends_by_leader.items()
-        if name == server and appends[0].message.order < call.order
-    ]
-    _, last, term, last_order = max(led, default=(0, 0, 0, 0))
+    call = run.own(open_calls)[0]
     began = f"the waiting submit() began at {seconds(call.start)}"
-    if not term:
+    last = _end_of_leadership(run, call)
+    if last is None:
         yield Clue(f"{began}, before server {server} had sent anything as a leader", (call.order,), (server,))
-        return
-    if last < call.start or run.trace.end - last > _LONG_NS:
-        text = f"{began}; server {server} last sent a message as the leader of term {term} at {seconds(last)}"
-        waited = [submit for submit in submits if submit.start <= last and (submit.end is None or last <= submit.end)]
-        if returned := sum(submit.end is not None for submit in waited):
-            text += f"; {returned} of {len(waited)} calls of submit() that were waiting then have returned"
-        yield Clue(text, (call.order, last_order), (server,))
-        return
-    commit = max((append.commit for append in run.appends if append.message.source == server), default=0)
-    last_index = run.highest_applied(server, run.trace.events)
-    done = f"has put the commands up to index {last_index} into apply_ch"
-    if last_index < commit:
-        done = f"has put nothing after index {last_index} into apply_ch, though it has sent leader_commit {commit}"
-    text = f"{began}; server {server} has acted as the leader of term {term} before and after that time, and {done}"
-    yield Clue(text, (call.order,), (server,))
+    elif last.message.sent < call.start or run.trace.end - last.message.sent > _LONG_NS:
+        yield Clue(f"{began}; {_no_longer_leads(last, submits)}", (call.order, last.message.order), (server,))
+    else:
+        yield Clue(f"{began}; {_still_leads(run, last.term)}", (call.order,), (server,))
+
+
+def _end_of_leadership(run: JudgedRun, submit: Call) -> Append | None:
+    """Returns the last message of the latest leadership that the server had begun before `submit`, if there is one."""
+    leaderships = [
+        appends
+        for (leader, _), appends in run.appends_by_leader.items()
+        if leader == run.host and appends[0].message.order < submit.order
+    ]
+    latest = max(leaderships, key=lambda appends: appends[0].message.order, default=None)
+    if latest is None or not latest[-1].term:  # no server is elected in term 0
+        return None
+    return latest[-1]
+
+
+def _no_longer_leads(last: Append, submits: list[Call]) -> str:
+    """Says when the server sent `last`, and how many of the `submits` that were waiting then have returned."""
+    at = last.message.sent
+    text = f"server {last.message.source} last sent a message as the leader of term {last.term} at {seconds(at)}"
+    waited = [submit for submit in submits if submit.start <= at and (submit.end is None or at <= submit.end)]
+    if returned := sum(submit.end is not None for submit in waited):
+        text += f"; {returned} of {len(waited)} calls of submit() that were waiting then have returned"
+    return text
+
+
+def _still_leads(run: JudgedRun, term: int) -> str:
+    """Says that the verdict's server has remained the leader of `term`, and how far it has applied its log."""
+    commit = max((append.commit for append in run.appends if append.message.source == run.host), default=0)
+    applied = run.highest_applied(run.host, run.trace.events)
+    if applied < commit:
+        done = f"has put nothing after index {applied} into apply_ch, though it has sent leader_commit {commit}"
+    else:
+        done = f"has put the commands up to index {applied} into apply_ch"
+    return f"server {run.host} has acted as the leader of term {term} before and after that time, and {done}"
 
 
 @explains(OWN_RESULT)
