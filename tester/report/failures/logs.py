@@ -12,11 +12,11 @@ import os
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 import typer
 from rich.console import Console
@@ -35,6 +35,29 @@ _HINT = (
     "to see lines here, use print(...), the logging module, or "
     'labrpc.annotate("topic", "text") in your code; a `with annotate(...):` block also shows how long it took'
 )
+
+
+class _Filter(NamedTuple):
+    """The lines that the user has asked for. An empty or missing field admits all lines. Times are in ns."""
+
+    hosts: Collection[str]
+    topics: Collection[str]
+    since: int | None
+    until: int | None
+    pattern: re.Pattern[str] | None
+
+    def admits(self, line: LogLine) -> bool:
+        if self.hosts and line.host not in self.hosts:
+            return False
+        if self.topics and line.topic_name not in self.topics:
+            return False
+        return self._is_in_period(line) and (self.pattern is None or self.pattern.search(line.text) is not None)
+
+    def _is_in_period(self, line: LogLine) -> bool:
+        # An annotation that has a duration only needs to overlap the period.
+        ends_too_early = self.since is not None and line.end < self.since
+        begins_too_late = self.until is not None and line.at > self.until
+        return not ends_too_early and not begins_too_late
 
 
 def show_logs(
@@ -71,15 +94,8 @@ def show_logs(
         survey.check(topics)
         if found.headline:
             err.print(Text(found.headline, style="bold"), soft_wrap=True)
-        lines = (
-            line
-            for line in log_lines(journal, survey)
-            if (not hosts or line.host in hosts)
-            and (not topics or line.topic_name in topics)
-            and (since is None or line.end >= since)
-            and (until is None or line.at <= until)
-            and (pattern is None or pattern.search(line.text))
-        )
+        wanted = _Filter(hosts, topics, since, until, pattern)
+        lines: Iterable[LogLine] = filter(wanted.admits, log_lines(journal, survey))
         try:
             if list_topics:
                 shown = _write_all(out, _topic_list(lines))
