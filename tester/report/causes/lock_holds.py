@@ -6,11 +6,12 @@ time, both holds record the overlap.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.run_elements import RunTrace
+from tester.judge.trace.run_elements import Call, RunTrace
 
 __all__ = ["Hold", "holds_of"]
 
@@ -39,30 +40,52 @@ class Hold:
     others_since: tuple[int, ...] = ()
 
 
+class _Change(NamedTuple):
+    """The return of an `acquire` or the call of a `release`, at `at` ns and as event `order`."""
+
+    order: int
+    at: int
+    call: Call
+
+
 def holds_of(trace: RunTrace) -> list[Hold]:
     """Returns all holds of a run, in the order in which they began."""
-    changes = [(call.end_order, call.end, call) for call in trace.calls if call.name == "acquire"]
-    changes += [(call.order, call.start, call) for call in trace.calls if call.name == "release"]
     holds: list[Hold] = []
     held: list[Hold] = []
-    for order, at, call in sorted(changes, key=lambda change: change[0]):
-        if at is None or not is_clerk(call.host) or len(call.args) != 1:
+    for change in sorted(_changes(trace), key=lambda change: change.order):
+        if change.call.name == "release":
+            _release(change, held)
             continue
-        (lock,) = call.args
-        if call.name == "release":
-            for hold in [other for other in held if (other.clerk, other.lock) == (call.host, lock)]:
-                held.remove(hold)
-                _end(hold, at, order, held)
-                hold.released = True
-            continue
-        hold = Hold(call.host, lock, at, trace.end, order, trace.events)
+        (lock,) = change.call.args
+        hold = Hold(change.call.host, lock, change.at, trace.end, change.order, trace.events)
         others = [other for other in held if other.lock == lock]
-        hold.others, hold.others_since = tuple(other.clerk for other in others), tuple(other.order for other in others)
+        hold.others = tuple(other.clerk for other in others)
+        hold.others_since = tuple(other.order for other in others)
         holds.append(hold)
         held.append(hold)
     while held:
         _end(held.pop(), trace.end, trace.events, held)
     return holds
+
+
+def _changes(trace: RunTrace) -> Iterator[_Change]:
+    """Yields the changes of holders. A clerk's call counts only if it has one argument, which names the lock."""
+    for call in trace.calls:
+        if not is_clerk(call.host) or len(call.args) != 1:
+            continue
+        if call.name == "acquire" and call.end is not None:
+            yield _Change(call.end_order, call.end, call)
+        elif call.name == "release":
+            yield _Change(call.order, call.start, call)
+
+
+def _release(change: _Change, held: list[Hold]) -> None:
+    """Ends the clerk's holds of the lock that `change` releases, and removes them from `held`."""
+    (lock,) = change.call.args
+    for hold in [other for other in held if (other.clerk, other.lock) == (change.call.host, lock)]:
+        held.remove(hold)
+        _end(hold, change.at, change.order, held)
+        hold.released = True
 
 
 def _end(hold: Hold, at: int, order: int, held: list[Hold]) -> None:

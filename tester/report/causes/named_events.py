@@ -14,7 +14,7 @@ from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import RAFT, Call, Message, RunTrace
+from tester.judge.trace.run_elements import RAFT, Call, Message, RoleSpan, RunTrace
 
 __all__ = [
     "answerers",
@@ -109,12 +109,21 @@ def changes_of_leader(trace: RunTrace, verdict: Verdict) -> list[int]:
     if not (verdict.breaks(APPLIED_IN_TIME) and verdict.events) or "follower" in verdict.facts:
         return []
     since = min(verdict.events)
-    leaders = {span.lane for span in {s.lane: s for s in trace.roles if s.order <= since}.values() if span.role == "L"}
-    later = [span for span in trace.roles if span.order > since]
-    ends = [span.order for span in later if span.role == "F" and span.lane in leaders][:1]
-    starts = [span.order for span in later if span.role == "L"][:1]
-    elections = [span.order for span in later if span.role == "C" and span.order < min([*ends, *starts], default=0)]
-    return [*elections[-1:], *ends, *starts]
+    return _first_change_of_leader([span for span in trace.roles if span.order > since], _leaders_at(trace, since))
+
+
+def _leaders_at(trace: RunTrace, order: int) -> set[str]:
+    roles = {span.lane: span.role for span in trace.roles if span.order <= order}
+    return {server for server, role in roles.items() if role == "L"}
+
+
+def _first_change_of_leader(spans: list[RoleSpan], leaders: set[str]) -> list[int]:
+    """Returns those events of `changes_of_leader` that `spans` contain. `leaders` led before these spans."""
+    stepped_down = [span.order for span in spans if span.role == "F" and span.lane in leaders][:1]
+    took_over = [span.order for span in spans if span.role == "L"][:1]
+    change = [*stepped_down, *took_over]
+    elections = [span.order for span in spans if span.role == "C" and span.order < min(change, default=0)]
+    return [*elections[-1:], *change]
 
 
 def _restart_among_operations(trace: RunTrace, verdict: Verdict) -> list[int]:

@@ -25,25 +25,36 @@ def failed_grpc_call(trace: RunTrace, verdict: Verdict) -> Finding | None:
         return None
     host = verdict.hosts[0]
     messages = [message for message in trace.messages.values() if message.service == GRPC]
-    notes = [note for note in trace.notes if (note.host, note.kind, note.topic) == (host, "annotate", NOTE_TAG)]
-    errors = [reply for reply in messages if reply.target == host and reply.arrivals and _is_an_error(reply)]
-    error = max(errors, key=lambda reply: reply.arrival_orders[0], default=None)
+    notes = _notes_of(trace, host)
+    error = _last_error(messages, host)
     start = f"the last gRPC call that failed on {host_title(host)}"
-    if error is not None and (not notes or notes[-1].order < error.arrival_orders[0]):
-        call = f" {request_text(trace.messages[error.reply_to])}" if error.reply_to in trace.messages else ""
-        return Finding(
-            f"{start}: {host_title(error.source)} answered{call} with {words(error.body)}", (), (error.order,)
-        )
-    if not notes:
+    # A call that fails without a reply, as at its deadline, leaves only a note.
+    if notes and (error is None or notes[-1].order >= error.arrival_orders[0]):
+        return _without_a_reply(start, notes[-1], _crash_before(trace, messages, notes[-1]))
+    if error is None:
         return None
-    text, crash = f"{start}: {notes[-1].text}", _crash_before(trace, messages, notes[-1])
+    call = f" {request_text(trace.messages[error.reply_to])}" if error.reply_to in trace.messages else ""
+    return Finding(f"{start}: {host_title(error.source)} answered{call} with {words(error.body)}", (), (error.order,))
+
+
+def _notes_of(trace: RunTrace, host: str) -> list[Note]:
+    return [note for note in trace.notes if (note.host, note.kind, note.topic) == (host, "annotate", NOTE_TAG)]
+
+
+def _last_error(messages: list[Message], host: str) -> Message | None:
+    errors = [reply for reply in messages if reply.target == host and reply.arrivals and _is_an_error(reply)]
+    return max(errors, key=lambda reply: reply.arrival_orders[0], default=None)
+
+
+def _without_a_reply(start: str, failure: Note, crash: Note | None) -> Finding:
+    text = f"{start}: {failure.text}"
     if crash is None:
-        return Finding(text, (), (notes[-1].order,))
+        return Finding(text, (), (failure.order,))
     text += (
         f"; {host_title(crash.host)} had crashed at {seconds(crash.at)} without answering a request from "
-        f"{host_title(host)}"
+        f"{host_title(failure.host)}"
     )
-    return Finding(text, (), (notes[-1].order, crash.order))
+    return Finding(text, (), (failure.order, crash.order))
 
 
 def _is_an_error(message: Message) -> bool:
