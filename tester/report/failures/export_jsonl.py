@@ -141,8 +141,12 @@ def _object(properties: dict[str, Any], description: str = "") -> dict[str, Any]
     described = {"description": description} if description else {}
     required = list(properties)
     return {
-        **described, "type": "object", "properties": properties, "required": required, "additionalProperties": False
-    }  # fmt: skip
+        **described,
+        "type": "object",
+        "properties": properties,
+        "required": required,
+        "additionalProperties": False,
+    }
 
 
 def _event_schema(kind: Any) -> dict[str, Any]:
@@ -169,12 +173,18 @@ _VALUE: Final = {
         _object({"float": {"enum": ["nan", "inf", "-inf"]}}),
         _object({"bytes": {"$ref": "#/$defs/base64"}}),
         _object({"tuple": {"type": "array", "items": _REF}}),
-        _object({"dict": {"type": "array", "items": {"type": "array", "prefixItems": [_REF, _REF], "minItems": 2,
-                                                     "maxItems": 2}}}),
+        _object(
+            {
+                "dict": {
+                    "type": "array",
+                    "items": {"type": "array", "prefixItems": [_REF, _REF], "minItems": 2, "maxItems": 2},
+                }
+            }
+        ),
         _object({"enum": _STRING, "member": _STRING}),
         _object({"type": _STRING, "fields": {"type": "object", "additionalProperties": _REF}}),
     ]
-}  # fmt: skip
+}
 
 
 if __name__ == "__main__":

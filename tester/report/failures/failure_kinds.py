@@ -205,14 +205,20 @@ def rule_summary(runs: Iterable[FailedRun], columns: int | None = None) -> Itera
         return
     yield "failures grouped by rule; begin with the shortest run of each group:"
     for title, group in group_by_rule(known).items():
-        tests, shortest = len({run.test for run in group}), group[0]
-        count = f"{tests} test{'s' * (tests > 1)}{f', {len(group)} runs' * (len(group) > tests)}"
+        shortest = group[0]
+        count = _tests_and_runs(group)
         length = "length unknown" if shortest.events is None else f"{shortest.events:,} events"
         line = f"  {title} ({count}; {length}): {shortest.replay}"
         if columns is None or len(line) <= columns:
             yield line
         else:
             yield from f"  {title} ({count}; {length}):\n    {folded(shortest.replay, columns, indent=4)}".splitlines()
+
+
+def _tests_and_runs(group: Sequence[FailedRun]) -> str:
+    tests = len({run.test for run in group})
+    count = f"{tests} tests" if tests > 1 else f"{tests} test"
+    return f"{count}, {len(group)} runs" if len(group) > tests else count
 
 
 def _name(run: FailedRun) -> str:

@@ -39,10 +39,27 @@ from tester.report.timeline.pictures.picture import Picture
 __all__ = ["page_html", "timeline_parts", "write_page"]
 
 _SCRIPTS = (
-    "data.js", "view.js", "lanes.js", "annotation_bars.js", "lock_bars.js", "operations.js", "arrows.js", "drawing.js",
-    "shard_bands.js", "tooltips.js", "events.js", "cause_marks.js", "cause_chain.js", "axis.js", "panel.js", "logs.js",
-    "code.js", "search.js", "story.js", "page.js",
-)  # fmt: skip
+    "data.js",
+    "view.js",
+    "lanes.js",
+    "annotation_bars.js",
+    "lock_bars.js",
+    "operations.js",
+    "arrows.js",
+    "drawing.js",
+    "shard_bands.js",
+    "tooltips.js",
+    "events.js",
+    "cause_marks.js",
+    "cause_chain.js",
+    "axis.js",
+    "panel.js",
+    "logs.js",
+    "code.js",
+    "search.js",
+    "story.js",
+    "page.js",
+)
 """The scripts that show one run, in their order. Together they are the body of `showRun(data)`."""
 
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from rich.text import Text
 
-from labrpc.analysis.recording.recording import Recording
+from labrpc.analysis.recording.recording import Change, Recording
 from labrpc.base.host_names import host_title
 from labrpc.errors import UsageError
 from labrpc.virtual.untrusted_child import harmless
@@ -24,6 +24,20 @@ def watch_lines(
     Raises:
         UsageError: there is no such field.
     """
+    wanted = _fields_named(recording, names)
+    changes = [
+        change for change in recording.changes if change.field in wanted and (not hosts or change.origin.host in hosts)
+    ]
+    changes.sort(key=lambda change: change.origin.at)
+    source = SourceLines(recording.sources)
+    longest = max((len(change.text) for change in changes), default=0)
+    room = max(24, min(width // 3, longest))
+    for change in changes:
+        if start <= change.origin.at and (end is None or change.origin.at <= end):
+            yield _line(change, room, source)
+
+
+def _fields_named(recording: Recording, names: Sequence[str]) -> set[str]:
     fields = sorted({change.field for change in recording.changes} - {""})
     wanted = set()
     for name in names:
@@ -33,21 +47,17 @@ def watch_lines(
                 f"no server or client has an attribute {name}; recorded attributes: {some(fields, 60) or 'none'}"
             )
         wanted.update(found)
-    changes = [
-        change for change in recording.changes if change.field in wanted and (not hosts or change.origin.host in hosts)
-    ]
-    changes.sort(key=lambda change: change.origin.at)
-    source = SourceLines(recording.sources)
-    room = max(24, min(width // 3, max((len(change.text) for change in changes), default=0)))
-    for change in changes:
-        origin = change.origin
-        if origin.at < start or (end is not None and origin.at > end):
-            continue
-        line = Text(f"{origin.at / 1e9:10.4f}  {host_title(origin.host)}  ")
-        line.append(f"{shortened(harmless(change.text, 1000), room):<{room}}  ", "bold")
-        if origin.stack:
-            line.append(f"{origin.stack[0]} in {source[origin.stack[0]].function}", "cyan")
-            line.append(f", thread {harmless(origin.thread, 100)}", "dim")
-        else:
-            line.append("when the recording began", "dim")
-        yield line
+    return wanted
+
+
+def _line(change: Change, room: int, source: SourceLines) -> Text:
+    """Shows when and where `change` was made. Its text gets `room` columns."""
+    origin = change.origin
+    line = Text(f"{origin.at / 1e9:10.4f}  {host_title(origin.host)}  ")
+    line.append(f"{shortened(harmless(change.text, 1000), room):<{room}}  ", "bold")
+    if origin.stack:
+        line.append(f"{origin.stack[0]} in {source[origin.stack[0]].function}", "cyan")
+        line.append(f", thread {harmless(origin.thread, 100)}", "dim")
+    else:
+        line.append("when the recording began", "dim")
+    return line

@@ -42,7 +42,8 @@ def logs_picture(scene: Scene) -> Picture | None:
     if not any(row.last_index for row in rows):
         return None
     layout = _Layout(rows, scene.index)
-    heads, boxes = layout.heads(), [layout.boxes(row) for row in rows]
+    heads = layout.heads()
+    boxes = [layout.boxes(row) for row in rows]
     lines = [heads]
     for row, own in zip(rows, boxes, strict=True):
         lines += _with_note(Text.assemble(layout.name(row), own), row)
@@ -65,7 +66,8 @@ class _Layout:
     def __init__(self, rows: Sequence[LogRow], disputed: int) -> None:
         self._disputed = disputed
         self._names = len(INDENT) + max(len(host_title(row.server)) for row in rows) + 2
-        longest, newest = max(row.last_index for row in rows), max(max(row.terms) for row in rows)
+        longest = max(row.last_index for row in rows)
+        newest = max(max(row.terms) for row in rows)
         # An index needs room for its star, and a term for its brackets.
         self._cell = max(len(str(longest)) + 1, len(str(newest)) + 2)
         columns = (WIDTH - self._names - _NOTE_WIDTH) // (self._cell + 1)
@@ -87,7 +89,8 @@ class _Layout:
         return Text(f"{INDENT}{title}".ljust(self._names), "bold" if row.is_accused else "")
 
     def boxes(self, row: LogRow) -> Text:
-        line, previous = Text(), 0
+        line = Text()
+        previous = 0
         for index in self._indices:
             if index != _GAP:
                 line.append(*self._box(row, index))

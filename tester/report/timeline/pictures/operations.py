@@ -28,7 +28,12 @@ from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scen
 
 __all__ = ["operations_picture"]
 
-_COLUMNS, _MOST_NAMED, _EARLIER, _MOST_ATTEMPTS = 20, 4, 2, 4
+_COLUMNS = 20
+"""The least width of the bars' track."""
+_MOST_NAMED = 4
+_EARLIER = 2
+"""How many operations are shown that the verdict does not name; see `_earlier`."""
+_MOST_ATTEMPTS = 4
 _LONG_NS = 500_000_000
 _SERVERS = "{servers}"
 _SIGNS = {"►": "► the verdict's operation", "├": "├─┤ call and return", "•": "• an attempt", "✕": "✕ a lost message"}
@@ -56,7 +61,8 @@ def operations_picture(scene: Scene) -> Picture | None:
     """Returns None if the verdict is not about an operation of a clerk, or a submit."""
     if not (named := _named(scene)):
         return None
-    calls, holds = [*named, *_earlier(scene, named)], {hold.order: hold for hold in holds_of(scene.trace)}
+    calls = [*named, *_earlier(scene, named)]
+    holds = {hold.order: hold for hold in holds_of(scene.trace)}
     groups = []
     for call in calls:
         bars = [_bar(scene, call, is_blamed=call is named[0])]
@@ -105,12 +111,15 @@ def _earlier(scene: Scene, named: Sequence[Call]) -> list[Call]:
 
 
 def _bar(scene: Scene, call: Call, *, is_blamed: bool) -> _Bar:
-    text, took = call_text(call.name, call.args, 40), (call.end or scene.trace.end) - call.start
+    text = call_text(call.name, call.args, 40)
+    took = (call.end or scene.trace.end) - call.start
     if call.end is None:
         text += f" has not returned after {took / 1e9:.1f} s" if took > _LONG_NS else " is still running"
         return _Bar(call.host, call.order, scene.trace.events + 1, "├─►", text, is_blamed)
-    text += f"{' returns' if call.result is None else f' → {words(call.result, 40)}'} at {seconds(call.end)}"
-    text += f", after {took / 1e9:.1f} s" if took > _LONG_NS else ""
+    result = "returns" if call.result is None else f"→ {words(call.result, 40)}"
+    text += f" {result} at {seconds(call.end)}"
+    if took > _LONG_NS:
+        text += f", after {took / 1e9:.1f} s"
     return _Bar(call.host, call.order, call.end_order, "├─┤", text, is_blamed)
 
 
@@ -182,9 +191,11 @@ def _settles(call: Call, reply: Message | None, end: int) -> bool:
 
 
 def _of_all(fate: str, requests: Sequence[Message]) -> str:
+    """Completes the text `fate` with the servers and the number of the `requests` that share a row."""
     targets = sorted({request.target for request in requests})
-    text = fate.replace(_SERVERS, f"server {'/'.join(targets)}" if targets[1:] else host_title(targets[0]))
-    return f"{text} ({len(requests)} times)" if requests[1:] else text
+    servers = f"server {'/'.join(targets)}" if len(targets) > 1 else host_title(targets[0])
+    text = fate.replace(_SERVERS, servers)
+    return f"{text} ({len(requests)} times)" if len(requests) > 1 else text
 
 
 def _fate(scene: Scene, request: Message, reply: Message | None, end: int) -> tuple[str, str]:
@@ -252,8 +263,10 @@ def _drawn(bars: Sequence[_Bar]) -> Iterator[Text]:
     column = {event: number * (columns - 1) // max(len(events) - 1, 1) for number, event in enumerate(events)}
     names = max(len(host_title(bar.host)) for bar in bars if bar.host) + 1
     for bar in bars:
-        first, length = column[bar.first], column[bar.last] - column[bar.first]
-        signs = bar.signs[0] + bar.signs[1] * (length - 1) + bar.signs[2] if length else bar.signs[0]
+        first = column[bar.first]
+        length = column[bar.last] - first
+        left, middle, right = tuple(bar.signs)
+        signs = left + middle * (length - 1) + right if length else left
         yield from _lines_of(bar, (" " * first + signs).ljust(columns + 1), names)
 
 
