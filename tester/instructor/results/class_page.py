@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import functools
+import math
 import statistics
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from types import MappingProxyType
+from typing import NamedTuple
 
 from tester.base.pages.markup import Markup, join, tag
 from tester.course.runs.jobs_and_outcomes import Outcome
@@ -31,7 +34,17 @@ _BINS = 10
 _HARDEST = 8
 _MOST_VERDICTS = 15
 _MOST_NAMES = 8
+_MOST_TESTS = 3
 _MOST_PAIRS = 50
+
+_RATE_COLUMNS = (Column("runs that pass"), Column("", "number"))
+"""The columns for the two cells that `_rate` returns: a bar and a percentage."""
+
+
+class _Section(NamedTuple):
+    heading: str
+    anchor: str
+    content: list[Markup]
 
 
 def class_page(
@@ -51,32 +64,32 @@ def class_page(
         similar: maps parts to the pairs whose code for these parts is flagged as similar.
     """
     scores = [score for score in everybody if not score.is_trial]
-    sections = [
-        ("Submissions", "submissions", _students(everybody, refusals)),
-        ("Never ran", "unrun", _unrun(everybody)),
-        ("Scores", "scores", _distribution([score for score in scores if not score.refused])),
-        ("Parts", "parts", _parts(scores)),
-        ("Hardest tests", "hardest", _hardest(scores)),
-        ("Commonest verdicts", "verdicts", _verdicts(scores)),
-        ("Unresolved", "unresolved", _unresolved(everybody)),
-        ("Refused", "refused", _refused(everybody, refusals)),
-        ("No submission", "missing", _missing(missing)),
-        ("Drafts", "drafts", _drafts(everybody)),
-        ("Similar code", "similar", _similar(similar)),
-        ("Flaky", "flaky", _flaky(scores)),
-        ("All tests", "tests", _tests(scores)),
+    all_sections = [
+        _Section("Submissions", "submissions", _students(everybody, refusals)),
+        _Section("Never ran", "unrun", _unrun(everybody)),
+        _Section("Scores", "scores", _distribution([score for score in scores if not score.refused])),
+        _Section("Parts", "parts", _parts(scores)),
+        _Section("Hardest tests", "hardest", _hardest(scores)),
+        _Section("Commonest verdicts", "verdicts", _verdicts(scores)),
+        _Section("Unresolved", "unresolved", _unresolved(everybody)),
+        _Section("Refused", "refused", _refused(everybody, refusals)),
+        _Section("No submission", "missing", _missing(missing)),
+        _Section("Drafts", "drafts", _drafts(everybody)),
+        _Section("Similar code", "similar", _similar(similar)),
+        _Section("Flaky", "flaky", _flaky(scores)),
+        _Section("All tests", "tests", _tests(scores)),
     ]
-    there = [(title, name, pieces) for title, name, pieces in sections if pieces]
+    sections = [section for section in all_sections if section.content]
     title = f"{course}: results" if course else "Results of the class"
-    jumps = tag("nav", *(tag("a", title, href=f"#{name}") for title, name, _ in there), aria_label="On this page")
+    links = [tag("a", section.heading, href=f"#{section.anchor}") for section in sections]
     body = [
         tag("a", "skip to the submissions", href="#submissions", class_="skip"),
         tag("h1", title),
         _cards(scores, refusals, len(missing)),
-        jumps,
+        tag("nav", *links, aria_label="On this page"),
     ]
-    for heading, name, pieces in there:
-        body.append(tag("section", tag("h2", heading, id=name), *pieces))
+    for section in sections:
+        body.append(tag("section", tag("h2", section.heading, id=section.anchor), *section.content))
     return render(title, [tag("main", *body)])
 
 
@@ -86,106 +99,132 @@ def _table(caption: str, columns: Sequence[Column], rows: Sequence[Sequence[str]
 
 
 def _some(pieces: Sequence[Markup], most: int = _MOST_NAMES) -> Markup:
-    return join([join(pieces[:most], ", "), f" and {len(pieces) - most} more" if len(pieces) > most else ""])
+    """Lists the first `most` pieces and counts the rest, as in "a, b and 3 more"."""
+    more = f" and {len(pieces) - most} more" if len(pieces) > most else ""
+    return join([join(pieces[:most], ", "), more])
 
 
 def _cards(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], missing: int) -> Markup:
-    pending = sum(bool(score.unresolved) for score in scores)
-    refused = len(refusals) + sum(bool(score.refused) for score in scores)
-    cards = [("submissions graded", str(len(scores))), ("refused", str(refused))]
-    cards.append(("never ran", str(sum(bool(unrun_causes(score)) for score in scores))))
-    cards.append(("without a submission", str(missing)))
-    cards.append(("with points pending", str(pending)))
-    cards.append(("late", str(sum(any(late.days > late.extension for late in score.lateness) for score in scores))))
+    """Returns the key figures at the top of the page. `missing` is the number of students without a submission."""
+    refused = [score for score in scores if score.refused]
+    cards = {
+        "submissions graded": str(len(scores)),
+        "refused": str(len(refusals) + len(refused)),
+        "never ran": str(sum(bool(unrun_causes(score)) for score in scores)),
+        "without a submission": str(missing),
+        "with points pending": str(sum(bool(score.unresolved) for score in scores)),
+        "late": str(sum(map(_is_late, scores))),
+    }
     totals = [score.total for score in scores if not score.refused]
     if totals:
-        cards.append(("median score", f"{shown(statistics.median(totals))} of {shown(scores[0].of)}"))
-    return tag("dl", *(tag("div", tag("dt", name), tag("dd", value)) for name, value in cards), class_="cards")
+        cards["median score"] = f"{shown(statistics.median(totals))} of {shown(scores[0].of)}"
+    entries = [tag("div", tag("dt", name), tag("dd", value)) for name, value in cards.items()]
+    return tag("dl", *entries, class_="cards")
+
+
+def _is_late(score: SubmissionScore) -> bool:
+    return any(late.days > late.extension for late in score.lateness)
 
 
 def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    """Returns the quartiles of the totals as a sentence, and their histogram."""
     if not scores or not scores[0].of:
         return []
     of = scores[0].of
     counts = [0] * _BINS
     for score in scores:
-        counts[min(_BINS - 1, int(score.total / of * _BINS))] += 1
+        place = int(score.total / of * _BINS)
+        counts[min(place, _BINS - 1)] += 1  # the last bin also takes full points, and anything above
     step = 100 // _BINS
     edges = [str(edge) for edge in range(0, 101, step)]
-    words = ", ".join(
-        f"{count} at {low} to {high} %" for count, low, high in zip(counts, edges, edges[1:], strict=False) if count
-    )
-    low, quarter, middle, three, high = _quartiles([score.total for score in scores])
-    summary = (
-        f"Of {shown(of)} points: lowest {shown(low)}, a quarter of the class at or below {shown(quarter)}, median "
-        f"{shown(middle)}, three quarters at or below {shown(three)}, highest {shown(high)}."
-    )
+    bins = zip(counts, edges, edges[1:], strict=False)
+    in_words = ", ".join(f"{count} at {low} to {high} %" for count, low, high in bins if count)
+    summary = _quartiles_sentence([score.total for score in scores], of)
     caption = "Submissions by their percentage of all points, after late deductions and without pending points."
-    label = f"Distribution of scores: {words}"
+    label = f"Distribution of scores: {in_words}"
     return [tag("p", summary), histogram(counts, edges, label=label), tag("p", caption, class_="soft")]
 
 
-def _quartiles(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal, Decimal]:
-    """Returns the minimum, the lower quartile, the median, the upper quartile and the maximum of `totals`.
+def _quartiles_sentence(totals: Sequence[Decimal], of: Decimal) -> str:
+    """States the minimum, the lower quartile, the median, the upper quartile and the maximum of `totals`.
 
     Each value is one of `totals`, except that the median may lie halfway between two of them.
     """
     ordered = sorted(totals)
-    last = len(ordered) - 1
+    lower = ordered[math.ceil(len(ordered) / 4) - 1]
+    upper = ordered[math.ceil(3 * len(ordered) / 4) - 1]
+    median = statistics.median(ordered)
     return (
-        ordered[0], ordered[-(-(last + 1) // 4) - 1], statistics.median(ordered),
-        ordered[-(-3 * (last + 1) // 4) - 1], ordered[last],
-    )  # fmt: skip
+        f"Of {shown(of)} points: lowest {shown(ordered[0])}, a quarter of the class at or below {shown(lower)}, median "
+        f"{shown(median)}, three quarters at or below {shown(upper)}, highest {shown(ordered[-1])}."
+    )
 
 
 def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    if not scores:
+        return []
     rows = []
-    for place, part in enumerate(scores[0].parts if scores else ()):
-        same = [score.parts[place] for score in scores]
-        tests = [test for scored in same for test in scored.tests]
-        full = sum(scored.points == scored.of for scored in same)
-        mean = sum((scored.points for scored in same), Decimal(0)) / len(same)
+    for place, part in enumerate(scores[0].parts):
+        of_class = [score.parts[place] for score in scores]
+        tests = [test for scored in of_class for test in scored.tests]
+        full = sum(scored.points == scored.of for scored in of_class)
+        mean = sum((scored.points for scored in of_class), Decimal(0)) / len(of_class)
         name = f"{part.part} {PARTS.get(part.part, '')}"
-        rows.append([name, *_rate(tests), f"{shown(mean)} of {shown(part.of)}", f"{full} of {len(same)}"])
-    columns = [
-        Column("part"), Column("runs that pass"), Column("", "number"), Column("mean points", "number"),
-        Column("full points", "number"),
-    ]  # fmt: skip
+        rows.append([name, *_rate(tests), f"{shown(mean)} of {shown(part.of)}", f"{full} of {len(of_class)}"])
+    columns = [Column("part"), *_RATE_COLUMNS, Column("mean points", "number"), Column("full points", "number")]
     return _table("Mean pass rates of each part's tests. Mean points do not include pending points.", columns, rows)
 
 
-def _by_test(scores: Sequence[SubmissionScore]) -> Iterator[tuple[Markup, list[TestScore]]]:
-    """Yields each test's name and its scores, one for each submission that the test was run on."""
-    for same in zip(*(score.tests for score in scores), strict=True):
-        yield join([f"{same[0].rule.part} ", code(same[0].rule.test)]), [test for test in same if not test.absent]
+class _TestInClass(NamedTuple):
+    """A test's name, and its scores: one for each submission that the test was run on."""
+
+    name: Markup
+    scores: list[TestScore]
+
+
+def _by_test(scores: Sequence[SubmissionScore]) -> Iterator[_TestInClass]:
+    for same_test in zip(*(score.tests for score in scores), strict=True):
+        yield _TestInClass(_name_of(same_test[0]), [test for test in same_test if not test.absent])
+
+
+def _name_of(test: TestScore) -> Markup:
+    return join([f"{test.rule.part} ", code(test.rule.test)])
 
 
 def _hardest(scores: Sequence[SubmissionScore]) -> list[Markup]:
     passing = [score for score in scores if any(test.passed for test in score.tests)]
-    hard = [
-        (share, name, same) for name, same in _by_test(passing) if (share := _share(same)) is not None and share < 1
-    ]
-    rows = []
-    for _, name, same in sorted(hard, key=lambda entry: entry[0])[:_HARDEST]:
-        found = kinds(failure for test in same for failure in test.failed)
-        rows.append([name, *_rate(same), found[0].verdict if found else ""])
-    columns = [Column("test"), Column("runs that pass"), Column("", "number"), Column("commonest verdict", "words")]
+    by_share = []
+    for test in _by_test(passing):
+        share = _share(test.scores)
+        if share is not None and share < 1:
+            by_share.append((share, test))
+    by_share.sort(key=lambda entry: entry[0])
+    rows = [[test.name, *_rate(test.scores), _commonest_verdict(test.scores)] for _, test in by_share[:_HARDEST]]
+    columns = [Column("test"), *_RATE_COLUMNS, Column("commonest verdict", "words")]
     caption = "The tests with the lowest pass rates. Submissions that fail every run are not counted."
     return _table(caption, columns, rows)
 
 
+def _commonest_verdict(tests: Sequence[TestScore]) -> str:
+    found = kinds(failure for test in tests for failure in test.failed)
+    return found[0].verdict if found else ""
+
+
+_RESULTS_OF_A_TEST: dict[str, Callable[[TestScore], bool]] = {
+    "pass": lambda test: bool(test.passed) and not test.failed and not test.unresolved,
+    "flaky": lambda test: test.flaky,
+    "fail": lambda test: bool(test.failed or test.never_starts) and not test.passed,
+    "unresolved": lambda test: test.unresolved,
+}
+"""The last columns of the table of all tests. Each counts the submissions whose score meets its condition."""
+
+
 def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
-    for name, same in _by_test(scores):
-        counts = [
-            sum(bool(test.passed) and not test.failed and not test.unresolved for test in same),
-            sum(test.flaky for test in same),
-            sum(bool(test.failed or test.never_starts) and not test.passed for test in same),
-            sum(test.unresolved for test in same),
-        ]
-        rows.append([name, *_rate(same), *map(str, counts)])
-    columns = [Column("test"), Column("runs that pass"), Column("", "number"), *(
-        Column(title, "number") for title in ("pass", "flaky", "fail", "unresolved"))]  # fmt: skip
+    for test in _by_test(scores):
+        counts = [sum(map(has_result, test.scores)) for has_result in _RESULTS_OF_A_TEST.values()]
+        rows.append([test.name, *_rate(test.scores), *map(str, counts)])
+    columns = [Column("test"), *_RATE_COLUMNS, *(Column(title, "number") for title in _RESULTS_OF_A_TEST)]
     caption = (
         "For each test, how many submissions always pass, pass with only some seeds (flaky), always fail, or still "
         "have missing runs (unresolved)."
@@ -193,37 +232,53 @@ def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
     return _table(caption, columns, rows)
 
 
+class _FailedRun(NamedTuple):
+    submission: SubmissionScore
+    test: TestScore
+    outcome: Outcome
+
+
 def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
-    failures = [(score, test, failure) for score in scores for test in score.tests for failure in test.failed]
-    rows = []
-    groups = alike(failures, lambda entry: entry[2].verdict)
-    groups.sort(key=lambda group: -len({score.name for score, _, _ in group}))
-    for same in groups[:_MOST_VERDICTS]:
-        names = list({score.name: score for score, _, _ in same}.values())
-        tests = list(dict.fromkeys(test.rule.test for _, test, _ in same))
-        where = {score.name: test for score, test, _ in reversed(same)}
-        linked = _some([_link(score, anchor(where[score.name])) for score in names])
-        verdict = join([verdict_of(same[0][2]), *_credit([(test, failure) for _, test, failure in same])])
-        rows.append([verdict, str(len(names)), str(len(same)), _some([*map(code, tests)], 3), linked])
+    """Returns a table of the kinds of failure, beginning with the kind that occurs in the most submissions."""
+    runs = [_FailedRun(score, test, outcome) for score in scores for test in score.tests for outcome in test.failed]
+    groups = alike(runs, lambda run: run.outcome.verdict)
+    groups.sort(key=lambda group: -len({run.submission.name for run in group}))
+    rows = [_verdict_row(group) for group in groups[:_MOST_VERDICTS]]
     columns = [
-        Column("verdict", "words"), Column("submissions", "number"), Column("runs", "number"), Column("tests", "words"),
+        Column("verdict", "words"),
+        Column("submissions", "number"),
+        Column("runs", "number"),
+        Column("tests", "words"),
         Column("of", "names"),
-    ]  # fmt: skip
+    ]
     caption = "Failures that break the same rule at the same place are grouped; each row shows an example."
+    content = _table(caption, columns, rows)
     left = len(groups) - _MOST_VERDICTS
-    rest = [tag("p", f"And {left} more kinds of failure, which are less common.", class_="soft")] if left > 0 else []
-    return [*_table(caption, columns, rows), *rest]
+    if left > 0:
+        content.append(tag("p", f"And {left} more kinds of failure, which are less common.", class_="soft"))
+    return content
 
 
-def _credit(failures: Sequence[tuple[TestScore, Outcome]]) -> list[Markup]:
+def _verdict_row(runs: Sequence[_FailedRun]) -> list[str]:
+    """Describes `runs`, which failed alike. Each submission's link leads to its first test that failed in this way."""
+    first_runs: dict[str, _FailedRun] = {}
+    for run in runs:
+        first_runs.setdefault(run.submission.name, run)
+    links = [_link(run.submission, anchor(run.test)) for run in first_runs.values()]
+    tests = [code(name) for name in dict.fromkeys(run.test.rule.test for run in runs)]
+    verdict = join([verdict_of(runs[0].outcome), *_credit(runs)])
+    return [verdict, str(len(links)), str(len(runs)), _some(tests, _MOST_TESTS), _some(links)]
+
+
+def _credit(runs: Sequence[_FailedRun]) -> list[Markup]:
     """Says how many of the failed runs have earned partial credit, if any have."""
-    costs = [test.cost_of(failure) for test, failure in failures if failure.is_only_risk and test.has_partial_credit]
+    costs = [run.test.cost_of(run.outcome) for run in runs if run.outcome.is_only_risk and run.test.has_partial_credit]
     return [tag("p", f"In {len(costs)} of these runs, {costs[0]}.", class_="soft")] if costs else []
 
 
 def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = [
-        [_link(score), join([f"{test.rule.part} ", code(test.rule.test)]), "; ".join(_why_unresolved(test))]
+        [_link(score), _name_of(test), "; ".join(_why_unresolved(test))]
         for score in scores
         for test in score.unresolved
     ]
@@ -272,18 +327,21 @@ def _drafts(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 
 def _similar(similar: Mapping[tuple[str, ...], Sequence[Pair]]) -> list[Markup]:
-    pairs = sorted(((parts, pair) for parts in similar for pair in similar[parts]), key=lambda entry: -entry[1].percent)
-    rows = [
-        [f"{pair.first} and {pair.second}", ", ".join(parts), "equal" if pair.is_equal else f"{pair.percent} %"]
-        for parts, pair in pairs[:_MOST_PAIRS]
-    ]
+    pairs = [(parts, pair) for parts in similar for pair in similar[parts]]
+    pairs.sort(key=lambda entry: -entry[1].percent)
+    rows = []
+    for parts, pair in pairs[:_MOST_PAIRS]:
+        shared = "equal" if pair.is_equal else f"{pair.percent} %"
+        rows.append([f"{pair.first} and {pair.second}", ", ".join(parts), shared])
     caption = (
         "Pairs of submissions with largely the same code. Read both before you draw conclusions. No points are "
         "affected."
     )
+    content = _table(caption, [Column("pair"), Column("parts", "words"), Column("shared", "number")], rows)
     left = len(pairs) - _MOST_PAIRS
-    rest = [tag("p", f"And {left} more, which `tester similar` lists.", class_="soft")] if left > 0 else []
-    return [*_table(caption, [Column("pair"), Column("parts", "words"), Column("shared", "number")], rows), *rest]
+    if left > 0:
+        content.append(tag("p", f"And {left} more, which `tester similar` lists.", class_="soft"))
+    return content
 
 
 def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
@@ -301,37 +359,81 @@ def _pass_count(test: TestScore) -> Markup:
     return join([code(test.rule.test), f"\N{NO-BREAK SPACE}{len(test.passed)}/{test.counted}"])
 
 
-def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> list[Markup]:
+class _StudentsColumn(NamedTuple):
+    """A column of the table of submissions, with the functions that return its cell for each of two kinds of row."""
+
+    heading: Column
+    of_score: Callable[[SubmissionScore], str]
+    of_refusal: Callable[[Refusal], str] = lambda refusal: ""
+
+
+def _students_columns(scores: Sequence[SubmissionScore]) -> list[_StudentsColumn]:
     parts = scores[0].parts if scores else ()
+    grades = dict.fromkeys(title for score in scores for title in grade_cells(score))
+    return [
+        _StudentsColumn(Column("submission"), _link, _link),
+        _StudentsColumn(Column("total", "number"), _total, lambda refusal: badge("refused", "bad")),
+        *(
+            _StudentsColumn(Column(part.part, "number"), functools.partial(_points_in_part, place))
+            for place, part in enumerate(parts)
+        ),
+        _StudentsColumn(Column("late", "number"), _deduction),
+        *(_StudentsColumn(Column(title, "number"), functools.partial(_grade, title)) for title in grades),
+        _StudentsColumn(Column("notes", "words"), _notes, lambda refusal: plain(refusal.reason)),
+    ]
+
+
+def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> list[Markup]:
+    columns = _students_columns(scores)
     rows: dict[str, list[str]] = {}
-    grades = [*dict.fromkeys(column for score in scores for column in grade_cells(score))]
     for score in scores:
-        cells = [badge("pending", "doubt") if part.unresolved else shown(part.points) for part in score.parts]
-        late = f"−{shown(score.deduction)}" if score.deduction else ""
-        remarks = [*map(plain, filter(None, (why_no_points(score), *score.notes, score.refused)))]
-        remarks += exception_sentences(score)
-        remarks += [badge(f"draft in {drafts}", "doubt")] if (drafts := _draft_parts(score)) else []
-        remarks += ["Canvas's test student, who is left out of the statistics"] * score.is_trial
-        uploaded = [grade_cells(score).get(column, "") for column in grades]
-        rows[score.name] = [_link(score), _total(score), *cells, late, *uploaded, join(remarks, "; ")]
+        rows[score.name] = [column.of_score(score) for column in columns]
     for refusal in refusals:
-        empty = [""] * (len(parts) + 1 + len(grades))
-        rows[refusal.name] = [_link(refusal), badge("refused", "bad"), *empty, plain(refusal.reason)]
-    columns = [Column("submission"), Column("total", "number"), *(Column(part.part, "number") for part in parts),
-               Column("late", "number"), *(Column(grade, "number") for grade in grades),
-               Column("notes", "words")]  # fmt: skip
+        rows[refusal.name] = [column.of_refusal(refusal) for column in columns]
+    if not rows:
+        return []
+    headings = [column.heading for column in columns]
+    return [table(_students_caption(scores), headings, [rows[name] for name in sorted(rows)])]
+
+
+def _students_caption(scores: Sequence[SubmissionScore]) -> str:
+    parts = scores[0].parts if scores else ()
     of = ", ".join(f"{part.part} {shown(part.of)}" for part in parts)
-    caption = f"A line for each submission. Maximum points: {of}." if of else "A line for each submission."
-    return [table(caption, columns, [row for _, row in sorted(rows.items())])] if rows else []
+    return f"A line for each submission. Maximum points: {of}." if of else "A line for each submission."
 
 
 def _total(score: SubmissionScore) -> Markup:
     if score.refused:
         return badge("refused", "bad")
-    if not score.unresolved:
-        return badge(f"{shown(score.total)}, partial", "doubt") if score.is_partial else Markup(shown(score.total))
-    low, high = score.bounds
-    return join([badge(f"{shown(low)}–{shown(high)}", "doubt")])
+    if score.unresolved:
+        low, high = score.bounds
+        return badge(f"{shown(low)}–{shown(high)}", "doubt")
+    if score.is_partial:
+        return badge(f"{shown(score.total)}, partial", "doubt")
+    return Markup(shown(score.total))
+
+
+def _points_in_part(place: int, score: SubmissionScore) -> str:
+    part = score.parts[place]
+    return badge("pending", "doubt") if part.unresolved else shown(part.points)
+
+
+def _deduction(score: SubmissionScore) -> str:
+    return f"−{shown(score.deduction)}" if score.deduction else ""
+
+
+def _grade(title: str, score: SubmissionScore) -> str:
+    return grade_cells(score).get(title, "")
+
+
+def _notes(score: SubmissionScore) -> Markup:
+    notes = [plain(text) for text in (why_no_points(score), *score.notes, score.refused) if text]
+    notes += exception_sentences(score)
+    if drafts := _draft_parts(score):
+        notes.append(badge(f"draft in {drafts}", "doubt"))
+    if score.is_trial:
+        notes.append("Canvas's test student, who is left out of the statistics")
+    return join(notes, "; ")
 
 
 def _share(tests: Sequence[TestScore]) -> float | None:
