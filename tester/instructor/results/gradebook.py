@@ -8,9 +8,7 @@ An instructor's own list is not reduced to an upload. It keeps its format, and o
 
 from __future__ import annotations
 
-import functools
 import itertools
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -32,17 +30,17 @@ from labrpc.base.output_paths import (
 from labrpc.errors import UsageError
 from tester.course.commands import names as split
 from tester.course.commands import on_os_error, say, warn
-from tester.course.runs.scores import Scale, shown
+from tester.course.runs.scores import Scale
 from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.intake.students_in_list import WHO, staff_warning, students_of
+from tester.instructor.intake.students_in_list import staff_warning, students_of
 from tester.instructor.lists.archives import zipped
-from tester.instructor.lists.number_formats import number_in
 from tester.instructor.lists.own_list import CannotFill, OwnList
 from tester.instructor.lists.safe_text import csv_text
-from tester.instructor.lists.spreadsheet import SheetRow, Table, list_bytes, parse_tables
+from tester.instructor.lists.spreadsheet import list_bytes
 from tester.instructor.lists.workbook import is_workbook
-from tester.instructor.platforms import canvas, moodle
+from tester.instructor.platforms import moodle
 from tester.instructor.results.class_page import REPORT
+from tester.instructor.results.exported_list import Export, column_for_points, tables_in
 from tester.instructor.results.feedback import Reports
 from tester.instructor.results.filled_rows import FilledRows
 from tester.instructor.results.results_folder import edited, keep_copy
@@ -108,6 +106,7 @@ class Filled:
     def write_beside(self, path: Path) -> Path:
         """Writes the list as CSV into a file beside `path`, without replacing any file. Returns that file's path."""
         content = self._as_csv()
+        # The first free name is taken. A file with the same content counts as free, since nothing in it is lost.
         endings = itertools.chain([""], (f"-{number}" for number in itertools.count(2)))
         files = (path.with_name(f"{path.stem}-points{ending}.csv") for ending in endings)
         with on_os_error(f"the points cannot be written beside {path}"):
@@ -118,7 +117,9 @@ class Filled:
     def _content_for(self, path: Path) -> bytes:
         own = self.own_list
         if not _is_for_workbook(path):
-            return self._as_csv() if own is None or own.is_workbook else own.filled()
+            if own is not None and not own.is_workbook:
+                return own.filled()  # the list is a text file, and keeps its format
+            return self._as_csv()
         if own is None:
             raise CannotFill("an upload for Moodle or Canvas must be a CSV file")
         # Excel refuses to open a workbook with the wrong suffix, such as one with macros that ends in .xlsx.
@@ -147,9 +148,10 @@ def _holds_workbook(path: Path) -> bool:
 
 
 def _write(path: Path, content: bytes, option: str) -> Path | None:
+    """Writes the file that `option` names. Returns the path of a backup, or None if nothing needed one."""
     with on_os_error(f"{option} {path} cannot be written"):
-        is_other = path != STDOUT and path.is_file() and path.read_bytes() not in (b"", content)
-        copy = keep_copy(path, path.with_stem(f"{path.stem}-before")) if is_other else None
+        has_other_content = path != STDOUT and path.is_file() and path.read_bytes() not in (b"", content)
+        copy = keep_copy(path, path.with_stem(f"{path.stem}-before")) if has_other_content else None
         write_output(path, content, must_be_whole=True)
     return copy
 
@@ -191,149 +193,116 @@ def fill(
     """
     with open_grading(grades) as store:
         upload = Upload(store, parts, course, names)
-        of = sum(map(upload.course.points_of, parts), Decimal(0))
-        if most is not None and not of:
-            raise UsageError(
-                f"part {', '.join(parts)} is worth 0 points, which cannot be scaled to {most:g}; leave out --of, or "
-                f"write `of = false` under [instructor.{parts[0]}] in course.toml"
-            )
-        data, parse = list_bytes(gradebook, ""), functools.partial(_tables_in, gradebook)
-        with moodle.english_only(gradebook):
-            table = moodle.with_true_groups(best_reading(parse(data), upload.matcher))
-            rows = students_of(table.rows)
-            keys_of_rows = upload.match(rows, teams)
-            at = _column(table, column, parts, gradebook)
-        heads = [row for row in table.rows if row.written[0].strip().lower() == canvas.POINTS_POSSIBLE]
-        is_moodle = moodle.is_worksheet(table.columns)
-        scale = Scale(tuple(sorted(parts)), None if most is None else Decimal(str(most)), is_capped=is_moodle)
-        _check_maximum(table, at, heads, scale.most(of))
+        of = _full_points(upload, parts, most)
+        export = _read_export(gradebook, upload, teams, column, parts)
+        out_of = None if most is None else Decimal(str(most))
+        scale = Scale(tuple(sorted(parts)), out_of, is_capped=export.is_moodle)
+        export.check_maximum(scale.most(of))
         upload.set_scale(scale)
-        if with_reports and not is_moodle and not canvas.is_export(table):
-            raise UsageError(
-                f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
-                f"hand out the reports in {grades / 'submissions'} yourself"
-            )
-        if with_comments and not (is_moodle and moodle.COMMENT in table.columns):
-            raise UsageError(
-                f"--comments needs Moodle's grading worksheet with the column Feedback comments, but {gradebook} is "
-                "not such a worksheet; leave out --comments, or enable feedback comments in the assignment's settings"
-            )
-        upload.store()
-        reports = Reports(store, upload, scale, is_moodle=is_moodle) if with_reports else None
+        if with_reports:
+            export.check_takes_reports(grades)
+        if with_comments:
+            export.check_takes_comments()
+        upload.store()  # only after the checks, so that a command with wrong arguments changes no results
+        reports = Reports(store, upload, scale, is_moodle=export.is_moodle) if with_reports else None
         filled = FilledRows(
-            store, upload, table, at, scale, reports,
-            missing_as_zero=missing_as_zero, with_comments=with_comments, all_rows=all_rows,
-            is_written_file=is_written_file(store, data),
-        )  # fmt: skip
-        filled.fill(rows, keys_of_rows)
-        own_list = None
-        if filled.is_own_list:
-            points = {row.line: filled.lines[row.where][at] for row in rows if row.where in filled.lines}
-            own_list = OwnList(gradebook, data, table, parse, at, points)
-            lines = [table.written, *(filled.lines.get(row.where, row.written) for row in table.rows)]
-        else:
-            kept = _columns_to_upload(table, at, with_comments=with_comments)
-            whole = [table.written, *(row.written for row in heads), *filled.lines.values()]
-            lines = [tuple(line[index] for index in kept) for line in whole]
-            with store.transaction():
-                record_file(store, csv_text(lines).encode())
-    listed = {(key, part) for keys in keys_of_rows for part, key in keys.items()}
-    left_out = [
-        f"{name}: {why or f'not in {gradebook}'}"
-        for pair, name in upload.graded().items()
-        if (why := upload.obstacle(*pair)) or pair not in listed
-    ]
-    notes = [*upload.notes, *staff_warning(gradebook, table.rows), *filled.notes]
-    if missing_as_zero and filled.missing and any(pair not in listed for pair in upload.graded()):
-        notes.append(
-            "some submissions match no line of the gradebook; check that none of these submissions belongs to a "
-            "student who gets 0"
+            store,
+            upload,
+            export.table,
+            export.at,
+            scale,
+            reports,
+            missing_as_zero=missing_as_zero,
+            with_comments=with_comments,
+            all_rows=all_rows,
+            is_written_file=is_written_file(store, export.data),
         )
-    pages = [f"submissions/{folder}/{REPORT}" for folder in dict.fromkeys(reports.folders if reports else ())]
-    notes += [
-        f"{grades / file} was changed by hand; `tester gradebook` ignores these changes, so they are not in the "
-        f"{'feedback' if file in pages else 'points'}"
-        for file in edited(grades, ("class.csv", "class.xlsx", "class.json", *pages))
+        filled.fill(export.rows, export.keys_of_rows)
+        if filled.is_own_list:
+            own_list = export.as_own_list(filled)
+            lines = export.all_lines(filled)
+        else:
+            own_list = None
+            lines = export.lines_to_upload(filled, with_comments=with_comments)
+            with store.transaction():  # a later command must recognise this file, if it is given as the export
+                record_file(store, csv_text(lines).encode())
+    not_written = _why_not_written(upload, export)
+    notes = [
+        *upload.notes,
+        *staff_warning(gradebook, export.table.rows),
+        *filled.notes,
+        *_doubts_about_zeros(upload, export, filled, missing_as_zero=missing_as_zero),
+        *_notes_on_edited_files(grades, reports),
     ]
     return Filled(
         lines=tuple(lines),
-        column=table.written[at],
+        column=export.table.written[export.at],
         count=len(filled.lines),
-        left_out=(*dict.fromkeys(left_out), *filled.left_out),
+        left_out=(*dict.fromkeys(not_written), *filled.left_out),
         notes=tuple(dict.fromkeys(notes)),
         reports=reports.files if reports else {},
         missing=tuple(filled.missing),
         unrun=tuple(unrun_lines((score, unrun_causes(score)) for score in filled.scores.values())),
-        steps=tuple(_steps(table, at, filled, has_reports=with_reports, has_comments=with_comments)),
+        steps=tuple(export.steps(filled, has_reports=with_reports, has_comments=with_comments)),
         earlier=tuple(filled.earlier),
-        above=table.above if filled.is_own_list else (),
+        above=export.table.above if filled.is_own_list else (),
         own_list=own_list,
     )
 
 
-def _tables_in(path: Path, data: bytes) -> Iterator[Table]:
-    expected = "one for the student and one for the points, such as name,2A"
-    # A cell that shows 12 may hold the grade 12.46, which must neither be copied as 12 nor be compared as 12.
-    return parse_tables(path, data, lambda columns: not WHO.isdisjoint(columns), expected, is_exact=True)
-
-
-def _columns_to_upload(table: Table, at: int, *, with_comments: bool) -> Sequence[int]:
-    if moodle.is_worksheet(table.columns):
-        return sorted({at, *moodle.columns_to_upload(table, WHO, with_comments=with_comments)})
-    return canvas.columns_to_upload(table, at)
-
-
-def _steps(table: Table, at: int, filled: FilledRows, *, has_reports: bool, has_comments: bool) -> list[str]:
-    has_grades, is_late = bool(filled.lines), any(score.deduction for score in filled.scores.values())
-    if moodle.is_worksheet(table.columns):
-        return moodle.steps(
-            table, has_grades=has_grades, has_reports=has_reports, has_deductions=is_late, has_comments=has_comments
-        )
-    if canvas.is_export(table):
-        return canvas.steps(table, at, has_grades=has_grades, has_reports=has_reports, has_deductions=is_late)
-    return []
-
-
-def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) -> int:
-    """Returns the index of the column for the points. Raises `UsageError` unless exactly one column fits."""
-    names = [name.strip() for name in table.written]
-    if column:
-        if names.count(column) != 1:
-            raise UsageError(f"{gradebook} has no column {column!r}; its columns are {', '.join(filter(None, names))}")
-        return names.index(column)
-    if moodle.is_worksheet(table.columns):
-        return table.columns.index(moodle.GRADE)
-    found = [place for place, name in enumerate(names) if any(part.lower() in name.lower() for part in parts)]
-    if len(found) != 1:
-        which = ", ".join(name for name in names if canvas.assignment_id(name)) or ", ".join(filter(None, names))
+def _full_points(upload: Upload, parts: Sequence[str], most: float | None) -> Decimal:
+    """Returns what `parts` are worth. Raises `UsageError` if these points cannot be scaled to the grade `most`."""
+    of = sum(map(upload.course.points_of, parts), Decimal(0))
+    if most is not None and not of:
         raise UsageError(
-            f"cannot tell which column of {gradebook} is for the points of {', '.join(parts)}; add --column with one "
-            f"of: {which}"
+            f"part {', '.join(parts)} is worth 0 points, which cannot be scaled to {most:g}; leave out --of, or "
+            f"write `of = false` under [instructor.{parts[0]}] in course.toml"
         )
-    return found[0]
+    return of
 
 
-def _check_maximum(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
-    """Raises `UsageError` unless the course system expects a number of points out of `of` in the column `at`.
+def _read_export(path: Path, upload: Upload, teams: Path | None, column: str, parts: Sequence[str]) -> Export:
+    """Reads the exported list, and finds each row's points and the column for them. The arguments are as in `fill`."""
+    data = list_bytes(path, "")
+    with moodle.english_only(path):
+        table = moodle.with_true_groups(best_reading(tables_in(path, data), upload.matcher))
+        rows = students_of(table.rows)
+        keys_of_rows = upload.match(rows, teams)
+        at = column_for_points(table, column, parts, path)
+    return Export(path, data, table, at, rows, keys_of_rows)
 
-    `heads` holds Canvas's row "Points Possible", if the table has one.
-    """
-    if moodle.is_worksheet(table.columns) and moodle.has_scale(table):
-        raise UsageError(
-            "Moodle grades this assignment on a scale, so it would ignore uploaded points; set the assignment's grade "
-            "type to 'Point'"
+
+def _why_not_written(upload: Upload, export: Export) -> list[str]:
+    """Returns a message for each graded part whose points cannot be uploaded, or have no row in the list."""
+    listed = export.listed_work()
+    messages = []
+    for (key, part), name in upload.graded().items():
+        if obstacle := upload.obstacle(key, part):
+            messages.append(f"{name}: {obstacle}")
+        elif (key, part) not in listed:
+            messages.append(f"{name}: not in {export.path}")
+    return messages
+
+
+def _doubts_about_zeros(upload: Upload, export: Export, filled: FilledRows, *, missing_as_zero: bool) -> Iterator[str]:
+    gives_zeros = missing_as_zero and bool(filled.missing)
+    if gives_zeros and not export.listed_work().issuperset(upload.graded()):
+        yield (
+            "some submissions match no line of the gradebook; check that none of these submissions belongs to a "
+            "student who gets 0"
         )
-    texts = [row.written[at] for row in heads] or [row.cells.get(moodle.MAXIMUM, "") for row in table.rows[:1]]
-    for text in texts:
-        # The maximum 1,200 can mean 1.2 or 1200, so it agrees with either.
-        most = number_in(text)
-        if most != of and re.fullmatch(r"[1-9]\d{0,2},\d{3}", text.strip()):
-            most = number_in(text.replace(",", ""))
-        if most is not None and most != of:
-            raise UsageError(
-                f"the column {table.written[at]!r} is out of {shown(most)} points, but raftlab's points are out of "
-                f"{shown(of)}: change the maximum in the course system, or scale the points with --of {shown(most)}"
-            )
+
+
+def _notes_on_edited_files(grades: Path, reports: Reports | None) -> Iterator[str]:
+    """Yields a warning for each result file in `grades` that was edited, since the edit does not reach the upload."""
+    folders = dict.fromkeys(reports.folders if reports else ())
+    pages = [f"submissions/{folder}/{REPORT}" for folder in folders]
+    for file in edited(grades, ("class.csv", "class.xlsx", "class.json", *pages)):
+        what = "feedback" if file in pages else "points"
+        yield (
+            f"{grades / file} was changed by hand; `tester gradebook` ignores these changes, so they are not in the "
+            f"{what}"
+        )
 
 
 _FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_zero", "comments")
@@ -465,10 +434,8 @@ def gradebook_command(
     """
     check_one_stdout({"--out": out, "--feedback": feedback})
     check_no_terminal(feedback, "a zip")
-    if feedback and feedback != STDOUT and (feedback.suffix.lower() != ".zip" or feedback.resolve() == out.resolve()):
-        raise UsageError(
-            f"--feedback {feedback} must end in .zip and differ from --out; name a file such as feedback.zip"
-        )
+    if feedback and feedback != STDOUT:
+        _check_name_of_feedback(feedback, out)
     found = fill(
         gradebook,
         grades=grades,
@@ -491,19 +458,30 @@ def gradebook_command(
         if copy := found.write_reports(feedback):
             warn(err, f"{feedback} was replaced; its previous content is now in {copy}")
         say(err, f"{name_of(feedback)}: {len(found.reports)} reports")
+    _print_remarks(err, found, missing_as_zero=missing_as_zero)
+    raise typer.Exit(1 if found.left_out or written != out else 0)
+
+
+def _check_name_of_feedback(feedback: Path, out: Path) -> None:
+    if feedback.suffix.lower() != ".zip" or feedback.resolve() == out.resolve():
+        raise UsageError(
+            f"--feedback {feedback} must end in .zip and differ from --out; name a file such as feedback.zip"
+        )
+
+
+def _print_remarks(err: Console, found: Filled, *, missing_as_zero: bool) -> None:
+    """Prints the warnings about the list, followed by the instructions for uploading it."""
     warn(err, *found.earlier, *found.notes, *found.left_out)
     if found.missing:
-        what = (
-            "their empty cells get 0"
-            if missing_as_zero
-            else "give them 0 with --missing-as-zero, or points in exceptions.csv"
-        )
+        if missing_as_zero:
+            what = "their empty cells get 0"
+        else:
+            what = "give them 0 with --missing-as-zero, or points in exceptions.csv"
         warn(err, f"no submission: {'; '.join(found.missing)}; {what}")
     for line in found.unrun:
         say(err, line, "red")
     for step in found.steps:
         say(err, step)
-    raise typer.Exit(1 if found.left_out or written != out else 0)
 
 
 def _write_list(err: Console, found: Filled, gradebook: Path, out: Path) -> Path:
@@ -518,12 +496,18 @@ def _write_list(err: Console, found: Filled, gradebook: Path, out: Path) -> Path
         if own and own.is_workbook:
             warn(err, f"{beside} {only_values}")
         return beside
-    if copy and not out.samefile(gradebook):
-        warn(err, f"{out} was replaced; its previous content is now in {copy}")
-    elif copy and own:
-        say(err, f"the previous version of {out} is saved as {copy}")
-    elif copy:  # with all its rows and columns, the upload would overwrite grades that have changed since the export
-        warn(err, f"{out} now has only the rows and columns to upload; the complete export is saved as {copy}")
+    if copy:
+        _tell_of_backup(err, copy, out, gradebook, is_own_list=own is not None)
     if own and own.is_workbook and not _is_for_workbook(out):
         warn(err, f"{name_of(out)} {only_values}; to get the whole workbook, end the name of --out with {own.suffix}")
     return out
+
+
+def _tell_of_backup(err: Console, copy: Path, out: Path, gradebook: Path, *, is_own_list: bool) -> None:
+    """Says that the previous content of `out` is in `copy`."""
+    if not out.samefile(gradebook):
+        warn(err, f"{out} was replaced; its previous content is now in {copy}")
+    elif is_own_list:
+        say(err, f"the previous version of {out} is saved as {copy}")
+    else:  # with all its rows and columns, the upload would overwrite grades that have changed since the export
+        warn(err, f"{out} now has only the rows and columns to upload; the complete export is saved as {copy}")
