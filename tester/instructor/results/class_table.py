@@ -41,11 +41,11 @@ def _table(
     head = [*_WHO, *sums, *parts, *(f"{rule.part} {rule.test}" for rule in rules), "notes", "refused"]
     last = _EXTRAS | {column: functools.partial(_grade, column) for score in scores for column in grade_cells(score)}
     extras = [column for column, value in last.items() if any(map(value, scores))]
-    lines = [
-        [*_names(score.name, score.original, [part.submission for part in score.parts]), *_points(score),
-         "; ".join(score.notes), score.refused, *(last[column](score) for column in extras)]
-        for score in scores
-    ]  # fmt: skip
+    lines = []
+    for score in scores:
+        names = _names(score.name, score.original, [part.submission for part in score.parts])
+        extra_cells = [last[column](score) for column in extras]
+        lines.append([*names, *_points(score), "; ".join(score.notes), score.refused, *extra_cells])
     for refusal in refusals:
         names = _names(refusal.name, refusal.original, [refusal])
         lines.append([*names, _REFUSED, *[""] * (len(head) - len(names) - 2), refusal.reason, *[""] * len(extras)])
@@ -128,15 +128,16 @@ def _without_dates(workbook: bytes) -> bytes:
 
 
 def _points(score: SubmissionScore) -> list[str]:
+    """Returns a row's cells from the status to the last test."""
     low, high = score.bounds
-    total = ["", shown(score.of), "", ""] if score.refused else [
-        shown(score.total), shown(score.of), shown(low), shown(high),
-    ]  # fmt: skip
-    return [
-        _status(score), *total, f"{score.days_late:g}", shown(score.deduction),
-        *(shown(part.points) if part.is_graded else "" for part in score.parts),
-        *(_test(test) if part.is_graded else "" for part in score.parts for test in part.tests),
-    ]  # fmt: skip
+    if score.refused:
+        sums = ["", shown(score.of), "", ""]
+    else:
+        sums = [shown(score.total), shown(score.of), shown(low), shown(high)]
+    lateness = [f"{score.days_late:g}", shown(score.deduction)]
+    parts = [shown(part.points) if part.is_graded else "" for part in score.parts]
+    tests = [_test(test) if part.is_graded else "" for part in score.parts for test in part.tests]
+    return [_status(score), *sums, *lateness, *parts, *tests]
 
 
 def _status(score: SubmissionScore) -> str:

@@ -15,6 +15,7 @@ import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import Store
@@ -83,25 +84,44 @@ class Reports:
         """
         works = {part: work for part in self._scale.parts if (work := self._work_of(student, part, keys))}
         of_teams = {part: work for part, work in works.items() if self._is_of_a_team(part, work)}
-        is_in_group = self._is_moodle and moodle.is_for_teams(row)
-        handed_in = next((work.handed_in for work in ((is_in_group and of_teams) or works).values()), "")
+        handed_in = self._file_to_answer(row, works, of_teams)
         file = _name_for_moodle(row, handed_in) if self._is_moodle else _name_for_canvas(handed_in)
         own = self._score_of(keys)
-        name = own.name if own else next(self._points.refused[key][part].name for part, key in keys.items())
-        folder = self._store.path.parent / "submissions" / name
-        if moodle.is_in_default_group(row):
-            return f"Moodle accepts no reports for {moodle.DEFAULT_GROUP}; hand out {folder} yourself"
-        if not file and handed_in.endswith(_NO_FILE):
-            return f"Canvas takes reports only for uploaded files; attach {folder} yourself"
-        if not file:
-            how = f"download the submissions from the course system and grade them, or attach {folder} yourself"
-            return f"the course system needs the submission's ID, which is not in the name of the graded file; {how}"
-        self.folders.append(name)
-        sent = [work for work in of_teams.values() if work.handed_in == handed_in]
-        if not sent or (self._is_moodle and not is_in_group):  # only this student will see the report
+        folder = self._folder_name(own, keys)
+        if why := _why_undeliverable(row, file, handed_in, self._store.path.parent / "submissions" / folder):
+            return why
+        self.folders.append(folder)
+        if team := self._team_that_reads(row, handed_in, of_teams):
+            self._add_for_team(file, self._title_of(team), of_teams, student, own)
+        else:
             self._pack(file, own, {part: [key] for part, key in keys.items()})
-            return ""
-        title = self._title_of(sent[0])
+        return ""
+
+    def _file_to_answer(self, row: SheetRow, works: Mapping[str, Work], of_teams: Mapping[str, Work]) -> str:
+        """Returns the name of the submitted file that the report is attached to, or "" if there is none.
+
+        `works` has the student's work for each part, and `of_teams` has only the work that a team submitted.
+        """
+        is_in_group = self._is_moodle and moodle.is_for_teams(row)
+        candidates = of_teams if is_in_group and of_teams else works  # a group's report needs the team's number
+        return next((work.handed_in for work in candidates.values()), "")
+
+    def _folder_name(self, score: SubmissionScore | None, keys: Mapping[str, str]) -> str:
+        """Returns the name of the student's folder in submissions/. `score` is None if all the work was refused."""
+        if score:
+            return score.name
+        return next(self._points.refused[key][part].name for part, key in keys.items())
+
+    def _team_that_reads(self, row: SheetRow, handed_in: str, of_teams: Mapping[str, Work]) -> Work | None:
+        """Returns the work of the team that will see the report on `handed_in`, or None if only one student will."""
+        if self._is_moodle and not moodle.is_for_teams(row):
+            return None
+        return next((work for work in of_teams.values() if work.handed_in == handed_in), None)
+
+    def _add_for_team(
+        self, file: str, title: str, of_teams: Mapping[str, Work], student: Student, own: SubmissionScore | None
+    ) -> None:
+        """Adds the report of the team `title`. Notes the `student` if it shows other points than their `own` score."""
         members = {
             part: self._sharers[part, work.handed_in]
             for part, work in of_teams.items()
@@ -111,7 +131,6 @@ class Reports:
         if own and shared and shared.total != sum(part.total for part in own.parts if part.part in members):
             self.untold.append(plain(self._titles[student.key]))
         self._pack(file, shared, members, title)
-        return ""
 
     def _work_of(self, student: Student, part: str, keys: Mapping[str, str]) -> Work | None:
         """Returns the student's work for `part`. For a member with only points by hand, that is the team's work."""
@@ -143,17 +162,22 @@ class Reports:
 
         `members` maps each of the team's parts to the roster keys for which the team's work counts.
         """
-        parts, scores = [], self._points.scores
-        for part, keys in members.items():
-            own = [scored for key in keys if key in scores for scored in scores[key].parts if scored.part == part]
-            if not any(part in self._points.refused.get(key, ()) for key in keys):
-                parts.append(_in_common(own, title))
+        scores = self._points.scores
+        parts = [
+            _in_common(self._scores_in_part(part, keys), title)
+            for part, keys in members.items()
+            if not any(part in self._points.refused.get(key, ()) for key in keys)
+        ]
         if not parts:
             return None
         [key, *others] = {key for keys in members.values() for key in keys}
         if self._is_team(key) and not others:  # the team is graded like one student, and has slip days of its own
             return SubmissionScore(tuple(parts), slip_days_left=scores[key].slip_days_left, scales=(self._scale,))
         return SubmissionScore(tuple(parts))
+
+    def _scores_in_part(self, part: str, keys: Sequence[str]) -> list[PartScore]:
+        scores = [self._points.scores[key] for key in keys if key in self._points.scores]
+        return [scored for score in scores for scored in score.parts if scored.part == part]
 
     def _pack(
         self, file: str, score: SubmissionScore | None, keys: Mapping[str, Sequence[str]], title: str = ""
@@ -174,16 +198,34 @@ class Reports:
         self.files[file] = packed(report_files(score, self._store, course, tuple(refused)), file)
 
 
+def _why_undeliverable(row: SheetRow, file: str, handed_in: str, folder: Path) -> str:
+    """Returns why the course system cannot deliver the report in `folder`, or "" if it can.
+
+    `file` is the report's name in the upload, which is "" if it cannot be made from the submitted file `handed_in`.
+    """
+    if moodle.is_in_default_group(row):
+        return f"Moodle accepts no reports for {moodle.DEFAULT_GROUP}; hand out {folder} yourself"
+    if file:
+        return ""
+    if handed_in.endswith(_NO_FILE):
+        return f"Canvas takes reports only for uploaded files; attach {folder} yourself"
+    how = f"download the submissions from the course system and grade them, or attach {folder} yourself"
+    return f"the course system needs the submission's ID, which is not in the name of the graded file; {how}"
+
+
 def _in_common(scores: Sequence[PartScore], title: str) -> PartScore:
     """Returns the score of the team `title` in a part, with only the exceptions that all members' `scores` have."""
     first, work = scores[0], scores[0].submission
     late = {(score.submission.days_late, score.allowed.extension, score.allowed.slip_days) for score in scores}
     by_hand = {(score.allowed.points, score.allowed.adjustment, score.allowed.reasons) for score in scores}
-    notes, (days, extension, slip_days) = [*work.notes, _FOR_THE_TEAM], min(late)
-    if len(late) > 1:
-        notes += [_LATE.format(part=first.part)] * bool(days)
+    notes = [*work.notes, _FOR_THE_TEAM]
+    days, extension, slip_days = min(late)
+    if len(late) > 1:  # the members' deductions may differ, so the report shows none
+        if days:
+            notes.append(_LATE.format(part=first.part))
         days, extension, slip_days = 0, 0, 0
-    allowed = Allowance(extension, slip_days, *(by_hand.pop() if len(by_hand) == 1 else ()))
+    common_by_hand = by_hand.pop() if len(by_hand) == 1 else ()
+    allowed = Allowance(extension, slip_days, *common_by_hand)
     return replace(first, submission=replace(work, original=title, days_late=days, notes=tuple(notes)), allowed=allowed)
 
 
@@ -194,9 +236,13 @@ def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_repo
     it is safe in HTML and in a spreadsheet.
     """
     terms = [f"{part.part} {shown(part.points)} of {shown(part.of)}" for part in score.parts]
-    terms += [f"late -{shown(score.deduction)}"] if score.deduction else []
-    terms += [f"by the instructor {'+' if score.by_hand > 0 else ''}{shown(score.by_hand)}"] if score.by_hand else []
-    terms += [f"total {shown(score.total)} of {shown(score.of)}"] if len(terms) > 1 else []
+    if score.deduction:
+        terms.append(f"late -{shown(score.deduction)}")
+    if score.by_hand:
+        sign = "+" if score.by_hand > 0 else ""
+        terms.append(f"by the instructor {sign}{shown(score.by_hand)}")
+    if len(terms) > 1:
+        terms.append(f"total {shown(score.total)} of {shown(score.of)}")
     if grade.is_cut or grade.scale.out_of is not None:
         how = "cut" if grade.is_cut else "scaled"
         terms.append(f"{how} to {shown(grade.value)} of {shown(grade.scale.most(grade.of))}")

@@ -114,12 +114,10 @@ class FilledRows:
 
     def fill(self, rows: Sequence[SheetRow], keys_of_rows: Sequence[dict[str, str]]) -> None:
         """Sets the attributes, and stores which grades are written. `keys_of_rows` is the result of `Upload.match`."""
-        students, titles = self._upload.students, self._upload.matcher.facts.roster.titles()
-        cells = [self._cell(row, student) for row, student in zip(rows, students, strict=True)]
-        assignment = f"{','.join(self._scale.parts)} {self._table.written[self._at].strip()}"
-        if self._is_written_file:
-            cells = [*map(WrittenGrades(self._store, assignment, (), is_canvas=self._is_canvas).as_exported, cells)]
-        self._written = WrittenGrades(self._store, assignment, cells, is_canvas=self._is_canvas)
+        students = self._upload.students
+        titles = self._upload.matcher.facts.roster.titles()
+        cells = self._exported_cells(rows)
+        self._written = WrittenGrades(self._store, self._assignment, cells, is_canvas=self._is_canvas)
         if self.is_own_list and not self._written.is_any_shown:  # this is not the list that was filled before
             self._all_rows = True
         for row, cell, keys, student in zip(rows, cells, keys_of_rows, students, strict=True):
@@ -130,14 +128,42 @@ class FilledRows:
                 self._add_ungraded(row, cell, name)
         with self._store.transaction():
             self._written.save(self._store)
+        self._add_messages_about_several()
+
+    @property
+    def _assignment(self) -> str:
+        """The name under which the written grades are stored. It consists of the parts and the column's title."""
+        return f"{','.join(self._scale.parts)} {self._table.written[self._at].strip()}"
+
+    @property
+    def _must_ask(self) -> bool:
+        """Whether to point out grades that may clash with an earlier upload."""
+        return not (self._all_rows or self.is_own_list)  # nobody has to upload an instructor's own list
+
+    def _exported_cells(self, rows: Sequence[SheetRow]) -> list[Cell]:
+        """Returns each row's cell for the grade, as the course system exported it."""
+        cells = [self._cell(row, student) for row, student in zip(rows, self._upload.students, strict=True)]
+        if not self._is_written_file:
+            return cells
+        # The table has the grades that we wrote into it, which the course system may never have received.
+        earlier = WrittenGrades(self._store, self._assignment, (), is_canvas=self._is_canvas)
+        return [earlier.as_exported(cell) for cell in cells]
+
+    def _add_messages_about_several(self) -> None:
+        """Adds the messages that each name several students, now that all the names are known."""
         names = {kind: "; ".join(own) for kind, own in self._names.items()}
+
+        def messages(*texts: str) -> list[str]:
+            return [text.format(names[text]) for text in texts if text in names]
+
         self.earlier = [text.format(names[held]) for held, text in _WHY_HELD.items() if held in names]
-        if names.keys() & _WHY_HELD.keys() - {Held.PRESENT} and _WITHHELD_IN_DOUBT not in names:
+        is_any_withheld = any(held in names for held in _WHY_HELD.keys() - {Held.PRESENT})
+        if is_any_withheld and _WITHHELD_IN_DOUBT not in names:  # that message mentions --all-rows itself
             self.earlier.append(_ALL_ROWS)
-        self.left_out += [text.format(names[text]) for text in (_WITHHELD_IN_DOUBT, _WRITTEN_IN_DOUBT) if text in names]
-        if self._has_unrecorded_grade and _UNRECORDED in names:
-            self.left_out.append(_UNRECORDED.format(names[_UNRECORDED]))
-        self.earlier += [text.format(names[text]) for text in (_REPEATED, _USES_ATTEMPT) if text in names]
+        self.earlier += messages(_REPEATED, _USES_ATTEMPT)
+        self.left_out += messages(_WITHHELD_IN_DOUBT, _WRITTEN_IN_DOUBT)
+        if self._has_unrecorded_grade:
+            self.left_out += messages(_UNRECORDED)
         if self._reports and self._reports.untold:
             self.notes.append(_UNTOLD.format("; ".join(self._reports.untold), self._store.path.parent / "submissions"))
 
@@ -162,10 +188,11 @@ class FilledRows:
                 self.lines[row.where] = _with_cell(row.written, self._at, "0")
 
     def _add_graded(self, row: SheetRow, cell: Cell, name: str, student: Student, keys: dict[str, str]) -> None:
+        """Writes the grade and adds the report of a student who has work, unless something forbids that."""
         upload = self._upload
         if any(upload.obstacle(key, part) for part, key in keys.items()):
             if any(part in upload.points.refused.get(key, ()) for part, key in keys.items()):
-                self._add_report(row, name, student, keys)
+                self._add_report(row, name, student, keys)  # the report tells the student why the work was refused
             return
         score = upload.score(keys)
         grade = Grade(self._scale, score.total, self._of)
@@ -184,39 +211,60 @@ class FilledRows:
             return
         self.lines[row.where] = _with_cell(line, self._at, shown(new))
         self.scores[score.name] = score
+        self._note_surprises(row, name, score, grade)
+        if not self._has_team(keys):
+            self.notes += _team_warnings(row, score, student.name)
+
+    def _has_team(self, keys: Mapping[str, str]) -> bool:
+        students = self._upload.matcher.facts.roster.students
+        return any(students[key].is_team for key in keys.values())
+
+    def _note_surprises(self, row: SheetRow, name: str, score: SubmissionScore, grade: Grade) -> None:
+        """Adds a note if the written `grade` is lower than the points, or if it replaces another grade."""
+        new = shown(grade.value)
         if grade.is_cut:
             points = f"{shown(score.total)} of {shown(grade.of)} points"
             self.notes.append(
-                f"{name}: {points}, but Moodle accepts at most {shown(new)}, so that maximum is written as the grade"
+                f"{name}: {points}, but Moodle accepts at most {new}, so that maximum is written as the grade"
             )
-        if number_in(row.written[self._at]) not in (None, new):
-            self.notes.append(f"{name}: {shown(new)} replaces {row.written[self._at].strip()}")
-        if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
-            self.notes += _team_warnings(row, score, student.name)
+        old = row.written[self._at]
+        if number_in(old) not in (None, grade.value):
+            self.notes.append(f"{name}: {new} replaces {old.strip()}")
 
     def _offer(self, cell: Cell, name: str, grade: Decimal, work: str) -> Held | None:
         """Returns why `grade` is left out, or None if it is written, in which case any risks are noted."""
-        written, must_ask = self._written, not (self._all_rows or self.is_own_list)
-        is_in_doubt = written.is_in_doubt(cell, grade, work)
-        is_unrecorded = must_ask and written.is_first(cell) and bool(cell.number)
-        self._has_unrecorded_grade |= is_unrecorded and cell.shows(grade)
-        risks = {
-            _REPEATED: must_ask and written.is_repeat(cell, grade),
-            _USES_ATTEMPT: written.is_on_ungraded_attempt(cell, work),
-            _WRITTEN_IN_DOUBT: must_ask and is_in_doubt,
-            _UNRECORDED: is_unrecorded and not cell.shows(grade),
-        }
-        held = written.offer(cell, grade, work)
+        # The doubts and risks are about the earlier uploads, so they are found before `offer` records this one.
+        is_in_doubt = self._written.is_in_doubt(cell, grade, work)
+        risks = self._risks(cell, grade, work, is_in_doubt=is_in_doubt)
+        if self._is_unrecorded(cell) and cell.shows(grade):
+            self._has_unrecorded_grade = True
+        held = self._written.offer(cell, grade, work)
         if held is Held.PRESENT and not self._is_moodle:  # only in Moodle can a repeated grade open a new attempt
             held = None
-        if held and not self._all_rows:
-            if must_ask and is_in_doubt:
-                self._names[_WITHHELD_IN_DOUBT].append(name)
-            # The points are as they were, so a doubt is no conflict. Nobody has to upload an instructor's own list.
-            return Held.EDITED if held is Held.CONFLICT and is_in_doubt else held
-        for text in filter(risks.get, risks):
-            self._names[text].append(name)
-        return None
+        if held is None or self._all_rows:
+            for text in risks:
+                self._names[text].append(name)
+            return None
+        if not is_in_doubt:
+            return held
+        if self._must_ask:
+            self._names[_WITHHELD_IN_DOUBT].append(name)
+        # The points are as they were, so a doubt is no conflict.
+        return Held.EDITED if held is Held.CONFLICT else held
+
+    def _risks(self, cell: Cell, grade: Decimal, work: str, *, is_in_doubt: bool) -> list[str]:
+        """Returns the messages that must name the student if `grade` is written."""
+        risks = {
+            _REPEATED: self._must_ask and self._written.is_repeat(cell, grade),
+            _USES_ATTEMPT: self._written.is_on_ungraded_attempt(cell, work),
+            _WRITTEN_IN_DOUBT: self._must_ask and is_in_doubt,
+            _UNRECORDED: self._is_unrecorded(cell) and not cell.shows(grade),
+        }
+        return [text for text, applies in risks.items() if applies]
+
+    def _is_unrecorded(self, cell: Cell) -> bool:
+        """Returns whether `cell` has a grade, although this results folder has never written one for it."""
+        return self._must_ask and self._written.is_first(cell) and bool(cell.number)
 
     def _hold(self, held: Held, cell: Cell, name: str, grade: Decimal) -> None:
         if held is Held.CONFLICT:

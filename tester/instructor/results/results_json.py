@@ -202,7 +202,8 @@ def grade_sentences(score: SubmissionScore) -> Iterator[str]:
     for grade in score.grades:
         most = grade.scale.most(grade.of)
         if grade.is_cut or most != grade.of:
-            points, cut = f"{shown(grade.total)} of {shown(grade.of)} points", ", its maximum" * grade.is_cut
+            points = f"{shown(grade.total)} of {shown(grade.of)} points"
+            cut = ", its maximum" if grade.is_cut else ""
             parts = ", ".join(grade.scale.parts)
             yield f"{parts}: {points} are entered as {shown(grade.value)} of {shown(most)} in the gradebook{cut}"
 

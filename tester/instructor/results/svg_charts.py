@@ -50,15 +50,18 @@ def histogram(counts: Sequence[int], edges: Sequence[str], *, label: str) -> Mar
 def _strip(*pieces: Markup) -> Markup:
     track = _rect("track", 0, _WIDTH, 2, 8)
     return tag(
-        "svg", track, *pieces, viewBox=f"0 0 {_WIDTH} {_HEIGHT}", class_="strip", aria_hidden="true",
+        "svg",
+        track,
+        *pieces,
+        viewBox=f"0 0 {_WIDTH} {_HEIGHT}",
+        class_="strip",
+        aria_hidden="true",
         preserveAspectRatio="none",
-    )  # fmt: skip
+    )
 
 
 def _rect(kind: str, left: float, width: float, top: float, height: float) -> Markup:
-    return tag(
-        "rect", class_=kind, x=_number(left), y=_number(top), width=_number(width), height=_number(height)
-    )  # fmt: skip
+    return tag("rect", class_=kind, x=_number(left), y=_number(top), width=_number(width), height=_number(height))
 
 
 def _label(text: str, middle: float, base: float, kind: str) -> Markup:

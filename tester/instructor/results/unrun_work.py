@@ -108,26 +108,47 @@ def _foreseen(part: PartScore) -> str:
 def _import_faults(files: Mapping[str, bytes], packages: Iterable[str]) -> Iterator[str]:
     """Yields the errors that importing `packages` would raise. Imports in functions or under `try` are not checked."""
     paths = {module_of(path): path for path in files}
-    known = {name.rsplit(".", up)[0] for name in paths for up in range(name.count(".") + 1)}
-    waiting, seen = list(packages), set()
+    known = _with_their_packages(paths)
+    waiting = list(packages)
+    seen = set()
     while waiting:
         name = waiting.pop()
         if name in seen or name not in known:
             continue
         seen.add(name)
-        waiting.append(name.rpartition(".")[0])
+        waiting.append(name.rpartition(".")[0])  # importing a module also imports its package
         if (path := paths.get(name)) is None:  # a folder without __init__.py
             continue
         yield from _syntax_errors(path, files[path])
-        for imported in (imported for imported in outline_of(files[path]).imports if not imported.is_nested):
+        for imported in outline_of(files[path]).imports:
+            if imported.is_nested:
+                continue
             module = imported._replace(name="").full_name(name, path.endswith("/__init__.py"))
-            waiting += (module, f"{module}.{imported.name}")
-            is_own = module.partition(".")[0] in known
-            if module not in known and (is_own or (imported.is_used and not _is_provided(module))):
-                why = REFUSED.get(module) or f"it is not in the submission{' or the standard library' * (not is_own)}"
-                if (beside := module_of(f"{path.rpartition('/')[0]}/{module}")) in known:
-                    why = f"the full name of that module is {beside}"
+            waiting += (module, f"{module}.{imported.name}")  # the imported name may be a module too
+            if why := _why_not_importable(module, path, known, is_used=imported.is_used):
                 yield f"{path}:{imported.line} cannot import {module}: {why}"
+
+
+def _with_their_packages(modules: Iterable[str]) -> set[str]:
+    return {name.rsplit(".", up)[0] for name in modules for up in range(name.count(".") + 1)}
+
+
+def _why_not_importable(module: str, path: str, known: Collection[str], *, is_used: bool) -> str:
+    """Returns why the file at `path` cannot import `module`, or "" if that import does not stop the file from running.
+
+    `known` names the submission's modules and packages. `is_used` says whether the file uses what it imports.
+    """
+    if module in known:
+        return ""
+    is_own = module.partition(".")[0] in known
+    if not is_own and (not is_used or _is_provided(module)):
+        return ""
+    beside = module_of(f"{path.rpartition('/')[0]}/{module}")
+    if beside in known:  # such as `import log` for raft/log.py
+        return f"the full name of that module is {beside}"
+    if reason := REFUSED.get(module):
+        return reason
+    return "it is not in the submission" if is_own else "it is not in the submission or the standard library"
 
 
 def _is_provided(module: str) -> bool:

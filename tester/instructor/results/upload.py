@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -25,7 +25,7 @@ from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.matching import Matcher
 from tester.instructor.term.points import Points, derive, missing_students
 from tester.instructor.term.renaming import apply_names
-from tester.instructor.term.roster import Student
+from tester.instructor.term.roster import Student, Team
 from tester.instructor.term.slip_days import overspent
 from tester.instructor.term.teams import claim_work, default_group, read_teams, set_teams
 from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
@@ -86,40 +86,58 @@ class Upload:
             UsageError: it is unclear which student a row means, two rows mean the same student, or `teams` contradicts
                 the teams that were graded.
         """
-        facts, matcher = self._facts, self.matcher
+        students = self._record_students(rows, teams)
+        self._compute_points()
+        self.students = students
+        return self._keys_of_rows(rows)
+
+    def _record_students(self, rows: Sequence[SheetRow], teams: Path | None) -> list[Student | None]:
+        """Adds the gradebook's students and the teams to the roster. Returns the roster entry for each row."""
+        matcher = self.matcher
         of_teams = () if teams is None else read_teams(teams, matcher)
-        claim_work(facts, of_teams or rows)
+        claim_work(self._facts, of_teams or rows)
         students = matcher.record([*map(identity_in, rows)], enrols=True)
         if teams is None:
-            self.notes += [
-                f"{text}; the points still go to the teams as they were during grading"
-                for text in set_teams(matcher, rows, students, replaces="none")
-            ]
+            for text in set_teams(matcher, rows, students, replaces="none"):
+                self.notes.append(f"{text}; the points still go to the teams as they were during grading")
         else:
             self._set_teams(teams, of_teams)
         matcher.add_ids(self._names.ids)
         self.notes += default_group(rows)
-        facts.check_uncontested()
+        self._facts.check_uncontested()
+        return students
+
+    def _compute_points(self) -> None:
+        """Sets `self.points`, using the current rules and exceptions."""
         if self._path is not None:
-            self.notes += apply_exceptions(facts, self._path, self.course)
-        self.points = derive(facts, self.course, self._store.outcomes)
-        self._overspent = overspent(facts, self.course, self.points)
+            self.notes += apply_exceptions(self._facts, self._path, self.course)
+        self.points = derive(self._facts, self.course, self._store.outcomes)
+        self._overspent = overspent(self._facts, self.course, self.points)
         # Without the course file that a part was graded with, the course's own tests would seem to be gone.
         known = [part for part in self._parts if (part in self._file.parts) == (self._path is not None)]
         self.notes += outdated_results(self._store, known, self.points.scores.values())
-        graded, in_teams = self.graded(), {part: facts.roster.teams_in(part) for part in self._parts}
-        self.students = students
-        found, first = [], dict[str, SheetRow]()
-        for row, key in zip(rows, (student.key if student else "" for student in students), strict=True):
-            authors = {part: team_of[key].author for part, team_of in in_teams.items() if key in team_of}
-            found.append(
-                {part: who for part in self._parts for who in (authors.get(part, ""), key) if (who, part) in graded}
-            )
-            if first.setdefault(key, row) is not row and found[-1]:
+
+    def _keys_of_rows(self, rows: Sequence[SheetRow]) -> list[dict[str, str]]:
+        """Returns the result of `match`. Raises `UsageError` if two rows would get the same student's points."""
+        graded = self.graded()
+        teams_in = {part: self._facts.roster.teams_in(part) for part in self._parts}
+        found = []
+        first_rows: dict[str, SheetRow] = {}
+        for row, student in zip(rows, self.students, strict=True):
+            key = student.key if student else ""
+            keys = {}
+            for part, team_of in teams_in.items():
+                if (key, part) in graded:  # a member's own points take precedence over the team's
+                    keys[part] = key
+                elif key in team_of and (team_of[key].author, part) in graded:
+                    keys[part] = team_of[key].author
+            first = first_rows.setdefault(key, row)
+            if keys and first is not row:
                 raise UsageError(
-                    f"{row.where}: {name_in(row)} may be the same student as in {first[key].where}, so both lines "
+                    f"{row.where}: {name_in(row)} may be the same student as in {first.where}, so both lines "
                     "would get the same points; remove the line that does not belong to the submission's author"
                 )
+            found.append(keys)
         return found
 
     def graded(self) -> dict[tuple[str, str], str]:
@@ -182,7 +200,7 @@ class Upload:
         )
 
     def _set_teams(self, path: Path, rows: Sequence[SheetRow]) -> None:
-        roster = self._facts.roster
+        """Sets the teams from the `rows` of the --teams file. Raises `UsageError` if they contradict the grading."""
         members = self.matcher.record([replace(identity_in(row), participant="") for row in rows], enrols=False)
         if unknown := [name_in(row) for row, student in zip(rows, members, strict=True) if student is None]:
             self.notes.append(f"{path} names {some(unknown)}, but the gradebook has no such student")
@@ -191,13 +209,26 @@ class Upload:
                 f"--teams {path}: {message}; leave out --teams, or grade that part again with `tester grade --teams "
                 f"{path}`"
             )
+        self._check_senders(path)
+
+    def _check_senders(self, path: Path) -> None:
+        """Raises `UsageError` if a team's file from Canvas bears the ID of a student who is not in that team."""
+        roster = self._facts.roster
         by_id = {value: who for who in roster.students.values() for kind, value in who.ids if kind == CANVAS}
-        for part, team in ((name, team) for name in self._parts for team in roster.teams.get(name, ())):
-            work = self._facts.work.get(team.author, {}).get(part)
-            owner = owner_of(work.handed_in if work and team.members and not team.is_shared else "")
-            if owner.system == "Canvas" and (sender := by_id.get(owner.number)) and sender.key not in team.members:
-                both = plain(f"{sender.name} and {roster.students[team.members[0]].name}")
-                raise UsageError(
-                    f"{path}: {both} would get the points of one submission, but are not listed in the same team: "
-                    "correct these students' teams or names in that file"
-                )
+        for part in self._parts:
+            for team in roster.teams.get(part, ()):
+                sender = self._canvas_sender(team, part, by_id)
+                if sender and sender.key not in team.members:
+                    both = plain(f"{sender.name} and {roster.students[team.members[0]].name}")
+                    raise UsageError(
+                        f"{path}: {both} would get the points of one submission, but are not listed in the same team: "
+                        "correct these students' teams or names in that file"
+                    )
+
+    def _canvas_sender(self, team: Team, part: str, by_id: Mapping[str, Student]) -> Student | None:
+        """Returns the student whose Canvas ID is in the name of the team's file, if there is one."""
+        work = self._facts.work.get(team.author, {}).get(part)
+        if not work or not team.members or team.is_shared:
+            return None
+        owner = owner_of(work.handed_in)
+        return by_id.get(owner.number) if owner.system == "Canvas" else None
