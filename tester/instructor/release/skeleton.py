@@ -15,7 +15,7 @@ from __future__ import annotations
 import ast
 import textwrap
 from collections.abc import Iterator, Mapping
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
 
 import msgspec
 
@@ -25,8 +25,15 @@ from tester.engine.canonical_code import is_docstring
 from tester.parts import PARTS
 
 __all__ = [
-    "LINE_LENGTH", "SUBSTANTIAL", "Cut", "ModuleRules", "exported_names", "not_implemented", "skeleton", "split_lines",
-]  # fmt: skip
+    "LINE_LENGTH",
+    "SUBSTANTIAL",
+    "Cut",
+    "ModuleRules",
+    "exported_names",
+    "not_implemented",
+    "skeleton",
+    "split_lines",
+]
 
 LINE_LENGTH = 120
 SUBSTANTIAL = 25
@@ -34,6 +41,7 @@ SUBSTANTIAL = 25
 
 Definition = ast.FunctionDef | ast.ClassDef | ast.Assign | ast.AnnAssign
 _DEFINITION = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.AnnAssign)
+_Documented = ast.Module | ast.FunctionDef | ast.ClassDef
 
 
 class Cut(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -133,20 +141,22 @@ def split_lines(source: str, rules: ModuleRules | None) -> tuple[set[str], set[s
     lines = source.splitlines()
     if rules is None:
         tree = ast.parse(source)
-        free = {number for node in tree.body if _is_import(node) or _is_all(node) for number in _line_numbers(node)}
+        public_numbers = _import_and_export_numbers(tree)
     else:
         module = _Module(source, rules)
-        tree, free = module.tree, module.given_line_numbers()
+        tree = module.tree
+        public_numbers = module.given_line_numbers()
     for node in _statements(tree):
         if isinstance(node, ast.FunctionDef | ast.ClassDef):
-            free |= _head_numbers(node, lines)
-    seen: set[str] = set()
-    hidden: set[str] = set()
+            public_numbers |= _head_numbers(node, lines)
+    public: set[str] = set()
+    secret: set[str] = set()
     for number, line in enumerate(lines, start=1):
-        for text in _pieces(line) if len(line) >= SUBSTANTIAL else ():
-            if len(text) >= SUBSTANTIAL and "----------" not in text:
-                (seen if number in free else hidden).add(text)
-    return seen, hidden
+        if number in public_numbers:
+            public |= _pieces(line)
+        else:
+            secret |= _pieces(line)
+    return public, secret
 
 
 def _statements(node: ast.AST) -> Iterator[ast.AST]:
@@ -158,13 +168,29 @@ def _statements(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _pieces(line: str) -> set[str]:
-    """Returns a stripped source line and its fragments: the statement, the returned expression, and the comment."""
+    """Returns a stripped source line and its fragments: the statement, the returned expression, and the comment.
+
+    Leaves out the texts that may recur by chance, which are short ones and the dashes that head a file's sections.
+    """
+    if len(line) < SUBSTANTIAL:
+        return set()
     text = line.strip().strip('"').strip()
     code, _, comment = text.partition("  # ")
-    return {text, code, code.removeprefix("return "), comment, text.removeprefix("# ")}
+    pieces = {text, code, code.removeprefix("return "), comment, text.removeprefix("# ")}
+    return {piece for piece in pieces if len(piece) >= SUBSTANTIAL and "----------" not in piece}
+
+
+class _DefinedName(NamedTuple):
+    """A name that the reference defines, qualified as in `Raft.start`."""
+
+    name: str
+    needs_rule: bool
+    is_function: bool
 
 
 class _Module:
+    """A module of the reference solution with its rules. Creating one raises `UsageError` unless the rules fit."""
+
     def __init__(self, source: str, rules: ModuleRules) -> None:
         self.lines = source.splitlines()
         self.rules = rules
@@ -176,7 +202,8 @@ class _Module:
 
     def definitions(self) -> Iterator[Definition]:
         """Yields the module's top-level definitions, without imports and `__all__`."""
-        for node in self.tree.body[1:] if ast.get_docstring(self.tree) is not None else self.tree.body:
+        statements = self.tree.body[1:] if _has_docstring(self.tree) else self.tree.body
+        for node in statements:
             if _is_import(node) or _is_all(node) or is_docstring(node):
                 continue
             if not isinstance(node, _DEFINITION):
@@ -197,48 +224,50 @@ class _Module:
             yield member
 
     def stays(self, name: str, node: Definition) -> bool:
-        rules = self.rules
-        if name in rules.given or name in rules.cut:
+        """Returns whether the skeleton defines `name`. A class stays if any of its members does."""
+        staying = (*self.rules.given, *self.rules.cut)
+        if name in staying:
             return True
-        return isinstance(node, ast.ClassDef) and any(
-            other.startswith(f"{name}.") for other in (*rules.given, *rules.cut)
-        )
+        return isinstance(node, ast.ClassDef) and any(other.startswith(f"{name}.") for other in staying)
+
+    def _is_given(self, node: Definition) -> bool:
+        return any(name in self.rules.given for name in _names(node))
+
+    def _defined_names(self) -> Iterator[_DefinedName]:
+        for node in self.definitions():
+            if isinstance(node, ast.ClassDef):
+                yield from self._names_in_class(node)
+                continue
+            for name in _names(node):
+                yield _DefinedName(name, needs_rule=_is_public(name), is_function=isinstance(node, ast.FunctionDef))
+
+    def _names_in_class(self, node: ast.ClassDef) -> Iterator[_DefinedName]:
+        """Yields the class and its members. The class needs no rule, because rules for its members are enough."""
+        yield _DefinedName(node.name, needs_rule=False, is_function=False)
+        is_handled_whole = node.name in self.rules.given or node.name in self.rules.left_out
+        members_need_rules = _is_public(node.name) and not is_handled_whole
+        for member in self.members(node):
+            for name in _names(member):
+                yield _DefinedName(
+                    f"{node.name}.{name}",
+                    needs_rule=members_need_rules and (_is_public(name) or name == "__init__"),
+                    is_function=isinstance(member, ast.FunctionDef),
+                )
 
     def _check(self) -> None:
-        known: set[str] = set()
-        public: set[str] = set()
-        cuttable: set[str] = set()
-        for node in self.definitions():
-            whole = [name for name in _names(node) if name in self.rules.given or name in self.rules.left_out]
-            by_member = isinstance(node, ast.ClassDef) and not whole
-            for name in _names(node):
-                known.add(name)
-                if not by_member and not name.startswith("_"):
-                    public.add(name)
-            if isinstance(node, ast.FunctionDef):
-                cuttable.add(node.name)
-            if not isinstance(node, ast.ClassDef):
-                continue
-            for member in self.members(node):
-                for name in _names(member):
-                    known.add(f"{node.name}.{name}")
-                    if by_member and not node.name.startswith("_") and (not name.startswith("_") or name == "__init__"):
-                        public.add(f"{node.name}.{name}")
-                if isinstance(member, ast.FunctionDef):
-                    cuttable.add(f"{node.name}.{member.name}")
+        """Raises `UsageError` unless the rules name all public definitions, and only what exists and can be cut."""
+        defined = list(self._defined_names())
         named = self.rules.named()
-        if named - known:
+        if gone := named - {each.name for each in defined}:
+            self._fail(f"{listed(sorted(gone))} no longer exists; remove that name from raftlab's own release.toml")
+        if unnamed := {each.name for each in defined if each.needs_rule} - named:
             self._fail(
-                f"{listed(sorted(named - known))} no longer exists; remove that name from raftlab's own release.toml"
+                f"raftlab's own release.toml does not say whether students get {listed(sorted(unnamed))}; list each "
+                "name there under `given` (copied), `cut` (body removed) or `left_out`"
             )
-        if unnamed := sorted(public - named):
+        if without_body := self.rules.cut.keys() - {each.name for each in defined if each.is_function}:
             self._fail(
-                f"raftlab's own release.toml does not say whether students get {listed(unnamed)}; list each name "
-                "there under `given` (copied), `cut` (body removed) or `left_out`"
-            )
-        if self.rules.cut.keys() - cuttable:
-            self._fail(
-                f"{listed(sorted(self.rules.cut.keys() - cuttable))} is not a function, so it has no body to remove; "
+                f"{listed(sorted(without_body))} is not a function, so it has no body to remove; "
                 "in raftlab's own release.toml, move that name from `cut` to `given` or `left_out`"
             )
 
@@ -248,17 +277,18 @@ class _Module:
     # -------------------------------------------------------------- the skeleton's text
 
     def written(self, exported: Mapping[str, frozenset[str]]) -> str:
-        rules = self.rules
+        """Returns the skeleton's source: the docstring, the imports that it needs, `__all__`, and the definitions."""
         body = "".join(self._definition(node) for node in self.definitions())
-        docstring = rules.docstring if rules.docstring is not None else ast.get_docstring(self.tree)
-        offered = self.offered(exported)
-        exports = self._exports(offered)
-        used = {node.id for node in ast.walk(ast.parse(body)) if isinstance(node, ast.Name)} | set(exports or ())
-        imports = self._imports(used, exported)
-        parts = [_quoted(docstring, "") if docstring else "", imports]
+        exports = self._exports(self.offered(exported))
+        used = _names_used_in(body) | set(exports or ())
+        head = []
+        if docstring := _docstring_for(self.tree, self.rules.docstring):
+            head.append(_quoted(docstring, ""))
+        if imports := self._imports(used, exported):
+            head.append(imports)
         if exports is not None:
-            parts.append(_list("__all__ = [", [f'"{name}"' for name in exports], "]", self._was_long(exports)))
-        return "\n".join(part for part in parts if part).rstrip("\n") + "\n" + body
+            head.append(_list("__all__ = [", [f'"{name}"' for name in exports], "]", self._was_long(exports)))
+        return "\n".join(head).rstrip("\n") + "\n" + body
 
     def offered(self, exported: Mapping[str, frozenset[str]]) -> set[str]:
         """Returns the names that the skeleton defines, and those that it can import from other skeletons."""
@@ -270,6 +300,7 @@ class _Module:
         return names
 
     def _exports(self, offered: set[str]) -> list[str] | None:
+        """Returns the `offered` names in the reference's `__all__`, or None if the reference has no `__all__`."""
         for node in self.tree.body:
             if _is_all(node):
                 return [name for name in ast.literal_eval(node.value) if name in offered]  # type: ignore[attr-defined]
@@ -283,17 +314,21 @@ class _Module:
     def _imports(self, used: set[str], exported: Mapping[str, frozenset[str]]) -> str:
         """Returns the import statements without unused names, in the same groups as in the reference."""
         text = ""
-        last = 0
+        previous_end = 0
         for node in self.tree.body:
             if not isinstance(node, ast.Import | ast.ImportFrom):
                 continue
             kept = [alias for alias in node.names if self._is_wanted(node, alias, used, exported)]
-            if kept:
-                if last and any(not self.lines[number - 1].strip() for number in range(last, node.lineno)):
-                    text += "\n"
-                text += _import(node, kept) if len(kept) < len(node.names) else self._segment(node)
-                last = node.end_lineno or node.lineno
+            if not kept:
+                continue
+            if previous_end and self._has_blank_line(previous_end, node.lineno):  # a new group begins
+                text += "\n"
+            text += _import(node, kept) if len(kept) < len(node.names) else self._segment(node)
+            previous_end = node.end_lineno or node.lineno
         return text
+
+    def _has_blank_line(self, start: int, stop: int) -> bool:
+        return any(not self.lines[number - 1].strip() for number in range(start, stop))
 
     @staticmethod
     def _is_wanted(
@@ -304,9 +339,9 @@ class _Module:
         if node.module == "__future__":
             return True
         module = node.module or ""
-        own = {name.partition(".")[0] for name in exported}
-        if module.partition(".")[0] in own and alias.name not in exported.get(module, ()):
-            return False
+        packages_of_solution = {name.partition(".")[0] for name in exported}
+        if module.partition(".")[0] in packages_of_solution and alias.name not in exported.get(module, ()):
+            return False  # the other module's skeleton lacks this name
         return (alias.asname or alias.name) in used
 
     def _segment(self, node: ast.stmt) -> str:
@@ -314,18 +349,19 @@ class _Module:
         return "".join(f"{line}\n" for line in self.lines[first - 1 : last])
 
     def _with_docstring(self, node: Definition, siblings: list[ast.stmt]) -> str:
+        """Returns a definition's source. For a constant or a field, that includes the docstring below it."""
         text = self._segment(node)
-        after = siblings[siblings.index(node) + 1 :]
-        if isinstance(node, ast.Assign | ast.AnnAssign) and after and is_docstring(after[0]):
-            text += self._segment(after[0])
+        docstring = _docstring_below(node, siblings)
+        if docstring and isinstance(node, ast.Assign | ast.AnnAssign):
+            text += self._segment(docstring)
         return text
 
     def _definition(self, node: Definition) -> str:
-        names = _names(node)
-        if not any(self.stays(name, node) for name in names):
+        """Returns a top-level definition as the skeleton has it, with blank lines above it, or "" if it is left out."""
+        if not any(self.stays(name, node) for name in _names(node)):
             return ""
         gap = "\n\n" if isinstance(node, ast.FunctionDef | ast.ClassDef) else "\n"
-        if any(name in self.rules.given for name in names):
+        if self._is_given(node):
             return gap + self._with_docstring(node, self.tree.body)
         if isinstance(node, ast.FunctionDef):
             return gap + self._cut(node, node.name, "")
@@ -333,7 +369,8 @@ class _Module:
         return gap + self._class(node)
 
     def _class(self, node: ast.ClassDef) -> str:
-        docstring = self.rules.docstrings.get(node.name, ast.get_docstring(node))
+        """Returns the source of a class with only those members that are given or cut."""
+        docstring = _docstring_for(node, self.rules.docstrings.get(node.name))
         text = self._header(node)
         if docstring is not None:
             text += _quoted(docstring, "    ")
@@ -343,7 +380,7 @@ class _Module:
             if not any(self.stays(name, member) for name in qualified):
                 continue
             is_field = not isinstance(member, ast.FunctionDef)
-            if not (is_field and was_field):
+            if not (is_field and was_field):  # only consecutive fields have no blank line between them
                 text += "\n"
             was_field = is_field
             if isinstance(member, ast.FunctionDef) and qualified[0] in self.rules.cut:
@@ -364,9 +401,10 @@ class _Module:
         return first
 
     def _cut(self, node: ast.FunctionDef, name: str, indent: str) -> str:
+        """Returns the source of a function with the new body that its `Cut` describes."""
         cut = self.rules.cut[name]
         inner = indent + "    "
-        docstring = cut.docstring if cut.docstring is not None else ast.get_docstring(node)
+        docstring = _docstring_for(node, cut.docstring)
         text = self._header(node)
         if docstring is not None:
             text += _quoted(docstring, inner)
@@ -374,9 +412,7 @@ class _Module:
             text += self._segment(self._kept(node, name, statement))
         for line in cut.code:
             text += f"{inner}{line}\n"
-        for paragraph in cut.hint.strip().splitlines():
-            for line in textwrap.wrap(paragraph, LINE_LENGTH - len(inner) - 2):
-                text += f"{inner}# {line}\n"
+        text += _comment(cut.hint, inner)
         if cut.todo:
             text += not_implemented(f"{cut.part}: {cut.todo}", inner)
         if not (cut.keep or cut.code or cut.todo):
@@ -397,6 +433,7 @@ class _Module:
     def _text(self, node: ast.stmt) -> str:
         """Returns a statement's exact source. `ast.get_source_segment` is slower: it splits the source on each call."""
         lines = self.lines[node.lineno - 1 : node.end_lineno]
+        # The columns in a syntax tree count bytes, not characters.
         lines[-1] = lines[-1].encode()[: node.end_col_offset].decode()
         lines[0] = lines[0].encode()[node.col_offset :].decode()
         return "\n".join(lines)
@@ -405,44 +442,35 @@ class _Module:
 
     def given_line_numbers(self) -> set[int]:
         """Returns the numbers of the lines in the reference that the skeleton copies."""
-        free: set[int] = set()
-        rules = self.rules
-        for node in self.tree.body:
-            if _is_import(node) or _is_all(node):
-                free |= _line_numbers(node)
-        if rules.docstring is None and ast.get_docstring(self.tree) is not None:
-            free |= _line_numbers(self.tree.body[0])
+        numbers = _import_and_export_numbers(self.tree) | _copied_docstring_numbers(self.tree, self.rules.docstring)
         for node in self.definitions():
-            siblings = self.tree.body
-            if any(name in rules.given for name in _names(node)):
-                free |= self._numbers_with_docstring(node, siblings)
-            elif isinstance(node, ast.FunctionDef) and node.name in rules.cut:
-                free |= self._cut_numbers(node, node.name)
+            if self._is_given(node):
+                numbers |= _numbers_with_docstring(node, self.tree.body)
+            elif isinstance(node, ast.FunctionDef) and node.name in self.rules.cut:
+                numbers |= self._cut_numbers(node, node.name)
             elif isinstance(node, ast.ClassDef) and self.stays(node.name, node):
-                free |= _head_numbers(node, self.lines)
-                if node.name not in rules.docstrings and ast.get_docstring(node) is not None:
-                    free |= _line_numbers(node.body[0])
-                for member in self.members(node):
-                    name = f"{node.name}.{_names(member)[0]}"
-                    if name in rules.given:
-                        free |= self._numbers_with_docstring(member, node.body)
-                    elif isinstance(member, ast.FunctionDef) and name in rules.cut:
-                        free |= self._cut_numbers(member, name)
-        return free
+                numbers |= self._class_numbers(node)
+        return numbers
 
-    def _numbers_with_docstring(self, node: Definition, siblings: list[ast.stmt]) -> set[int]:
-        free = _line_numbers(node)
-        after = siblings[siblings.index(node) + 1 :]
-        return free | _line_numbers(after[0]) if after and is_docstring(after[0]) else free
+    def _class_numbers(self, node: ast.ClassDef) -> set[int]:
+        """Returns the numbers of the lines that `_class` copies."""
+        numbers = _head_numbers(node, self.lines)
+        numbers |= _copied_docstring_numbers(node, self.rules.docstrings.get(node.name))
+        for member in self.members(node):
+            name = f"{node.name}.{_names(member)[0]}"
+            if name in self.rules.given:
+                numbers |= _numbers_with_docstring(member, node.body)
+            elif isinstance(member, ast.FunctionDef) and name in self.rules.cut:
+                numbers |= self._cut_numbers(member, name)
+        return numbers
 
     def _cut_numbers(self, node: ast.FunctionDef, name: str) -> set[int]:
+        """Returns the numbers of the lines that `_cut` copies."""
         cut = self.rules.cut[name]
-        free = _head_numbers(node, self.lines)
-        if cut.docstring is None and ast.get_docstring(node) is not None:
-            free |= _line_numbers(node.body[0])
+        numbers = _head_numbers(node, self.lines) | _copied_docstring_numbers(node, cut.docstring)
         for wanted in cut.keep:
-            free |= _line_numbers(self._kept(node, name, wanted))
-        return free
+            numbers |= _line_numbers(self._kept(node, name, wanted))
+        return numbers
 
 
 # ------------------------------------------------------------------ the pieces
@@ -455,6 +483,28 @@ def _names(node: Definition) -> list[str]:
     return [target.id for target in targets if isinstance(target, ast.Name)]
 
 
+def _is_public(name: str) -> bool:
+    return not name.startswith("_")
+
+
+def _names_used_in(source: str) -> set[str]:
+    return {node.id for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Name)}
+
+
+def _has_docstring(node: _Documented) -> bool:
+    return ast.get_docstring(node) is not None
+
+
+def _docstring_for(node: _Documented, replacement: str | None) -> str | None:
+    """Returns the docstring in the skeleton: the `replacement` from the rules if there is one, else the reference's."""
+    return ast.get_docstring(node) if replacement is None else replacement
+
+
+def _docstring_below(node: Definition, siblings: list[ast.stmt]) -> ast.stmt | None:
+    following = siblings[siblings.index(node) + 1 :]
+    return following[0] if following and is_docstring(following[0]) else None
+
+
 def _is_import(node: ast.stmt) -> bool:
     return isinstance(node, ast.Import | ast.ImportFrom)
 
@@ -464,6 +514,7 @@ def _is_all(node: ast.stmt) -> bool:
 
 
 def _span(node: ast.stmt) -> tuple[int, int]:
+    """Returns the numbers of a statement's first and last line. Decorators belong to the statement."""
     decorators = getattr(node, "decorator_list", [])
     first = min([node.lineno, *(decorator.lineno for decorator in decorators)])
     return first, node.end_lineno or node.lineno
@@ -480,17 +531,44 @@ def _head_numbers(node: ast.FunctionDef | ast.ClassDef, lines: list[str]) -> set
     return {number for number in numbers if not lines[number - 1].strip().startswith("#")}
 
 
+def _import_and_export_numbers(tree: ast.Module) -> set[int]:
+    statements = [node for node in tree.body if _is_import(node) or _is_all(node)]
+    return {number for node in statements for number in _line_numbers(node)}
+
+
+def _copied_docstring_numbers(node: _Documented, replacement: str | None) -> set[int]:
+    """Returns the line numbers of the docstring of `node`, unless the rules have a `replacement` for it."""
+    is_copied = replacement is None and _has_docstring(node)
+    return _line_numbers(node.body[0]) if is_copied else set()
+
+
+def _numbers_with_docstring(node: Definition, siblings: list[ast.stmt]) -> set[int]:
+    numbers = _line_numbers(node)
+    if docstring := _docstring_below(node, siblings):
+        numbers |= _line_numbers(docstring)
+    return numbers
+
+
 def _quoted(text: str, indent: str) -> str:
-    text = text.strip("\n")
-    escaped = text.replace("\\", "\\\\").replace('"""', '\\"""')
-    lines = [f"{indent}{line}" if line else "" for line in escaped.split("\n")]
-    lines[0] = f'{indent}"""{escaped.split(chr(10))[0]}'
-    if len(lines) == 1:
-        return f'{lines[0]}"""\n'
-    return "\n".join(lines) + f'\n{indent}"""\n'
+    """Returns the source of a docstring with this `text`."""
+    escaped = text.strip("\n").replace("\\", "\\\\").replace('"""', '\\"""')
+    first, *others = escaped.split("\n")
+    if not others:
+        return f'{indent}"""{first}"""\n'
+    rest = "".join(f"{indent}{line}\n" if line else "\n" for line in others)
+    return f'{indent}"""{first}\n{rest}{indent}"""\n'
+
+
+def _comment(text: str, indent: str) -> str:
+    """Returns the source of a comment. Each line of `text` is a paragraph, and is wrapped."""
+    start = f"{indent}# "
+    paragraphs = text.strip().splitlines()
+    lines = [line for paragraph in paragraphs for line in textwrap.wrap(paragraph, LINE_LENGTH - len(start))]
+    return "".join(f"{start}{line}\n" for line in lines)
 
 
 def not_implemented(text: str, indent: str) -> str:
+    """Returns the source of a statement that raises `NotImplementedError(text)`, on several lines if it is long."""
     one_line = f'{indent}raise NotImplementedError("{text}")'
     if len(one_line) <= LINE_LENGTH:
         return one_line + "\n"
@@ -500,6 +578,7 @@ def not_implemented(text: str, indent: str) -> str:
 
 
 def _import(node: ast.Import | ast.ImportFrom, names: list[ast.alias]) -> str:
+    """Returns the source of the import `node`, reduced to `names`."""
     shown = [alias.name if alias.asname is None else f"{alias.name} as {alias.asname}" for alias in names]
     if isinstance(node, ast.Import):
         return f"import {', '.join(shown)}\n"
@@ -509,6 +588,7 @@ def _import(node: ast.Import | ast.ImportFrom, names: list[ast.alias]) -> str:
 
 
 def _list(head: str, entries: list[str], tail: str, is_long: bool) -> str:
+    """Returns the source of a list in brackets. If `is_long`, or if one line is too short, each entry gets a line."""
     one_line = f"{head}{', '.join(entries)}{tail}"
     if not is_long and len(one_line) <= LINE_LENGTH:
         return one_line + "\n"
