@@ -51,30 +51,52 @@ def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
         given = whole_tree(tree.files)
     except UsageError as error:
         return [f"{lab} was not compared with the files that `tester grade` uses: {error}"]
-    tests = {f"{LABS}/{file.name}": file for file in (material_root() / LABS).glob("*.py")} | course_files(LABS)
-    tests["tests/conftest.py"] = material_root() / "tests" / "conftest.py"
-    differing = {
-        path: what
-        for path, what in _differing_tests(given, tests).items()
-        if part_of(path) in ("", *parts) and (path in given or part_of(path))
-    }
-    differing |= dict.fromkeys(_differing_harness(given), "")
+    tests = _files_of_grading()
+    differing = _differing_files(given, tests, parts)
     edited = [path for path in differing if path in tree.files and digest_of(given[path]) != tree.base.get(path)]
-    own = {*course_files(LABS), *(path for path in edited if part_of(path) and path not in tests)}
-    warnings = [
-        f"{lab / path} was edited{differing.pop(path)}, but `tester grade` does not use that file; to grade with the "
-        "edit, make the change "
-        f"{'beside ' + str(course) if path in own else 'in a clone of raftlab, and install that clone'}; to undo the "
-        f"edit, delete the edited file, and run `tester update {quoted(lab)} --restore`"
-        for path in edited
-    ]
-    warnings += _outdated(lab, course, [path + what for path, what in differing.items()])
+    warnings = [_edit_is_unused(lab, path, differing[path], _where_to_edit(path, tests, course)) for path in edited]
+    warnings += _outdated(lab, course, [path + remark for path, remark in differing.items() if path not in edited])
     if not warnings and (unrecorded := edited_files(lab, parts)):  # the same edit was made in both places
         warnings.append(
             f"{some(unrecorded)} in {lab} changed after the release, so `tester check` will tell students to undo the "
             f"change; {_update(lab, course)}"
         )
     return warnings
+
+
+def _files_of_grading() -> dict[str, Path]:
+    """Maps the path of each test file in a lab to the file that the grading uses in its place."""
+    tests = {f"{LABS}/{file.name}": file for file in (material_root() / LABS).glob("*.py")} | course_files(LABS)
+    tests["tests/conftest.py"] = material_root() / "tests" / "conftest.py"
+    return tests
+
+
+def _differing_files(given: Mapping[str, bytes], tests: Mapping[str, Path], parts: Collection[str]) -> dict[str, str]:
+    """Maps each file in the lab that would grade `parts` differently to a remark, as `_differing_tests` does."""
+    differing = {}
+    for path, remark in _differing_tests(given, tests).items():
+        part = part_of(path)
+        # A file of no part serves all parts, but counts only if the lab has that file.
+        matters = part in parts if part else path in given
+        if matters:
+            differing[path] = remark
+    return differing | dict.fromkeys(_differing_harness(given), "")
+
+
+def _where_to_edit(path: str, tests: Collection[str], course: Path) -> str:
+    """Says where an edit of the lab's file `path` would affect the grading. `tests` has the grading's test files."""
+    is_new_test = bool(part_of(path)) and path not in tests
+    if is_new_test or path in course_files(LABS):
+        return f"beside {course}"
+    return "in a clone of raftlab, and install that clone"
+
+
+def _edit_is_unused(lab: Path, path: str, remark: str, where_to_edit: str) -> str:
+    return (
+        f"{lab / path} was edited{remark}, but `tester grade` does not use that file; to grade with the edit, make the "
+        f"change {where_to_edit}; to undo the edit, delete the edited file, and run `tester update {quoted(lab)} "
+        "--restore`"
+    )
 
 
 def drift_from_course(lab: Path) -> list[str]:
@@ -102,19 +124,19 @@ def _outdated_pages(lab: Path, course: Path) -> list[str]:
 
 
 def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:
+    """Returns one warning that names the differing rules, `files` and data files, or [] if nothing differs."""
     try:
         keys = [*_differing_keys(read_course(lab / FILE) if (lab / FILE).exists() else {}, read_course(course))]
     except UsageError as error:
         keys = [str(error)]
-    what = [f"{FILE} ({some(keys)})"] * bool(keys) + files
-    what += [
-        path
-        for path, content in students_data().given.items()
-        if not ((lab / path).is_file() and same_content(path, content, (lab / path).read_bytes()))
-    ]
-    return (
-        [f"{lab} differs from the files that `tester grade` uses: {some(what)}; {_update(lab, course)}"] if what else []
-    )
+    what = [f"{FILE} ({some(keys)})"] if keys else []
+    what += files
+    for path, content in students_data().given.items():
+        if not (lab / path).is_file() or not same_content(path, content, (lab / path).read_bytes()):
+            what.append(path)
+    if not what:
+        return []
+    return [f"{lab} differs from the files that `tester grade` uses: {some(what)}; {_update(lab, course)}"]
 
 
 def _update(lab: Path, course: Path) -> str:

@@ -15,7 +15,9 @@ from __future__ import annotations
 import ast
 import contextlib
 import re
+from collections.abc import Mapping
 from pathlib import Path
+from typing import NamedTuple
 
 from labrpc.errors import UsageError
 from labrpc.hosts.code.project import modules_in
@@ -41,7 +43,7 @@ def files_of_own_parts() -> dict[str, bytes]:
         UsageError: a handout or a package is missing, a SOLUTION mark is wrong, or students would get some of the
             solution.
     """
-    return _files_and_secret_lines()[0]
+    return _own_release().files
 
 
 def own_secret_lines() -> dict[str, str]:
@@ -50,7 +52,7 @@ def own_secret_lines() -> dict[str, str]:
     Raises:
         UsageError: as for `files_of_own_parts`.
     """
-    return _files_and_secret_lines()[1]
+    return _own_release().secret_lines
 
 
 def own_skeletons() -> dict[str, bytes]:
@@ -59,8 +61,9 @@ def own_skeletons() -> dict[str, bytes]:
     A package is skipped if it is missing or has no SOLUTION marks. A course that only grades, and releases nothing,
     needs neither.
     """
-    folder, found = course_folder(), dict[str, bytes]()
-    for package in (name for name in PACKAGES if name not in LAB_PACKAGES):
+    folder = course_folder()
+    found: dict[str, bytes] = {}
+    for package in _own_packages():
         assert folder is not None
         with contextlib.suppress(UsageError):  # a release reports wrong marks
             modules = _modules_of(folder, package)
@@ -69,46 +72,81 @@ def own_skeletons() -> dict[str, bytes]:
     return found
 
 
+def _own_packages() -> list[str]:
+    return [name for name in PACKAGES if name not in LAB_PACKAGES]
+
+
 def _modules_of(folder: Path, package: str) -> dict[str, tuple[str, list[str]]]:
+    """Maps the path of each module in `package` to the result of `without_solution`."""
     files = (file for _, file in modules_in(package, folder / package) if file.stem.isidentifier())
     return {file.relative_to(folder).as_posix(): without_solution(file) for file in files}
 
 
-def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
+class _OwnRelease(NamedTuple):
+    files: dict[str, bytes]
+    secret_lines: dict[str, str]
+
+
+def _own_release() -> _OwnRelease:
+    """Builds and checks the results of `files_of_own_parts` and `own_secret_lines`."""
     folder = course_folder()
     given = {path: without_secret_tests(file) for path, file in course_files(LABS).items()}
     if folder is None:
-        return given, {}
-    given |= {path: file.read_bytes() for path, file in course_files(_HANDOUTS).items()}
-    for part in TABLE.values():
-        if part.folder and (handout := f"{_HANDOUTS}/{part.name.lower()}.md") not in given:
-            raise UsageError(f"part {part.name} has no handout; write it in {folder / handout}")
+        return _OwnRelease(given, {})
+    given |= _handouts(folder)
     skeletons: dict[str, str] = {}
-    secret: dict[str, str] = {}
-    for package in (name for name in PACKAGES if name not in LAB_PACKAGES):
-        if not (folder / package / "__init__.py").is_file():
-            raise UsageError(
-                f"there is no {folder / package}/__init__.py; create that package, and put your part's reference "
-                "solution in it"
-            )
-        for path, (text, hidden) in _modules_of(folder, package).items():
+    removed: dict[str, list[str]] = {}
+    for package in _own_packages():
+        for path, (text, hidden) in _checked_modules_of(folder, package).items():
             if hidden:
                 skeletons[path] = text
-                secret |= {line: path for line in map(str.strip, hidden) if len(line) >= SUBSTANTIAL}
+                removed[path] = hidden
             else:
                 given[path] = text.encode()
-        if not any(path.startswith(f"{package}/") for path in skeletons):
-            raise UsageError(
-                f"students would get all of {folder / package}, including the solution; put the code that students "
-                "must write between the lines # BEGIN SOLUTION and # END SOLUTION"
-            )
-    secret = {line: path for line, path in secret.items() if not any(line in text for text in skeletons.values())}
+    secret = _secret_lines(removed, skeletons)
     if found := leaks(secret, given):
         raise UsageError(
             f"nothing was released: {found[0]}; remove or reword that line, or put it between # BEGIN SOLUTION and # "
             "END SOLUTION"
         )
-    return given | {path: text.encode() for path, text in skeletons.items()}, secret
+    return _OwnRelease(given | {path: text.encode() for path, text in skeletons.items()}, secret)
+
+
+def _handouts(folder: Path) -> dict[str, bytes]:
+    """Returns the course's handouts by their paths. Raises `UsageError` if one of its own parts has none."""
+    handouts = {path: file.read_bytes() for path, file in course_files(_HANDOUTS).items()}
+    for part in TABLE.values():
+        path = f"{_HANDOUTS}/{part.name.lower()}.md"
+        if part.folder and path not in handouts:
+            raise UsageError(f"part {part.name} has no handout; write it in {folder / path}")
+    return handouts
+
+
+def _checked_modules_of(folder: Path, package: str) -> dict[str, tuple[str, list[str]]]:
+    """Returns the same as `_modules_of`, but raises `UsageError` if the package is missing or marks no solution."""
+    if not (folder / package / "__init__.py").is_file():
+        raise UsageError(
+            f"there is no {folder / package}/__init__.py; create that package, and put your part's reference "
+            "solution in it"
+        )
+    modules = _modules_of(folder, package)
+    if not any(hidden for _, hidden in modules.values()):
+        raise UsageError(
+            f"students would get all of {folder / package}, including the solution; put the code that students "
+            "must write between the lines # BEGIN SOLUTION and # END SOLUTION"
+        )
+    return modules
+
+
+def _secret_lines(removed: Mapping[str, list[str]], skeletons: Mapping[str, str]) -> dict[str, str]:
+    """Maps each line that must not leak to its file. `removed` has the lines that were cut out of each file."""
+    secret = {}
+    for path, lines in removed.items():
+        for line in map(str.strip, lines):
+            is_also_given = any(line in text for text in skeletons.values())
+            if len(line) >= SUBSTANTIAL and not is_also_given:
+                secret[line] = path
+    return secret
 
 
 def without_solution(file: Path) -> tuple[str, list[str]]:
@@ -121,14 +159,31 @@ def without_solution(file: Path) -> tuple[str, list[str]]:
         lines = decoded(file.read_bytes()).splitlines()
     except UnicodeDecodeError:
         raise UsageError(f"{file} is not UTF-8; save it as UTF-8") from None
-    text, hidden, begun = "", [], 0
+    text, hidden = _split_at_marks(file, lines)
+    try:
+        ast.parse(text)
+    except SyntaxError as error:
+        raise UsageError(
+            f"{file} is not valid Python once its solution is removed ({error.msg}); if the solution is a function's "
+            "whole body, add the students' task to the opening comment, as in: # BEGIN SOLUTION 7A: count the votes"
+        ) from None
+    if hidden:
+        text = f"{text.rstrip()}\n"
+    return text, hidden
+
+
+def _split_at_marks(file: Path, lines: list[str]) -> tuple[str, list[str]]:
+    """Returns the text outside the SOLUTION marks, with a `raise` for each task, and the lines between the marks."""
+    text = ""
+    hidden = []
+    begun = 0  # the line number of the open BEGIN mark, or 0 outside a solution
     for number, line in enumerate(lines, start=1):
         mark = _MARK.fullmatch(line)
         expected = "END" if begun else "BEGIN"
         if mark and mark["word"] == expected:
             begun = 0 if begun else number
-            if begun and mark["todo"]:
-                text += not_implemented(mark["todo"].strip().replace("\\", "/").replace('"', "'"), mark["indent"])
+            if begun:
+                text += _raise_for(mark)
         elif _LIKE_A_MARK.search(line):
             raise UsageError(
                 f"{file}:{number}: this solution mark is misspelled or misplaced; the next mark must be # {expected} "
@@ -140,11 +195,12 @@ def without_solution(file: Path) -> tuple[str, list[str]]:
             text += f"{line}\n"
     if begun:
         raise UsageError(f"{file}:{begun}: this # BEGIN SOLUTION is never closed; add the line # END SOLUTION")
-    try:
-        ast.parse(text)
-    except SyntaxError as error:
-        raise UsageError(
-            f"{file} is not valid Python once its solution is removed ({error.msg}); if the solution is a function's "
-            "whole body, add the students' task to the opening comment, as in: # BEGIN SOLUTION 7A: count the votes"
-        ) from None
-    return f"{text.rstrip()}\n" if hidden else text, hidden
+    return text, hidden
+
+
+def _raise_for(mark: re.Match[str]) -> str:
+    """Returns the statement that replaces the solution behind a BEGIN `mark`, or "" if the mark names no task."""
+    if not mark["todo"]:
+        return ""
+    task = mark["todo"].strip().replace("\\", "/").replace('"', "'")  # either character could break the string
+    return not_implemented(task, mark["indent"])

@@ -14,6 +14,7 @@ The remaining code keeps its line numbers, so the line numbers in a grading's re
 from __future__ import annotations
 
 import ast
+import itertools
 import symtable
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -38,9 +39,7 @@ def without_secret_tests(file: Path) -> bytes:
         return content
     if secret := secret_tests_in(file):
         graded = {name: (part, points) for name, (part, points) in secret.items() if part}
-        for part in sorted({part for part, _ in graded.values()}):
-            if all(test.is_secret for test in graded_tests(part)):
-                raise UsageError(f"all tests of part {part} are secret; leave students at least one to run")
+        _check_public_test_remains({part for part, _ in graded.values()})
         entries = "".join(f'    "{name}": ("{part}", {points}),\n' for name, (part, points) in graded.items())
         listing = f"# These tests count too, but only your instructor has them.\n{WITHHELD} = {{\n{entries}}}\n"
         content = "\n\n\n".join(filter(None, (_without(file, secret), listing))).encode()
@@ -50,6 +49,12 @@ def without_secret_tests(file: Path) -> bytes:
             "directly on a function test_NAME at the top level of the file"
         )
     return content
+
+
+def _check_public_test_remains(parts: Iterable[str]) -> None:
+    for part in sorted(parts):
+        if all(test.is_secret for test in graded_tests(part)):
+            raise UsageError(f"all tests of part {part} are secret; leave students at least one to run")
 
 
 def secret_code(file: Path) -> list[ast.stmt]:
@@ -91,41 +96,64 @@ class _Piece:
     uses: frozenset[str] = frozenset()
     alias: ast.alias | None = None
 
+    @property
+    def is_test(self) -> bool:
+        return any(name.startswith(("test_", "Test")) for name in self.defines)
+
 
 def _without(file: Path, secret: Collection[str]) -> str:
     """Returns the file's text without the tests named in `secret`, and without the code that only they use."""
     source = decode_source(file.read_bytes())
     body = ast.parse(source).body
     pieces = _pieces(body)
-    tests = [piece for piece in pieces if any(name.startswith(("test_", "Test")) for name in piece.defines)]
-    hidden = [piece for piece in tests if not piece.defines.isdisjoint(secret)]
+    tests = {piece for piece in pieces if piece.is_test}
+    hidden = {piece for piece in tests if not piece.defines.isdisjoint(secret)}
     if hidden == tests:
         return ""
-    theirs = _needed_by(hidden, pieces)
-    kept = _needed_by({*pieces} - theirs | {*tests} - {*hidden}, pieces)
-    if used := sorted(name for piece in hidden if piece in kept for name in piece.defines):
+    # Code stays if the secret tests do not need it, or if something that stays needs it too.
+    unrelated = set(pieces) - _needed_by(hidden, pieces)
+    kept = _needed_by(unrelated | (tests - hidden), pieces)
+    if used := sorted(name for piece in hidden & kept for name in piece.defines):
         raise UsageError(
             f"{file}: code that students get uses the secret test {used[0]}; move the shared code to a helper function"
         )
-    lines = source.split("\n")
-    gone = {piece.statement for piece in pieces} - {piece.statement for piece in kept}
-    for before, statement in zip([None, *body], body, strict=False):
+    gone = _statements_to_remove(body, kept)
+    text = _blanked(source, body, gone, kept)
+    if not _consists_of(text, [statement for statement in body if statement not in gone]):
+        raise UsageError(f"{file}: secret code shares a line with other code; give each statement a line of its own")
+    return text
+
+
+def _statements_to_remove(body: Sequence[ast.stmt], kept: Iterable[_Piece]) -> set[ast.stmt]:
+    gone = set(body) - {piece.statement for piece in kept}
+    for before, statement in itertools.pairwise(body):
         if before in gone and is_docstring(statement):  # the docstring of a constant
             gone.add(statement)
+    return gone
+
+
+def _blanked(source: str, body: Sequence[ast.stmt], gone: Collection[ast.stmt], kept: Iterable[_Piece]) -> str:
+    """Returns `source` with empty lines instead of the statements in `gone`. `body` has all its statements.
+
+    Imported names that are not among the `kept` pieces are removed both from the text and from `body`.
+    """
+    lines = source.split("\n")
+    kept_aliases = {piece.alias for piece in kept}
     for place, statement in enumerate(body):
         if statement in gone:
             first, end = _lines_with_comments(body, place, lines)
             lines[first:end] = [""] * (end - first)
         elif isinstance(statement, ast.Import | ast.ImportFrom):
-            names = [piece.alias for piece in pieces if piece.statement is statement and piece.alias and piece in kept]
+            names = [alias for alias in statement.names if alias in kept_aliases]
             if names != statement.names:
                 statement.names = names
                 first, end = statement.lineno - 1, _end(statement)
                 lines[first:end] = [ast.unparse(statement), *[""] * (end - first - 1)]
-    text = "\n".join(lines).rstrip()
-    if [*map(ast.dump, ast.parse(text).body)] != [ast.dump(node) for node in body if node not in gone]:
-        raise UsageError(f"{file}: secret code shares a line with other code; give each statement a line of its own")
-    return text
+    return "\n".join(lines).rstrip()
+
+
+def _consists_of(text: str, statements: Iterable[ast.stmt]) -> bool:
+    return [*map(ast.dump, ast.parse(text).body)] == [*map(ast.dump, statements)]
 
 
 def _pieces(body: Sequence[ast.stmt]) -> list[_Piece]:
@@ -136,18 +164,21 @@ def _pieces(body: Sequence[ast.stmt]) -> list[_Piece]:
         for alias in statement.names
     ]
     imported = {name for piece in imports for name in piece.defines}
-    others = []
-    for statement in (node for node in body if not isinstance(node, ast.Import | ast.ImportFrom)):
-        table = symtable.symtable(ast.unparse(statement), "<test>", "exec")
-        defines = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_assigned() or symbol.is_imported()}
-        uses = _globals_in(table)
-        if isinstance(statement, ast.FunctionDef):
-            if statement.name.startswith("test_") or statement.decorator_list:  # the arguments may name fixtures
-                uses |= {arg.arg for arg in statement.args.args}
-        elif not isinstance(statement, ast.ClassDef):
-            defines |= _changed_by(statement) - imported
-        others.append(_Piece(statement, frozenset(defines), frozenset(uses)))
+    others = [_piece_of(node, imported) for node in body if not isinstance(node, ast.Import | ast.ImportFrom)]
     return [*imports, *others]
+
+
+def _piece_of(statement: ast.stmt, imported: set[str]) -> _Piece:
+    """Finds the names that a top-level statement defines and uses. `imported` has the names that its file imports."""
+    table = symtable.symtable(ast.unparse(statement), "<test>", "exec")
+    defines = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_assigned() or symbol.is_imported()}
+    uses = _globals_in(table)
+    if isinstance(statement, ast.FunctionDef):
+        if statement.name.startswith("test_") or statement.decorator_list:  # the arguments may name fixtures
+            uses |= {arg.arg for arg in statement.args.args}
+    elif not isinstance(statement, ast.ClassDef):
+        defines |= _changed_by(statement) - imported
+    return _Piece(statement, frozenset(defines), frozenset(uses))
 
 
 def _globals_in(table: symtable.SymbolTable) -> set[str]:

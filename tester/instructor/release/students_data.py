@@ -13,10 +13,10 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 
 from tester.base.course_parts import course_files, files_of_tests
 from tester.base.material import LABS, is_test_data, material_root
@@ -60,29 +60,39 @@ def students_data() -> StudentsData:
     files = {path: file for path, file in data_of_tests() if file != material_root() / path}
     if not files:
         return found
-    public = [
-        _Strings(ast.parse(without_secret_tests(file)).body, keeps_patterns=True)
-        for file in course_files(LABS).values()
-    ]
-    secret = _Strings(statement for file in files_of_tests() for statement in secret_code(file))
+    public = [_public_strings(file) for file in course_files(LABS).values()]
+    secret = _secret_strings()
     for path, file in files.items():
         if not path.startswith("tests/"):  # the course's folder also has the solutions, the grades and the secret
             why = _OUTSIDE
-        elif not is_test_data(path):
-            continue
-        elif secret.may_mean(path):
-            why = _SECRET
-        elif any(code.spell_out(path) for code in public):
-            why = ""
-        elif secret.may_read_files:  # a secret test may compute the file's name
-            why = _SECRET
+        elif is_test_data(path):
+            why = _why_withheld(path, public, secret)
         else:
-            why = "" if any(code.may_mean(path) for code in public) else _UNNAMED
+            continue
         if why:
             found.withheld.setdefault(why, []).append(path)
         else:
             found.given[path] = file.read_bytes()
     return found
+
+
+def _public_strings(file: Path) -> _Strings:
+    return _Strings(ast.parse(without_secret_tests(file)).body, keeps_patterns=True)
+
+
+def _secret_strings() -> _Strings:
+    return _Strings(statement for file in files_of_tests() for statement in secret_code(file))
+
+
+def _why_withheld(path: str, public: Sequence[_Strings], secret: _Strings) -> str:
+    """Returns why students do not get the data file `path`, or "" if they get it. See the table at the top."""
+    if secret.may_mean(path):
+        return _SECRET
+    if any(code.spell_out(path) for code in public):
+        return ""
+    if secret.may_read_files:  # a secret test may compute the file's name
+        return _SECRET
+    return "" if any(code.may_mean(path) for code in public) else _UNNAMED
 
 
 class _Strings:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 
 from labrpc.errors import UsageError
@@ -24,6 +24,8 @@ __all__ = ["check_tree", "leaks", "mentions", "missing_modules", "secret_lines",
 
 _PACKAGES = ("labrpc", *LAB_PACKAGES, "tester")
 _MODULE = re.compile(rf"(?<![\w.])(?:{'|'.join(_PACKAGES)})\b[\w.]*")
+_NOTHING = re.compile(r"(?!)")
+"""A pattern that never matches."""
 
 
 def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
@@ -118,27 +120,54 @@ class _Search:
 
 def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     """Returns an error for each line in the tree that names a file that students do not get, or the checkout's path."""
-    left_out = manifest.of_kind("left_out")
-    shipped = {str(folder) for file in tree for folder in PurePosixPath(file).parents}
-    folders = {str(folder) for file in left_out for folder in PurePosixPath(file).parents} - shipped
-    modules = {file.removesuffix(".py").replace("/", ".") for file in left_out if file.endswith(".py")}
-    modules |= {folder.replace("/", ".") for folder in folders}
-    names = {name for name in {*left_out, *folders, *modules} if "/" in name or "." in name.strip(".")}
-    for known in manifest.absence.names:  # with the folders or packages that contain them
-        sign = "/" if "/" in known else "."
-        names -= {known, *(sign.join(known.split(sign)[:end]) for end in range(2, known.count(sign) + 1))}
-    root, search = str(manifest.root), _Search(names, whole_words=True)
+    search = _Search(_withheld_names(manifest, tree) - _allowed_names(manifest), whole_words=True)
+    root = str(manifest.root)
     # A folder at the top, such as a container's /lab or /data, reveals nothing, and our own texts use such paths.
-    path = re.compile(rf"(?<![\w.-]){re.escape(root)}(?![\w-])" if len(manifest.root.parts) > 2 else r"(?!)")
+    is_root_telling = len(manifest.root.parts) > 2
+    path = re.compile(rf"(?<![\w.-]){re.escape(root)}(?![\w-])") if is_root_telling else _NOTHING
     found = []
-    for name, content in sorted(tree.items()):
+    for file, content in sorted(tree.items()):
         text = content.decode("utf-8")
-        there = search.within(text)
-        word = re.compile(r"(?<![\w./-])(?:" + "|".join(map(re.escape, there)) + r")(?![\w-])" if there else r"(?!)")
-        for number, line in enumerate(text.splitlines() if there or root in text else (), start=1):
-            if match := word.search(line) or path.search(line):
-                found.append(f"{name}:{number} mentions {match[0]}, which students do not have")
+        names = search.within(text)
+        if not names and root not in text:
+            continue
+        name = _whole_name_among(names)
+        for number, line in enumerate(text.splitlines(), start=1):
+            if match := name.search(line) or path.search(line):
+                found.append(f"{file}:{number} mentions {match[0]}, which students do not have")
     return found
+
+
+def _withheld_names(manifest: Manifest, tree: Mapping[str, bytes]) -> set[str]:
+    """Returns the paths and the dotted names of the files and folders that students do not get."""
+    left_out = manifest.of_kind("left_out")
+    folders = _folders_of(left_out) - _folders_of(tree)
+    modules = {file.removesuffix(".py").replace("/", ".") for file in left_out if file.endswith(".py")}
+    packages = {folder.replace("/", ".") for folder in folders}
+    # A name without a slash or an inner dot, such as `benchmarks`, cannot be told from an ordinary word.
+    return {name for name in {*left_out, *folders, *modules, *packages} if "/" in name or "." in name.strip(".")}
+
+
+def _folders_of(files: Iterable[str]) -> set[str]:
+    return {str(folder) for file in files for folder in PurePosixPath(file).parents}
+
+
+def _allowed_names(manifest: Manifest) -> set[str]:
+    """Returns the names that [absence] in release.toml exempts, with the folders or packages that contain them."""
+    allowed = set()
+    for name in manifest.absence.names:
+        separator = "/" if "/" in name else "."
+        words = name.split(separator)
+        allowed.add(name)
+        allowed.update(separator.join(words[:end]) for end in range(2, len(words)))
+    return allowed
+
+
+def _whole_name_among(names: Sequence[str]) -> re.Pattern[str]:
+    if not names:
+        return _NOTHING
+    alternatives = "|".join(map(re.escape, names))
+    return re.compile(rf"(?<![\w./-])(?:{alternatives})(?![\w-])")
 
 
 def _may_import_others(source: str, modules: set[str]) -> bool:
@@ -157,15 +186,20 @@ def missing_modules(tree: Mapping[str, bytes]) -> list[str]:
     for name, content in sorted(tree.items()):
         if not name.endswith(".py") or not _may_import_others(content.decode("utf-8"), modules):
             continue
-        for node in ast.walk(ast.parse(content, name)):
-            wanted: list[str] = []
-            if isinstance(node, ast.Import):
-                wanted = [alias.name for alias in node.names]
-            elif isinstance(node, ast.ImportFrom):
-                wanted = [node.module or ""]
-                if node.module == "tester":  # from tester import report
-                    wanted += [f"tester.{alias.name}" for alias in node.names]
-            for module in wanted:
-                if module.partition(".")[0] in _PACKAGES and module not in modules:
-                    found.append(f"{name}:{node.lineno} imports {module}, which is not in the lab")  # type: ignore[attr-defined]
+        for number, module in _imported_modules(ast.parse(content, name)):
+            if module.partition(".")[0] in _PACKAGES and module not in modules:
+                found.append(f"{name}:{number} imports {module}, which is not in the lab")
     return found
+
+
+def _imported_modules(tree: ast.Module) -> Iterator[tuple[int, str]]:
+    """Yields (line number, module's name) for each import, including those inside functions."""
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            for alias in node.names:
+                yield node.lineno, alias.name
+        elif isinstance(node, ast.ImportFrom):
+            yield node.lineno, node.module or ""
+            if node.module == "tester":  # from tester import report
+                for alias in node.names:
+                    yield node.lineno, f"tester.{alias.name}"

@@ -6,11 +6,13 @@ which somebody may have edited since.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from labrpc.errors import UsageError
 from tester.base.course_parts import files_of_tests
 from tester.base.material import LABS
 from tester.base.text import some
-from tester.course.update.marker import MARKER, digest_of, read_marker
+from tester.course.update.marker import MARKER, Marker, digest_of, read_marker
 from tester.course.update.students_wheel import Wheel
 from tester.engine.graded import secret_tests_in
 from tester.instructor.release.own_parts import own_secret_lines
@@ -32,25 +34,40 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
     files = wheel.files
     marker = read_marker(files[MARKER])
     assert marker is not None
-    edited = {
-        file: files[file] for file, was in marker.files.items() if file in files and digest_of(files[file]) != was
-    }
-    packages, parts = {*marker.student} - {*LAB_PACKAGES}, {"", *(part.name for part in LAB_PARTS)}
-    own = {file for file in files if file.partition("/")[0] in packages or part_of(file) not in parts}
+    edited = _edited_files(files, marker)
+    own = _files_of_own_parts(files, marker)
     if own and edited and course_folder() is None:
         raise UsageError(
             f"{some(sorted(edited))} changed after the release; give --course, so that raftlab can check that the "
             "edits reveal no solution of your own parts"
         )
     checked_before = own - edited.keys()  # these were checked when they were made
-    tests = {file: content for file, content in files.items() if file.startswith(f"{LABS}/") and file.endswith(".py")}
     wrong = [
         *leaks(secret_lines(manifest), {file: files[file] for file in files.keys() - checked_before}),
         *leaks(own_secret_lines(), edited),
-        *secret_tests_left(tests, {name for file in files_of_tests() for name in secret_tests_in(file)}),
+        *_secret_tests_among(files),
     ]
     stop_if_wrong(
         wrong,
         "no wheel was made, because the lab contains code that students must not see; delete the code that is listed "
         "below, or run `tester update`",
     )
+
+
+def _edited_files(files: Mapping[str, bytes], marker: Marker) -> dict[str, bytes]:
+    released = marker.files
+    return {file: files[file] for file in released if file in files and digest_of(files[file]) != released[file]}
+
+
+def _files_of_own_parts(files: Mapping[str, bytes], marker: Marker) -> set[str]:
+    """Returns the paths that belong to a package or a part that the course has added."""
+    own_packages = {*marker.student} - {*LAB_PACKAGES}
+    lab_parts = {"", *(part.name for part in LAB_PARTS)}  # a file that belongs to no part has the part ""
+    return {file for file in files if file.partition("/")[0] in own_packages or part_of(file) not in lab_parts}
+
+
+def _secret_tests_among(files: Mapping[str, bytes]) -> list[str]:
+    """Returns an error message for each secret test in the files of graded tests."""
+    tests = {file: content for file, content in files.items() if file.startswith(f"{LABS}/") and file.endswith(".py")}
+    secret_names = {name for file in files_of_tests() for name in secret_tests_in(file)}
+    return secret_tests_left(tests, secret_names)

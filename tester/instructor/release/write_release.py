@@ -66,31 +66,19 @@ def write_release(
     """
     root = reference_root().resolve()
     check_place(root, out)
-    if wheel is not None and wheel.exists() and not wheel.is_dir():
-        raise UsageError(f"--wheel {wheel} is a file; name the folder to write the wheel into")
-    if wheel is not None and not force and marker_in(out) is not None:
-        use_course(course)
-        path = _checked_wheel(root, _released_files(out)).write(wheel)
-        renew = f"tester update {quoted(out)}" + (f" --course {quoted(course)}" if course else "")
-        say(
-            console,
-            f"the folder {out} already contains a released lab, which was packed into the wheel unchanged; to update "
-            f"that lab, run: {renew}",
-        )
-        _print_wheel_summary(console, path)
-        return 0
+    if wheel is not None:
+        _check_folder_for_wheel(wheel)
+        if not force and marker_in(out) is not None:
+            _pack_earlier_release(console, root, out, course, wheel)
+            return 0
     earlier = _files_to_replace(out, force=force)
-    if course is None and COURSE in earlier and (out / COURSE).exists():
-        raise UsageError(
-            f"the {COURSE} in {out} would be removed, because the new release has no grading rules; give --course "
-            f"FILE, or delete {out / COURSE} to release without rules"
-        )
+    _check_rules_are_not_lost(out, earlier, course)
     if git and shutil.which("git") is None:
         raise UsageError("--git needs git, which is not installed")
     semester = runs_for_students(course, out)
     tree = checked_tree(root, course, semester.default)
     warn(console, *check_course_tests(course), *course_warnings(course, tree), *semester.notes())
-    packed = None if wheel is None else _checked_wheel(root, tree)
+    packed = None if wheel is None else _checked_wheel(root, tree)  # if this check fails, nothing is written yet
     write_tree(tree, out, earlier)
     commit = _commit(out, {*earlier, *tree}) if git else ""
     if course is not None:
@@ -99,6 +87,35 @@ def write_release(
     if packed is not None and wheel is not None:
         _print_wheel_summary(console, packed.write(wheel))
     return 0
+
+
+def _check_folder_for_wheel(folder: Path) -> None:
+    if folder.exists() and not folder.is_dir():
+        raise UsageError(f"--wheel {folder} is a file; name the folder to write the wheel into")
+
+
+def _pack_earlier_release(console: Console, root: Path, out: Path, course: Path | None, wheel: Path) -> None:
+    """Packs the release in `out`, with any edits, as a wheel into the folder `wheel`."""
+    use_course(course)
+    path = _checked_wheel(root, _released_files(out)).write(wheel)
+    renew = f"tester update {quoted(out)}"
+    if course:
+        renew += f" --course {quoted(course)}"
+    say(
+        console,
+        f"the folder {out} already contains a released lab, which was packed into the wheel unchanged; to update "
+        f"that lab, run: {renew}",
+    )
+    _print_wheel_summary(console, path)
+
+
+def _check_rules_are_not_lost(out: Path, earlier: Collection[str], course: Path | None) -> None:
+    """Raises `UsageError` if the `earlier` files in `out` include grading rules, but the new release has none."""
+    if course is None and COURSE in earlier and (out / COURSE).exists():
+        raise UsageError(
+            f"the {COURSE} in {out} would be removed, because the new release has no grading rules; give --course "
+            f"FILE, or delete {out / COURSE} to release without rules"
+        )
 
 
 def tree_for(folder: Path) -> Tree:
@@ -231,11 +248,14 @@ def _git(out: Path, *arguments: str) -> str:
     return done.stdout
 
 
+def _count(text: bytes, tree: Tree, folders: Collection[str]) -> int:
+    """Returns how often `text` occurs in the files below the top-level `folders`."""
+    return sum(content.count(text) for file, content in tree.items() if file.split("/")[0] in folders)
+
+
 def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None:
-    functions = sum(
-        content.count(b"raise NotImplementedError(") for file, content in tree.items() if file.split("/")[0] in PACKAGES
-    )
-    tests = sum(content.count(b"\ndef test_") for file, content in tree.items() if file.startswith("tests/"))
+    functions = _count(b"raise NotImplementedError(", tree, PACKAGES)
+    tests = _count(b"\ndef test_", tree, ["tests"])
     say(console, f"{out}: {len(tree)} files, {functions} functions to write, {tests} graded tests")
     say(console, "checked: the lab contains no line of the solution, and only files that are meant for students")
     if secret := [name for file in files_of_tests() for name in secret_tests_in(file)]:
