@@ -61,7 +61,8 @@ class RateRuns(PlannedRuns[Mutant]):
             failed = 0
             for seed in range(first, min(first + _MOST_REPEATS, self.runs) + 1):
                 yield test, seed
-                failed += bool(known()[test, seed].verdict)
+                if known()[test, seed].verdict:
+                    failed += 1
                 if failed in (0, _FAILURES):
                     break
             if failed and seed <= _EASY_RUNS:

@@ -168,35 +168,77 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
             is given without a record.
         HarnessError: a run ended in an error that is not a verdict.
     """
-    names, parts, schedule, record_file = request.names or [], request.part or [], request.schedule, request.record
-    check_arguments(parts, schedule, request.out, record_file)
-    out = err if request.out == STDOUT else out
-    if request.carry_over and (record_file is None or not record_file.exists()):
-        raise UsageError("--carry-over takes its runs from a record; name one that exists with --record")
+    names = request.names or []
+    parts = request.part or []
+    _check_request(request)
+    if request.out == STDOUT:
+        out = err
     root = reference_root()
     designs = {variant.name: variant for variant in correct_designs.load_all(root)}
+    chosen = _chosen(designs, names)
+    measurement = _measurement(root, request)
+    # All designs have a key, not only the chosen ones, because the table and the record include earlier results.
+    keys = {(name, request.schedule): key_of(variant, root) for name, variant in designs.items()}
+    plans = list(_plans(chosen, parts or list(PARTS), request.runs, request.schedule))
+    if not plans:
+        raise UsageError(f"nothing to check: no test of part {', '.join(parts)} applies to {', '.join(names)}")
+    results = _run(err, root, request, keys, plans)
+    if results is None:
+        return STOPPED
+    return _report(out, request, designs, results, measurement)
+
+
+def _check_request(request: FalseAlarmsRequest) -> None:
+    check_arguments(request.part or [], request.schedule, request.out, request.record)
+    if request.carry_over and (request.record is None or not request.record.exists()):
+        raise UsageError("--carry-over takes its runs from a record; name one that exists with --record")
+
+
+def _chosen(designs: Mapping[str, Variant], names: Sequence[str]) -> list[Variant]:
+    """Returns the designs with these `names`, or all designs if there are no names."""
     for name in names:
         if name not in designs:
             raise UsageError(f"there is no design {name}; there are {', '.join(designs)}")
-    chosen = [variant for name, variant in designs.items() if not names or name in names]
-    measurement = Measurement.here(root, command_words("false-alarms", names, parts, request.runs, schedule))
-    keys = {(name, schedule): key_of(variant, root) for name, variant in designs.items()}
-    plans = list(_plans(chosen, parts or list(PARTS), request.runs, schedule))
-    if not plans:
-        raise UsageError(f"nothing to check: no test of part {', '.join(parts)} applies to {', '.join(names)}")
+    return [variant for name, variant in designs.items() if not names or name in names]
+
+
+def _measurement(root: Path, request: FalseAlarmsRequest) -> Measurement:
+    command = command_words("false-alarms", request.names or [], request.part or [], request.runs, request.schedule)
+    measurement = Measurement.here(root, command)
+    if request.record is None:
+        return measurement
+    return replace(measurement, machine=f"{measurement.machine}; recorded runs may be from other machines")
+
+
+def _run(
+    err: Console,
+    root: Path,
+    request: FalseAlarmsRequest,
+    keys: Mapping[tuple[str, str], str],
+    plans: Sequence[PlannedRuns[Variant]],
+) -> Results | None:
+    """Makes the planned runs that are neither cached nor recorded. Returns all results, or None after Ctrl-C."""
     again = {plan.subject for plan in plans} if request.fresh else ()
     results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
-    if record_file is not None:
-        measurement = replace(measurement, machine=f"{measurement.machine}; recorded runs may be from other machines")
-        outdated = passed_runs_file.read(record_file, keys, results, carry_over=request.carry_over)
+    if request.record is not None:
+        outdated = passed_runs_file.read(request.record, keys, results, carry_over=request.carry_over)
         if outdated:
-            _keep_a_copy(err, record_file, outdated)
-    ended = run_missing(err, root, results, plans, request.workers, describe=_describe)
-    if record_file is not None:
-        passed_runs_file.write(record_file, keys, results)
-    if not ended:
-        return STOPPED
-    tallies = {name: _tallies(variant, results.known((name, schedule))) for name, variant in designs.items()}
+            _keep_a_copy(err, request.record, outdated)
+    has_ended = run_missing(err, root, results, plans, request.workers, describe=_describe)
+    if request.record is not None:  # also after Ctrl-C, so that the finished runs are recorded
+        passed_runs_file.write(request.record, keys, results)
+    return results if has_ended else None
+
+
+def _report(
+    out: Console,
+    request: FalseAlarmsRequest,
+    designs: Mapping[str, Variant],
+    results: Results,
+    measurement: Measurement,
+) -> int:
+    """Writes the page, and prints the table and a command that repeats each failed run. Returns the exit code."""
+    tallies = {name: _tallies(variant, results.known((name, request.schedule))) for name, variant in designs.items()}
     if request.out is not None:
         write_output(request.out, _page(designs, tallies, measurement))
     out.print(_table(tallies))
@@ -204,9 +246,10 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
     say(out, _verdict(tallies))
     failed = list(_failed(tallies))
     for name, trial in failed:
-        solution = designs[name].plant(root, _KEPT / name) if name != REFERENCE else None
+        solution = None if name == REFERENCE else designs[name].plant(reference_root(), _KEPT / name)
+        run = RunSpec(trial.test, trial.seed, Options(solution=solution, schedule=request.schedule))
         say(out, f"{name}: {trial.verdict}", "bold red")
-        say(out, f"    {RunSpec(trial.test, trial.seed, Options(solution=solution, schedule=schedule)).command()}")
+        say(out, f"    {run.command()}")
     return 1 if failed else 0
 
 
@@ -293,15 +336,21 @@ def _table(tallies: Mapping[str, Mapping[str, _Tally]]) -> Table:
     return shown
 
 
+def _skipped_tests(designs: Mapping[str, Variant]) -> str:
+    """Returns the page's paragraph on the tests that some designs are exempt from, or "" if there are none."""
+    items = "".join(
+        f"- `{test}` is not run on the solution `{name}`.\n" for name, each in designs.items() for test in each.lacks
+    )
+    if not items:
+        return ""
+    return f"\nA few tests fail a correct solution if it is too slow, so we skip them for slow designs:\n\n{items}"
+
+
 def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Tally]], measurement: Measurement) -> str:
     verdict = _verdict(tallies)
     for name, trial in _failed(tallies):
         verdict += f"\n\n- {name}, `{trial.test}` with seed {trial.seed}: {trial.verdict}"
-    lacks = "".join(
-        f"- `{test}` is not run on the solution `{name}`.\n" for name, each in designs.items() for test in each.lacks
-    )
-    if lacks:
-        lacks = f"\nA few tests fail a correct solution if it is too slow, so we skip them for slow designs:\n\n{lacks}"
+    lacks = _skipped_tests(designs)
     rows = [
         [f"`{name}`", designs[name].title, " ".join(part for part in parts if parts[part].seeds), f"{_count(parts):,}"]
         for name, parts in tallies.items()

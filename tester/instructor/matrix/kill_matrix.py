@@ -174,30 +174,18 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
         UsageError: a mutant, part or schedule does not exist, or a mutant's change cannot be applied.
         HarnessError: a run ended in an error that is not a verdict.
     """
-    names, parts, schedule, folder = request.names or [], request.part or [], request.schedule, request.folder
-    check_arguments(parts, schedule, request.as_json, request.out)
+    parts = request.part or []
+    check_arguments(parts, request.schedule, request.as_json, request.out)
     check_one_stdout({"--json": request.as_json, "--out": request.out})
-    out = err if STDOUT in (request.as_json, request.out) else out
+    if STDOUT in (request.as_json, request.out):
+        out = err
     root = reference_root()
-    chosen = chosen_mutants(folder or root / mutants.FOLDER, names, parts)
-    compared = [schedule, *(name for name in SCHEDULES if request.schedules and name != schedule)]
-    flags = {"--full": request.full, "--all-parts": request.all_parts, "--schedules": request.schedules}
-    flags["--no-reports"] = request.no_reports
-    command = [
-        *command_words("mutants", names, parts, request.runs, schedule),
-        *(["--folder", folder.name if folder.is_absolute() else str(folder)] if folder else []),
-        *(flag for flag, is_set in flags.items() if is_set),
-    ]
-    measurement = Measurement.here(root, command)
-    keys = {mutant.name: key_of(mutant, root) for mutant in chosen}
-    plans = [_plan(mutant, name, request) for name in compared for mutant in chosen]
-    subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
-    results = Results(Path.cwd() / RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
-    if not run_missing(err, root, results, plans, request.workers, describe=_describe_catch):
+    chosen = chosen_mutants(request.folder or root / mutants.FOLDER, request.names or [], parts)
+    measurement = Measurement.here(root, _command_line(request))
+    by_schedule = _run(err, root, chosen, request)
+    if by_schedule is None:
         return STOPPED
-    all_findings = [MutantResult.of(plan, results.known(plan.subject)) for plan in plans]
-    by_schedule = {name: [result for result in all_findings if result.schedule == name] for name in compared}
-    findings = by_schedule[schedule]
+    findings = by_schedule[request.schedule]
     if not request.no_reports:
         try:
             findings = with_reports(err, root, findings, _REPORTS, workers=request.workers, fresh=request.fresh)
@@ -205,27 +193,86 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
             say(err, CONTINUES)
             return STOPPED
     comparison = compare(by_schedule) if request.schedules else []
+    _write_files(request, findings, comparison, measurement)
+    _print_tables(out, findings, comparison)
+    return _conclude(out, findings, request.runs)
+
+
+def _command_line(request: MutantsRequest) -> list[str]:
+    """Returns the command that repeats the measurement, with only the options that affect its figures."""
+    words = command_words("mutants", request.names or [], request.part or [], request.runs, request.schedule)
+    if folder := request.folder:
+        words += ["--folder", folder.name if folder.is_absolute() else str(folder)]
+    flags = {
+        "--full": request.full,
+        "--all-parts": request.all_parts,
+        "--schedules": request.schedules,
+        "--no-reports": request.no_reports,
+    }
+    return words + [flag for flag, is_set in flags.items() if is_set]
+
+
+def _schedules(request: MutantsRequest) -> list[str]:
+    """Returns the schedules to measure, beginning with the one that --schedule names."""
+    if not request.schedules:
+        return [request.schedule]
+    return [request.schedule, *(name for name in SCHEDULES if name != request.schedule)]
+
+
+def _run(
+    err: Console, root: Path, chosen: Sequence[Mutant], request: MutantsRequest
+) -> dict[str, list[MutantResult]] | None:
+    """Makes the runs that are not cached. Returns the mutants' results under each schedule, or None after Ctrl-C."""
+    schedules = _schedules(request)
+    keys = {mutant.name: key_of(mutant, root) for mutant in chosen}
+    plans = [_plan(mutant, schedule, request) for schedule in schedules for mutant in chosen]
+    subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
+    results = Results(Path.cwd() / RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
+    if not run_missing(err, root, results, plans, request.workers, describe=_describe_catch):
+        return None
+    by_schedule: dict[str, list[MutantResult]] = {schedule: [] for schedule in schedules}
+    for plan in plans:
+        finding = MutantResult.of(plan, results.known(plan.subject))
+        by_schedule[finding.schedule].append(finding)
+    return by_schedule
+
+
+def _write_files(
+    request: MutantsRequest,
+    findings: Sequence[MutantResult],
+    comparison: Sequence[ScheduleRow],
+    measurement: Measurement,
+) -> None:
     if request.as_json is not None:
         write_output(request.as_json, json.dumps(_as_json(findings, comparison), indent=1) + "\n")
     if request.out is not None:
         write_output(request.out, page(findings, measurement, comparison))
+
+
+def _print_tables(out: Console, findings: Sequence[MutantResult], comparison: Sequence[ScheduleRow]) -> None:
     out.print(table(findings))
     _print_rates(out, findings)
     if comparison:
         out.print()
         out.print(comparison_table(comparison))
+
+
+def _conclude(out: Console, findings: Sequence[MutantResult], runs: int) -> int:
+    """Prints the mutants that no test has caught. Returns the exit code, which is 1 if any of them is unexpected."""
     missed = [finding.mutant for finding in findings if finding.catch is None]
     for mutant in missed:
         if mutant.survives:
             say(out, f"{mutant.name} {SURVIVES}, as expected: {mutant.survives}")
-    survivors = [mutant.name for mutant in missed if not mutant.survives]
-    if survivors:
-        text = (
-            f"{len(survivors)} of {len(findings)} {SURVIVES if len(survivors) == 1 else 'survive'}: "
-            f"{', '.join(survivors)}; try more seeds (--runs {10 * request.runs}), or make a test of its part stricter"
-        )
-        say(out, text, "bold red")
-    return 1 if survivors else 0
+    unexpected = [mutant.name for mutant in missed if not mutant.survives]
+    if not unexpected:
+        return 0
+    verb = SURVIVES if len(unexpected) == 1 else "survive"
+    text = (
+        f"{len(unexpected)} of {len(findings)} {verb}: {', '.join(unexpected)}; try more seeds (--runs {10 * runs}), "
+        "or make a test of its part stricter"
+    )
+    say(out, text, "bold red")
+    return 1
 
 
 def check_arguments(parts: Sequence[str], schedule: str, *files: Path | None) -> None:

@@ -31,7 +31,8 @@ class Measurement:
     def here(cls, root: Path, command: Iterable[str]) -> Measurement:
         """Returns the description for running `command` on this machine, with the code that is now in `root`."""
         cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-        machine = f"{platform.system()}, {cores} core{'s' * (cores != 1)}, Python {platform.python_version()}"
+        noun = "core" if cores == 1 else "cores"
+        machine = f"{platform.system()}, {cores} {noun}, Python {platform.python_version()}"
         return cls(f"`{shlex.join(command)}`", _code(root), machine)
 
     def markdown(self) -> str:

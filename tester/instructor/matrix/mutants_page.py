@@ -110,17 +110,24 @@ def table(findings: Sequence[MutantResult]) -> Table:
     shown = Table(box=None, pad_edge=False, header_style="bold")
     for title in ("part", "mutant", *(["seeds"] if full else []), "first", "caught by", "CPU s"):
         shown.add_column(title, no_wrap=title in ("part", "mutant"), overflow="fold")
-    for title in _REPORT_COLUMNS * has_reports:
-        shown.add_column(title)
+    if has_reports:
+        for title in _REPORT_COLUMNS:
+            shown.add_column(title)
     for finding in findings:
-        catch = finding.catch
-        seeds = [f"{finding.seeds_caught} of {finding.runs}"] if full else []
-        name = Text(finding.mutant.name, style="" if catch else "bold red")
-        first = str(catch.trial.seed) if catch else ""
-        tests = Text(_tests(finding)) if catch else Text(SURVIVES, style="bold red")
-        cpu_s = f"{catch.cpu_s if catch else finding.cpu_s:.1f}"
-        shown.add_row(finding.mutant.part, name, *seeds, first, tests, cpu_s, *_report_cells(finding) * has_reports)
+        cells = _terminal_cells(finding, with_seeds=full)
+        if has_reports:
+            cells += _report_cells(finding)
+        shown.add_row(*cells)
     return shown
+
+
+def _terminal_cells(finding: MutantResult, *, with_seeds: bool) -> list[str | Text]:
+    part, name, catch = finding.mutant.part, finding.mutant.name, finding.catch
+    seeds = [f"{finding.seeds_caught} of {finding.runs}"] if with_seeds else []
+    if catch is None:
+        survives = Text(SURVIVES, style="bold red")
+        return [part, Text(name, style="bold red"), *seeds, "", survives, f"{finding.cpu_s:.1f}"]
+    return [part, Text(name), *seeds, str(catch.trial.seed), Text(_tests(finding)), f"{catch.cpu_s:.1f}"]
 
 
 def page(findings: Sequence[MutantResult], measurement: Measurement, comparison: Sequence[ScheduleRow] = ()) -> str:
@@ -139,11 +146,15 @@ def page(findings: Sequence[MutantResult], measurement: Measurement, comparison:
     for part, title in PARTS.items():
         found = [finding for finding in findings if finding.mutant.part == part]
         if found:
-            columns = ["mutant", "misconception", *(["seeds"] if full else []), "caught by", "first"]
-            columns += _REPORT_COLUMNS * has_reports
-            cells = (_row(each) + _report_cells(each) * has_reports for each in found)
-            text += f"\n## {part}: {title}\n\n{markdown_table(columns, cells)}\n"
+            text += f"\n## {part}: {title}\n\n{_page_table(found, with_seeds=full, with_reports=has_reports)}\n"
     return text + (_section(comparison) if comparison else "")
+
+
+def _page_table(findings: Sequence[MutantResult], *, with_seeds: bool, with_reports: bool) -> str:
+    columns = ["mutant", "misconception", *(["seeds"] if with_seeds else []), "caught by", "first"]
+    if not with_reports:
+        return markdown_table(columns, map(_row, findings))
+    return markdown_table([*columns, *_REPORT_COLUMNS], (_row(each) + _report_cells(each) for each in findings))
 
 
 def _has_reports(findings: Sequence[MutantResult]) -> bool:

@@ -99,7 +99,8 @@ def allocate(
     left = sum(cpu_s[test] * (share * most - runs[test]) for test in budgeted)
     while candidates := [test for test in runs if runs[test] < most]:
         best = max(candidates, key=lambda test: model.gain(test, runs) / cpu_s[test])
-        left -= cpu_s[best] * (best in budgeted)
+        if best in budgeted:
+            left -= cpu_s[best]
         if round(left, 6) < 0:
             break
         runs[best] += 1

@@ -138,44 +138,81 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
         UsageError: an argument is invalid, the tests catch no mutant of the first half, or the reference fails a test.
         HarnessError: a run ended in an error that is not a verdict.
     """
-    check_arguments(request.part or [], Options.schedule, request.out)
+    _check_request(request)
     if request.out == STDOUT:
         out = err
-    elif request.out is not None and request.out.exists():
-        raise UsageError(f"{request.out} exists, and a course may depend on its run counts; choose a new name")
     chosen = chosen_mutants(request.folder or reference_root() / mutants.FOLDER, [], request.part or [])
     campaign = _Campaign(err, [mutant for mutant in chosen if not mutant.survives], request.workers)
-    least = {
-        test: _LEAST_ELECTIVE_RUNS if part in ELECTIVE else _LEAST_RUNS
-        for part, tests in campaign.tests.items()
-        for test in tests
-    }
-    core = [test for part, tests in campaign.tests.items() if part not in ELECTIVE for test in tests]
     try:
-        model, cpu_s = CatchModel(least, campaign.rates()), campaign.cpu_times()
-        runs = allocate(model, cpu_s, least=least, most=FULL_RUNS, share=request.share, budgeted=core or least)
-        by_tuned = campaign.caught(runs)
-        by_equal = {count: campaign.caught(dict.fromkeys(runs, count)) for count in _COMPARED_RUNS}
+        tuning = _tune(campaign, request.share)
     except _Stopped:
         return STOPPED
-    table = {}
-    for part, tests in campaign.tests.items():
-        names = {mutant.name for mutant in campaign.held_out if mutant.part == part}
-        table[part] = TunedPart(
-            tests={test: TunedTest(runs[test], cpu_s[test]) for test in tests},
-            mutants=len(names),
-            caught=len(names & by_tuned),
-            caught_by_equal_runs=[(count, len(names & caught)) for count, caught in by_equal.items()],
-        )
-    out.print(_tests_table(table, model, runs))
+    table = tuning.table(campaign)
+    out.print(_tests_table(table, tuning.model, tuning.runs))
     out.print()
     out.print(_parts_table(table))
-    if missed := sorted(by_equal[FULL_RUNS] - by_tuned):
+    if missed := sorted(tuning.caught_by_equal_runs[FULL_RUNS] - tuning.caught):
         say(out, f"caught only by {FULL_RUNS} runs: {', '.join(missed)}")
     if request.out is not None:
         with on_os_error(f"{name_of(request.out)} cannot be written"):
             write_output(request.out, _as_toml(table, request.share))
     return 0
+
+
+def _check_request(request: TuneRunsRequest) -> None:
+    check_arguments(request.part or [], Options.schedule, request.out)
+    if request.out is not None and request.out != STDOUT and request.out.exists():
+        raise UsageError(f"{request.out} exists, and a course may depend on its run counts; choose a new name")
+
+
+@dataclass(frozen=True)
+class _Tuning:
+    """The chosen number of `runs` of each test, with the measurements behind that choice and its results.
+
+    Attributes:
+        cpu_s: the CPU time of one run of each test.
+        caught: the names of the held-out mutants that `runs` catches.
+        caught_by_equal_runs: maps a number of runs to the mutants that are caught if every test is run that often.
+    """
+
+    runs: dict[str, int]
+    model: CatchModel
+    cpu_s: dict[str, float]
+    caught: set[str]
+    caught_by_equal_runs: dict[int, set[str]]
+
+    def table(self, campaign: _Campaign) -> dict[str, TunedPart]:
+        """Returns the figures of each part."""
+        table = {}
+        for part, tests in campaign.tests.items():
+            held_out = {mutant.name for mutant in campaign.held_out if mutant.part == part}
+            by_equal_runs = [(count, len(held_out & caught)) for count, caught in self.caught_by_equal_runs.items()]
+            table[part] = TunedPart(
+                tests={test: TunedTest(self.runs[test], self.cpu_s[test]) for test in tests},
+                mutants=len(held_out),
+                caught=len(held_out & self.caught),
+                caught_by_equal_runs=by_equal_runs,
+            )
+        return table
+
+
+def _tune(campaign: _Campaign, share: float) -> _Tuning:
+    """Chooses the numbers of runs for the budget `share`, and tries them. Raises `_Stopped` after Ctrl-C."""
+    least: dict[str, int] = {}
+    core: list[str] = []
+    for part, tests in campaign.tests.items():
+        if part in ELECTIVE:
+            least |= dict.fromkeys(tests, _LEAST_ELECTIVE_RUNS)
+        else:
+            least |= dict.fromkeys(tests, _LEAST_RUNS)
+            core += tests
+    model = CatchModel(least, campaign.rates())
+    cpu_s = campaign.cpu_times()
+    # Only the core parts are charged to the budget, unless all the chosen parts are elective.
+    runs = allocate(model, cpu_s, least=least, most=FULL_RUNS, share=share, budgeted=core or least)
+    caught = campaign.caught(runs)
+    by_equal_runs = {count: campaign.caught(dict.fromkeys(runs, count)) for count in _COMPARED_RUNS}
+    return _Tuning(runs, model, cpu_s, caught, by_equal_runs)
 
 
 class _Campaign:
@@ -218,7 +255,8 @@ class _Campaign:
 
     def caught(self, runs: Mapping[str, int]) -> set[str]:
         """Returns the names of the held-out mutants that are caught if each test is run `runs[test]` times."""
-        earlier, plans = self._results([PlannedRuns(mutant, {}, 0, full=False) for mutant in self.held_out], WORKER), []
+        earlier = self._results([PlannedRuns(mutant, {}, 0, full=False) for mutant in self.held_out], WORKER)
+        plans = []
         for mutant in self.held_out:
             tests = self.tests[mutant.part]
             group = [(test, seed) for run, seed in enumerate(_HELD_OUT_SEEDS) for test in tests if run < runs[test]]
@@ -267,17 +305,23 @@ def _tests_table(table: Mapping[str, TunedPart], model: CatchModel, runs: Mappin
 def _parts_table(table: Mapping[str, TunedPart]) -> Table:
     default = f"with {FULL_RUNS} runs"
     shown = Table("part", "CPU s", default, "held-out mutants", "caught", default, box=None, pad_edge=False)
-    for name, parts in (*((name, [part]) for name, part in table.items()), ("all", [*table.values()])):
-        tests = [test for part in parts for test in part.tests.values()]
-        figures = (
-            sum(test.runs * test.cpu_s for test in tests),
-            sum(FULL_RUNS * test.cpu_s for test in tests),
-            sum(part.mutants for part in parts),
-            sum(part.caught for part in parts),
-            sum(part.caught_by(FULL_RUNS) for part in parts),
-        )
-        shown.add_row(name, *(f"{figure:.0f}" for figure in figures))
+    for name, part in table.items():
+        shown.add_row(name, *_sums([part]))
+    shown.add_row("all", *_sums([*table.values()]))
     return shown
+
+
+def _sums(parts: Sequence[TunedPart]) -> list[str]:
+    """Returns the figures in one row of `_parts_table`, added up over `parts`."""
+    tests = [test for part in parts for test in part.tests.values()]
+    figures = (
+        sum(test.runs * test.cpu_s for test in tests),
+        sum(FULL_RUNS * test.cpu_s for test in tests),
+        sum(part.mutants for part in parts),
+        sum(part.caught for part in parts),
+        sum(part.caught_by(FULL_RUNS) for part in parts),
+    )
+    return [f"{figure:.0f}" for figure in figures]
 
 
 def _as_toml(table: Mapping[str, TunedPart], share: float) -> str:
