@@ -73,7 +73,9 @@ class Identity:
     @property
     def marks(self) -> frozenset[Id]:
         """The person's ids and Moodle's participant number. They tell namesakes apart within one list or download."""
-        return frozenset((*self.ids, *[("participant", self.participant)] * bool(self.participant)))
+        if self.participant:
+            return frozenset((*self.ids, ("participant", self.participant)))
+        return frozenset(self.ids)
 
     @property
     def aliases(self) -> list[str]:
@@ -98,7 +100,8 @@ def identity_of(taken: Taken) -> Identity:
     """Returns the identity of a submission's author, as far as the submission's name reveals it."""
     owner = taken.owners[0] if taken.owners else Owner(taken.original, "")
     ids = [*zip(("Gradescope's address", "sid"), map(alike, owner.also), strict=False)]
-    ids += [(CANVAS, owner.number)] * (owner.system == "Canvas")
+    if owner.system == "Canvas":
+        ids.append((CANVAS, owner.number))
     return Identity(
         name=owner.student,
         where=taken.handed_in or owner.student,

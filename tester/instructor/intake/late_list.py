@@ -12,6 +12,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from labrpc.errors import UsageError
 from tester.base.text import some
@@ -31,6 +32,8 @@ _DAYS = ("days late", "late days")
 _TIMES = ("timestamp", "submission time", "submission timestamp", "submitted at")
 _SOURCES = ((gradescope.LATENESS,), (moodle.MODIFIED,), (canvas.SECONDS_LATE,), _DAYS, _TIMES)
 """The columns that can give a student's lateness, in order of preference."""
+_SOURCES_OF_EXPORTS = (gradescope.LATENESS, canvas.SECONDS_LATE, moodle.MODIFIED, "submission timestamp")
+"""Those of the columns that show that a course system exported the list."""
 
 
 @dataclass(frozen=True)
@@ -152,34 +155,76 @@ def _late_list(path: Path, table: Table, course: Course) -> LateList:
     source = next(column for columns in _SOURCES for column in columns if column in table.columns)
     table.check_once(path, {source, EXTENSION, *WHO, *TEAM})
     due = due_of(course, f"--submitted {path}") if source in _TIMES else None
-    lines, near_a_change = [], []
+    lines = []
+    near_a_change = []
     for row in table.rows:
-        at = own_due = None
-        if source in _DAYS:
-            days = max(0.0, _number(row.cells[source], row.where, "days", _MOST_DAYS)) if row.cells.get(source) else 0.0
-        elif span := _span(row, source, due, course):
-            days = days_between(span[0].timestamp(), span[1], course.timezone)
-            if due or _handed_in_at(row, span[0].tzinfo) is not None:
-                at, own_due = span[1], None if due else span[0].timestamp()
-            if course.timezone is None and depends_on_zone(*span):
-                near_a_change.append(name_in(row))
-        else:
-            days = 0.0 if due else days_in(_seconds_late(row, source))
+        late = _lateness_in(row, source, due, course)
+        if late.is_near_a_change:
+            near_a_change.append(name_in(row))
         if name_in(row):
-            arrival = Arrival(at, own_due, None, *extension_in(row, course.parts, course), moodle.is_draft(row))
-            lines.append((row, arrival, days if at is None else 0.0))
-        elif days:
+            extension = extension_in(row, course.parts, course)
+            arrival = Arrival(late.at, late.own_due, None, *extension, moodle.is_draft(row))
+            lines.append((row, arrival, late.days if late.at is None else 0.0))
+        elif late.days:
             raise UsageError(
                 f"{row.where}: the line reports late work, but has no name; add the student's name, or remove the line"
             )
-    is_whole_class = source in (gradescope.LATENESS, canvas.SECONDS_LATE, moodle.MODIFIED, "submission timestamp")
-    empty = [name_in(row) for row, *_ in lines if not is_whole_class and not row.cells.get(source)]
+    return LateList(
+        tuple(lines),
+        has_times=due is not None,
+        is_whole_class=source in _SOURCES_OF_EXPORTS,
+        empty=_names_with_blank_cell(table, source),
+        near_a_change=tuple(near_a_change),
+        ignored=tuple(table.ignored(path, lambda column: _is_expected(column, source))),
+    )
 
-    def is_known(column: str) -> bool:
-        return column in (source, EXTENSION, *WHO, *TEAM) or (is_whole_class and EXPORTED.fullmatch(column) is not None)
 
-    ignored = table.ignored(path, is_known)
-    return LateList(tuple(lines), due is not None, is_whole_class, tuple(empty), tuple(near_a_change), tuple(ignored))
+def _names_with_blank_cell(table: Table, source: str) -> tuple[str, ...]:
+    if source in _SOURCES_OF_EXPORTS:  # nobody has forgotten to fill in a cell of an export
+        return ()
+    return tuple(name_in(row) for row in table.rows if name_in(row) and not row.cells.get(source))
+
+
+def _is_expected(column: str, source: str) -> bool:
+    """Returns whether `column` needs no warning, in a list whose column `source` gives the lateness."""
+    if column in (source, EXTENSION, *WHO, *TEAM):
+        return True
+    return source in _SOURCES_OF_EXPORTS and EXPORTED.fullmatch(column) is not None
+
+
+class _Lateness(NamedTuple):
+    """What one row says about a student's lateness. Times are in seconds since 1970.
+
+    Attributes:
+        at: the hand-in time, if the row states it.
+        own_due: the due date that follows from that time and from a course system's lateness.
+        is_near_a_change: whether `days` depends on a change to or from summer time, in an unknown time zone.
+    """
+
+    days: float
+    at: float | None = None
+    own_due: float | None = None
+    is_near_a_change: bool = False
+
+
+def _lateness_in(row: SheetRow, source: str, due: datetime.datetime | None, course: Course) -> _Lateness:
+    """Reads the row's cell in the column `source`. The arguments are as for `_span`."""
+    if source in _DAYS:
+        text = row.cells.get(source)
+        days = _number(text, row.where, "days", _MOST_DAYS) if text else 0.0
+        return _Lateness(max(0.0, days))
+    span = _span(row, source, due, course)
+    if span is None:
+        return _Lateness(0.0 if due else days_in(_seconds_late(row, source)))
+    own_due, at = span
+    days = days_between(own_due.timestamp(), at, course.timezone)
+    if due:
+        late = _Lateness(days, at)
+    elif _handed_in_at(row, own_due.tzinfo) is not None:
+        late = _Lateness(days, at, own_due.timestamp())
+    else:  # the row has no time, so `at` was only computed from the course's due date
+        late = _Lateness(days)
+    return late._replace(is_near_a_change=course.timezone is None and depends_on_zone(own_due, at))
 
 
 def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:

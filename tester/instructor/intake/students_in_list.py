@@ -16,9 +16,18 @@ from tester.instructor.platforms import canvas, github, gradescope, moodle
 from tester.instructor.platforms.classroom50 import ROSTER, ids_in_roster, names_in_roster
 
 __all__ = [
-    "EXPORTED", "TEAM", "WHO", "NamesFile", "identity_in", "is_staff", "name_in", "numbers_in", "read_names",
-    "staff_warning", "students_of",
-]  # fmt: skip
+    "EXPORTED",
+    "TEAM",
+    "WHO",
+    "NamesFile",
+    "identity_in",
+    "is_staff",
+    "name_in",
+    "numbers_in",
+    "read_names",
+    "staff_warning",
+    "students_of",
+]
 
 _NAMES = ("name", "full name", "student", "student name", "submission", "handed in as", "group name")
 _FIRST = ("first name", "firstname", "given name")

@@ -35,18 +35,28 @@ def upload_hash(place: Path, entry: str = "") -> str:
 
 
 def _files(place: Path, entry: str) -> Iterator[tuple[str, bytes]]:
-    if entry and place.is_file():
+    """Yields (path within the upload, content) for each file. The arguments are those of `upload_hash`."""
+    if not entry:
+        yield from _files_on_disk(place)
+    elif place.is_file():
         archive = ClassArchive(place, only_downloads=False)
-        for name in (name for name in archive.names if readable(name) == entry):
-            yield from archive.contents_of(name).items()
-        return
-    top = next((path for path in place.iterdir() if readable(path.name) == entry), place / entry) if entry else place
+        for name in archive.names:
+            if readable(name) == entry:
+                yield from archive.contents_of(name).items()
+    else:
+        matching = (path for path in place.iterdir() if readable(path.name) == entry)
+        yield from _files_on_disk(next(matching, place / entry))
+
+
+def _files_on_disk(top: Path) -> Iterator[tuple[str, bytes]]:
+    """Yields (path below `top`, content) for the file `top`, or for each file in that folder. Follows no links."""
     if top.is_symlink():
         return
     paths = [top]
     for folder, folders, names in os.walk(top):
         folders[:] = [name for name in folders if not is_passed_over([name])]
         paths += (Path(folder, name) for name in names)
-    for path in (path for path in paths if path.is_file() and not path.is_symlink()):
-        with path.open("rb") as file:
-            yield "/".join(path.relative_to(top).parts), file.read(MOST_ARCHIVE + 1)
+    for path in paths:
+        if path.is_file() and not path.is_symlink():
+            with path.open("rb") as file:
+                yield "/".join(path.relative_to(top).parts), file.read(MOST_ARCHIVE + 1)

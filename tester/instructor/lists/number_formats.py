@@ -10,6 +10,7 @@ import datetime
 import re
 from decimal import ROUND_HALF_UP, Decimal
 from fractions import Fraction
+from typing import NamedTuple
 
 __all__ = ["formatted", "number_in", "unrounded"]
 
@@ -23,12 +24,7 @@ _Time = datetime.date | datetime.time | datetime.timedelta
 
 def formatted(value: str | float | _Time, number_format: str) -> str:
     """Returns the text that a cell shows, given its value as openpyxl reads it."""
-    sections: list[list[str]] = [[]]  # for positive numbers, negative numbers, zero and text
-    for token in _TOKEN.findall(number_format or "General"):
-        if token == ";":
-            sections.append([])
-        elif token[0] not in "_*":  # these only align
-            sections[-1].append(token)
+    sections = _sections(number_format)
     of_text = sections.pop() if "@" in sections[-1] or len(sections) > 3 else ["@"]
     if isinstance(value, bool):
         return str(value).upper()
@@ -37,10 +33,7 @@ def formatted(value: str | float | _Time, number_format: str) -> str:
     if isinstance(value, _Time):
         return _time(value, sections[0] if sections else [])
     number = Decimal(f"{value:.15g}" if isinstance(value, float) else value)  # Excel shows at most 15 digits
-    text = _number(abs(number), _section_for(number, sections)).strip()
-    if number < 0 and re.search("[1-9]", text):  # a sheet may show the sign by parentheses or a colour
-        return "-" + text.strip("()-\N{MINUS SIGN} ")
-    return "0" if text == "-" else text.strip("()") if number < 0 else text
+    return _signed_number(number, _section_for(number, sections))
 
 
 def unrounded(value: str | float | _Time, number_format: str) -> str:
@@ -69,13 +62,38 @@ def number_in(text: str) -> Decimal | None:
     return Decimal(text.replace(found["separator"], "").replace(",", "."))
 
 
+def _sections(number_format: str) -> list[list[str]]:
+    """Returns the tokens of each section of a format: for positive numbers, negative numbers, zero and text."""
+    sections: list[list[str]] = [[]]
+    for token in _TOKEN.findall(number_format or "General"):
+        if token == ";":
+            sections.append([])
+        elif token[0] not in "_*":  # these only align
+            sections[-1].append(token)
+    return sections
+
+
 def _section_for(number: Decimal, sections: list[list[str]]) -> list[str]:
+    """Returns the first section whose condition, such as `[<0]`, holds for `number`."""
     for at, tokens in enumerate(sections):
-        default = "" if at == len(sections) - 1 else "[<0]" if at else "[>0]" if len(sections) > 2 else "[>=0]"
-        condition = re.search(r"\[([<=>]+) *(-?[\d.]+)]", "".join(tokens) + default)
-        if not condition or "=><"[int(number.compare(Decimal(condition[2])))] in condition[1]:
+        text = "".join(tokens) + _default_condition(at, len(sections))
+        condition = re.search(r"\[([<=>]+) *(-?[\d.]+)]", text)
+        if not condition or _relation(number, Decimal(condition[2])) in condition[1]:
             return tokens
     return ["General"]
+
+
+def _default_condition(at: int, count: int) -> str:
+    """Returns the condition of the section with the index `at`, out of `count`, if that section states none."""
+    if at == count - 1:  # the last section takes all remaining numbers
+        return ""
+    if at > 0:
+        return "[<0]"
+    return "[>0]" if count > 2 else "[>=0]"  # a third section is for zero
+
+
+def _relation(number: Decimal, limit: Decimal) -> str:
+    return {-1: "<", 0: "=", 1: ">"}[int(number.compare(limit))]
 
 
 def _literal(token: str) -> str:
@@ -85,6 +103,7 @@ def _literal(token: str) -> str:
 
 
 def _codes(tokens: list[str]) -> str:
+    """Returns a format in lower case, without its quoted texts, colours and conditions."""
     return "".join(token for token in tokens if re.fullmatch(r"(?i).|\[[hms]+]|e[+-]0+", token)).lower()
 
 
@@ -92,32 +111,95 @@ def _rounded(number: Decimal, places: int) -> Decimal:
     return number.scaleb(places).to_integral_value(ROUND_HALF_UP).scaleb(-places)
 
 
+def _signed_number(number: Decimal, tokens: list[str]) -> str:
+    text = _number(abs(number), tokens).strip()
+    if number < 0 and re.search("[1-9]", text):  # a sheet may show the sign by parentheses or a colour
+        return "-" + text.strip("()-\N{MINUS SIGN} ")
+    if text == "-":  # an accounting format shows zero as a dash
+        return "0"
+    return text.strip("()") if number < 0 else text  # a negative number that is rounded to zero has no sign
+
+
+class _Slots(NamedTuple):
+    """The indexes among a format's tokens of the decimal point, and of the placeholders for digits on either side.
+
+    A format without a decimal point counts as having one behind its last token.
+    """
+
+    point: int
+    before: list[int]
+    after: list[int]
+
+    @classmethod
+    def of(cls, tokens: list[str]) -> _Slots:
+        point = tokens.index(".") if "." in tokens else len(tokens)
+        digits = [at for at, token in enumerate(tokens) if token in _DIGITS]
+        return cls(point, [at for at in digits if at < point], [at for at in digits if at > point])
+
+    @property
+    def digits(self) -> list[int]:
+        return [*self.before, *self.after]
+
+
 def _number(number: Decimal, tokens: list[str]) -> str:
+    """Formats a number that is not negative."""
     codes = _codes(tokens)
+    # Each percent sign multiplies by 100, and each comma behind the last digit divides by 1000.
     thousands = len("".join(re.findall(r"(?<=[0#?]),+(?![,0#?])", codes)))
     number = number.scaleb(2 * codes.count("%") - 3 * thousands)
-    point = tokens.index(".") if "." in tokens else len(tokens)
-    slots = [at for at, token in enumerate(tokens) if token in _DIGITS]
-    before, after = [at for at in slots if at < point], [at for at in slots if at > point]
-    texts = [f"{number:f}" if code.lower() == "general" else "" if code == "," else _literal(code) for code in tokens]
-    if over := re.search(r"[#?]/(?:([1-9]\d*)|[0#?]+)", codes):
-        nearest = Fraction(number).limit_denominator(10 ** (len(over[0]) - 2) - 1)
-        share = _rounded(number * int(over[1]), 0) / int(over[1]) if over[1] else nearest
-        texts[slots[0] : tokens.index("/") + len(over[0]) - 1] = [f"{float(share):.15g}"]
+    slots = _Slots.of(tokens)
+    texts = [_text_of(token, number) for token in tokens]
+    if fraction := re.search(r"[#?]/(?:([1-9]\d*)|[0#?]+)", codes):
+        end = tokens.index("/") + len(fraction[0]) - 1
+        texts[slots.digits[0] : end] = [_fraction_as_decimal(number, fraction)]
     elif re.search("e[+-]", codes):
-        exponent = number.adjusted() - number.adjusted() % max(1, len(before))
-        return f"{_rounded(number.scaleb(-exponent), len(after)):.{len(after)}f}E{exponent:+03}"
-    elif slots:
-        whole, _, decimals = f"{_rounded(number, len(after)):f}".partition(".")
-        whole, decimals = whole.lstrip("0"), decimals.rstrip("0")
-        for at in reversed(before):
-            texts[at], whole = whole[-1:] or tokens[at].strip("#?"), whole[:-1]
-        for at in after:
-            texts[at], decimals = decimals[:1] or tokens[at].strip("#?"), decimals[1:]
-        if "." in tokens and not any(texts[at] for at in after):
-            texts[point] = "" if whole or any(texts[at] for at in before) else "0"
-        texts.insert(min(slots[0], point), whole)
+        return _scientific(number, slots)
+    elif slots.digits:
+        _enter_digits(number, tokens, slots, texts)
     return "".join(texts)
+
+
+def _text_of(token: str, number: Decimal) -> str:
+    if token.lower() == "general":
+        return f"{number:f}"
+    return "" if token == "," else _literal(token)
+
+
+def _fraction_as_decimal(number: Decimal, fraction: re.Match[str]) -> str:
+    """Returns the value of the fraction that the cell shows. `fraction` matches a format such as `?/8` or `?/??`."""
+    if fraction[1]:
+        denominator = int(fraction[1])
+        return f"{float(_rounded(number * denominator, 0) / denominator):.15g}"
+    digits = len(fraction[0]) - len("?/")
+    return f"{float(Fraction(number).limit_denominator(10**digits - 1)):.15g}"
+
+
+def _scientific(number: Decimal, slots: _Slots) -> str:
+    step = max(1, len(slots.before))  # in a format such as ##0.0E+0, the exponent is a multiple of 3
+    exponent = number.adjusted() - number.adjusted() % step
+    places = len(slots.after)
+    return f"{_rounded(number.scaleb(-exponent), places):.{places}f}E{exponent:+03}"
+
+
+def _enter_digits(number: Decimal, tokens: list[str], slots: _Slots, texts: list[str]) -> None:
+    """Replaces the placeholders in `texts`, which has the text of each token, by the digits of `number`."""
+    whole, _, decimals = f"{_rounded(number, len(slots.after)):f}".partition(".")
+    whole = whole.lstrip("0")
+    decimals = decimals.rstrip("0")
+    # The digits are entered from the point outwards. When none is left, only the placeholder 0 shows something.
+    for at in reversed(slots.before):
+        texts[at] = whole[-1:] or tokens[at].strip("#?")
+        whole = whole[:-1]
+    for at in slots.after:
+        texts[at] = decimals[:1] or tokens[at].strip("#?")
+        decimals = decimals[1:]
+    if "." in tokens and not _has_text(texts, slots.after):  # 5. becomes 5, and a lone point becomes 0
+        texts[slots.point] = "" if whole or _has_text(texts, slots.before) else "0"
+    texts.insert(min(slots.digits[0], slots.point), whole)  # the leading digits that found no placeholder
+
+
+def _has_text(texts: list[str], indexes: list[int]) -> bool:
+    return any(texts[at] for at in indexes)
 
 
 def _time(value: _Time, tokens: list[str]) -> str:
@@ -127,16 +209,30 @@ def _time(value: _Time, tokens: list[str]) -> str:
     """
     codes = _codes(tokens) or "ydhms"
     if isinstance(value, datetime.timedelta):
-        date, seconds = "-" * (value.days < 0), round(abs(value.total_seconds()))
+        prefix = "-" if value.days < 0 else ""
+        seconds = round(abs(value.total_seconds()))
     else:
-        day = value if isinstance(value, datetime.date) else datetime.date.min
-        time = value.time() if isinstance(value, datetime.datetime) else value
-        at = datetime.datetime.combine(day, time if isinstance(time, datetime.time) else datetime.time())
-        at += datetime.timedelta(seconds=0.5)
+        at = _as_datetime(value) + datetime.timedelta(seconds=0.5)  # rounds to the nearest second
         if not re.search("[hs]", codes):
             return str(at.date())
-        date = f"{at.date()} " if re.search("[dy]", codes) else ""
-        seconds = 3600 * at.hour * ("h" in codes) + 60 * at.minute + at.second
-    seconds -= seconds % (1 if "s" in codes else 60 if re.search(r"[h\[][^dy]*m", codes) else 3600)
+        prefix = f"{at.date()} " if re.search("[dy]", codes) else ""
+        hour = at.hour if "h" in codes else 0
+        seconds = 3600 * hour + 60 * at.minute + at.second
+    seconds -= seconds % _smallest_unit_s(codes)
     zone = re.search(r"(Z| ?(UTC|GMT|[A-Z]{1,3}[DES]T|[+-]\d\d:?\d\d))*$", "".join(map(_literal, tokens)))
-    return f"{date}{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}{zone[0] if zone else ''}"
+    return f"{prefix}{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}{zone[0] if zone else ''}"
+
+
+def _as_datetime(value: datetime.date | datetime.time) -> datetime.datetime:
+    if isinstance(value, datetime.datetime):
+        return datetime.datetime.combine(value, value.time())
+    if isinstance(value, datetime.date):
+        return datetime.datetime.combine(value, datetime.time())
+    return datetime.datetime.combine(datetime.date.min, value)
+
+
+def _smallest_unit_s(codes: str) -> int:
+    if "s" in codes:
+        return 1
+    has_minutes = re.search(r"[h\[][^dy]*m", codes)  # elsewhere, m stands for the month
+    return 60 if has_minutes else 3600
